@@ -81,6 +81,8 @@ OLD_PYTHON = replace(
     probe="python3 -c 'import ensurepip, sys; sys.exit(sys.version_info >= (3, 12))'",
 )
 NODE = debian("node", "nodejs")
+# The node imports the package slices, which the Go of Debian 12 lacks.
+GO = Need("Go 1.21 or later", "go list slices", conda("go", "go-nocgo"), "go/bin")
 JDK = debian("javac", "default-jdk-headless")
 CHROMIUM = debian("chromium", "chromium", '[ -x "${CHROMIUM:-/usr/bin/chromium}" ]')
 BROWSER = (NODE, debian("npm", "npm"), CHROMIUM)
@@ -234,7 +236,7 @@ PARTS = [
         "programs",
         "Checks that programs in five languages repeat, and that the examples' mistakes are found.",
         ['scripts/check-programs "$QUORATE"'],
-        (LINUX, debian("go", "golang-go"), NODE, JDK),
+        (LINUX, GO, NODE, JDK),
     ),
     with_servers(
         "servers",

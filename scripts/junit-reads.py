@@ -43,7 +43,7 @@ for path in sys.argv[1:]:
                 if isinstance(result, Failure):
                     if not re.search(r"\bseed[ :=]+\d", text):
                         wrong.append(f"{path}: {case.name} fails without a seed")
-                    if not re.search(r"quorate (run|replay|check) \S.*--seed[ =]\d", text):
+                    if not re.search(r"quorate\S* (run|replay|check) \S.*--seed[ =]\d", text):
                         wrong.append(f"{path}: {case.name} fails without a line that replays it")
 for line in wrong:
     print(line, file=sys.stderr)
