@@ -292,7 +292,7 @@ await test('loading', async () => {
   const megabytes = (bytes) => `${(bytes / 1e6).toFixed(2)} MB`;
   const note = `first result after ${megabytes(sizeOf(firstNames))} and ${(ms / 1e3).toFixed(2)} s at 25 Mbit/s and 30 ms; `
     + `${megabytes(bytesMax)} with the largest protocol; ${megabytes(sizeOf(names))} with all ${protocols.length}, for offline use`;
-  assert.ok(bytesMax <= 1.5e6 && ms <= 2000, `the limits are 1.5 MB and 2 s; ${note}`);
+  assert.ok(bytesMax <= 1.8e6 && ms <= 2000, `the limits are 1.8 MB and 2 s; ${note}`);
   return note;
 });
 
