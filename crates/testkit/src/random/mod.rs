@@ -13,7 +13,7 @@ mod generator;
 mod model;
 mod properties;
 
-use crate::{Suite, effort};
+use crate::{Suite, effort, is_thorough};
 use dice::Dice;
 use generator::Generator;
 use properties::{Failure, NO_PANIC, Trial, without_numbers};
@@ -25,8 +25,13 @@ use std::path::PathBuf;
 
 pub fn random_scenarios_have_all_properties(suite: &Suite) {
     let protocols = suite.family.protocols;
-    let first = number_in("QUORATE_RANDOM_FIRST").unwrap_or(0);
-    let count = number_in("QUORATE_RANDOM_COUNT").unwrap_or(effort(1, protocols.len() as u64 * 100));
+    let (first, count) = match (number_in("QUORATE_RANDOM_FIRST"), number_in("QUORATE_RANDOM_COUNT")) {
+        // A generator first parses all scenarios of its protocol, so the small size takes the protocol with the fewest.
+        (None, None) if !is_thorough() => {
+            ((0..protocols.len()).min_by_key(|&index| protocols[index].scenarios.len()).unwrap_or(0) as u64, 1)
+        }
+        (first, count) => (first.unwrap_or(0), count.unwrap_or(protocols.len() as u64 * effort(1, 100))),
+    };
     let folder = std::env::var_os("QUORATE_RANDOM_OUT").map(PathBuf::from);
     let registry = Registry::new().and_family(suite.family);
     let (mut generators, mut groups) = (BTreeMap::new(), BTreeMap::new());
