@@ -25,10 +25,11 @@ fn grid_width(node_count: u32) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::effort;
 
     #[test]
     fn any_two_quorums_intersect_and_each_contains_its_node() {
-        for node_count in 1..120 {
+        for node_count in 1..effort(40, 120) {
             let quorums: Vec<Vec<NodeId>> = (0..node_count).map(|node| row_and_column(NodeId(node), node_count)).collect();
             for (node, first) in (0..).map(NodeId).zip(&quorums) {
                 assert!(first.contains(&node), "{node} is not in its own quorum ({node_count} nodes)");

@@ -76,6 +76,7 @@ mod tests {
     use super::*;
     use crate::coordinator::market::clear;
     use crate::streams::stream;
+    use quorate_effort::effort;
 
     fn holders(values: &[UnitValues], shares: &[Share]) -> Vec<Holder> {
         (0..).zip(values).zip(shares).map(|((node, &values), &share)| Holder { node: NodeId(node), values, share }).collect()
@@ -121,7 +122,7 @@ mod tests {
     #[test]
     fn the_market_is_always_efficient_and_envy_free_up_to_one_unit() {
         for (count_max, supply_max, value_max) in [(4, 5, 3), (6, 8, 9), (40, 60, 9), (10, 30, 1_000)] {
-            for seed in 0..1_000 {
+            for seed in 0..effort(100, 1_000) {
                 let (values, supply) = random_case(seed, count_max, supply_max, value_max);
                 let allocation = clear(&values, supply, true);
                 let holders = holders(&values, &allocation.shares);

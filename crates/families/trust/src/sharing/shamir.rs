@@ -51,6 +51,7 @@ pub(super) fn interpolate(points: &[(u8, Vec<u8>)], length: usize) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::sample;
 
     #[test]
     fn the_field_is_that_of_aes() {
@@ -61,7 +62,7 @@ mod tests {
     /// Enumerates the coefficient of 2-of-3 sharing over one byte.
     #[test]
     fn two_shares_give_the_secret_and_one_share_excludes_none() {
-        for (secret, x) in (0..=255).flat_map(|secret| (1..=3).map(move |x| (secret, x))) {
+        for (secret, x) in sample(15, 0..=255).into_iter().flat_map(|secret| (1..=3).map(move |x| (secret, x))) {
             let mut is_possible = [false; 256];
             for slope in 0..=255 {
                 let points = [x, x % 3 + 1].map(|x| (x, evaluate(&[vec![secret], vec![slope]], x)));

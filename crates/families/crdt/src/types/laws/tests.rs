@@ -5,13 +5,46 @@ pub(in super::super) use super::checker::differing_pieces;
 pub(in super::super) use super::choices::random_choices;
 use super::orders::topological_orders;
 use super::*;
+use quorate_effort::{effort, is_thorough};
 
 pub(in super::super) const ADD_REMOVE: [RequestKind; 2] = [RequestKind::Add, RequestKind::Remove];
 
-/// Tests all laws, and returns those that do not hold. Asserts that every other law was tried more than 1,000 times.
-fn broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind]) -> Vec<Law> {
-    let mut laws = test_laws(&T::default(), config, kinds, |request, _| format!("{request:?}"));
-    assert!(laws.iter().all(|law| law.tried > 1_000 || !law.holds), "{laws:?}");
+/// Like [`test_laws`], but on the simplest history and 50 random ones. Tries more until `broken_count` required laws are broken.
+fn test_laws_briefly<T: Crdt>(
+    initial: &T,
+    config: &CrdtConfig,
+    kinds: &[RequestKind],
+    describe: DescribeOperation<T>,
+    broken_count: usize,
+) -> Vec<Law> {
+    let untested_law =
+        |(name, summary)| Law { name, summary, required: true, holds: true, tried: 0, histories: 0, counterexample: None };
+    let mut laws = Vec::from(LAWS.map(untested_law));
+    for optional in [OperationsInAnyOrder, ApplyIdempotent] {
+        laws[optional as usize].required = false;
+    }
+    for number in 0..5_000 {
+        let mut choose = random_choices(SEED, number.into());
+        let operation_count = 1 + number % LONG_HISTORY_LENGTH_MAX;
+        let spec = HistorySpec { kinds, replica_count: 3, operation_count, has_skewed_clocks: number % 2 == 1 };
+        let history = History::generate(initial, config, spec, &mut |bound| if number == 0 { 0 } else { choose(bound) });
+        LawChecker { history: &history, describe_operation: describe, laws: &mut laws }.test_all_laws(&mut choose);
+        if number >= 50 && laws.iter().filter(|law| law.required && !law.holds).count() >= broken_count {
+            break;
+        }
+    }
+    laws
+}
+
+/// Tests all laws, and returns those that do not hold. Asserts that every other law was tried many times.
+fn broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind], expected_count: usize) -> Vec<Law> {
+    let describe: DescribeOperation<T> = |request, _| format!("{request:?}");
+    let mut laws = if is_thorough() {
+        test_laws(&T::default(), config, kinds, describe)
+    } else {
+        test_laws_briefly(&T::default(), config, kinds, describe, expected_count)
+    };
+    assert!(laws.iter().all(|law| law.tried > effort(30, 1_000) || !law.holds), "{laws:?}");
     laws.retain(|law| !law.holds);
     laws
 }
@@ -30,14 +63,14 @@ pub(in super::super) fn assert_mistake_breaks<T: Crdt + Default>(mistake: Mistak
 
 #[track_caller]
 fn assert_broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind], expected: &[&str]) {
-    let broken = broken_laws::<T>(config, kinds);
+    let broken = broken_laws::<T>(config, kinds, expected.len());
     let names: Vec<&str> = broken.iter().filter(|law| law.required).map(|law| law.name).collect();
     assert_eq!(names, expected, "{broken:#?}");
 }
 
 #[test]
 fn the_counter_obeys_the_crdt_laws_but_its_operations_are_not_idempotent() {
-    let broken = broken_laws::<PnCounter>(&CrdtConfig::default(), &ADD_REMOVE);
+    let broken = broken_laws::<PnCounter>(&CrdtConfig::default(), &ADD_REMOVE, 0);
     let [broken] = &broken[..] else { panic!("expected exactly one broken law") };
     assert_eq!((broken.name, broken.required), (LAWS[ApplyIdempotent as usize].0, false));
     let counterexample = broken.counterexample.as_deref().expect("every broken law has a counterexample");

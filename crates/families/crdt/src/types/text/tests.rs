@@ -4,6 +4,7 @@
 use super::*;
 use crate::types::laws::tests::{differing_pieces, random_choices};
 use crate::types::{Mistake, Origin, TextEdit, TextOrder};
+use quorate_effort::effort;
 use quorate_engine::{NodeId, Wire};
 
 const TEXT_ORDERS: [TextOrder; 2] = [TextOrder::Rga, TextOrder::Fugue];
@@ -154,7 +155,7 @@ fn assert_same(a: &Text, b: &Text, case: &str) {
 
 #[test]
 fn all_replication_styles_match_the_oracle() {
-    for (order, seed) in TEXT_ORDERS.into_iter().flat_map(|order| (0..150).map(move |seed| (order, seed))) {
+    for (order, seed) in TEXT_ORDERS.into_iter().flat_map(|order| (0..effort(4, 150)).map(move |seed| (order, seed))) {
         let config = &config_ordered_by(order);
         let mut session = EditingSession::random(config.clone(), seed);
         let case = format!("{order:?}, seed {seed}");
