@@ -9,6 +9,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::{RunDescription, SharedContent, erased};
+use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, ToNode, fault_at, single_node, verdict, write_at};
 use std::collections::BTreeSet;
 
@@ -109,7 +110,7 @@ fn liar(probability: f64) -> Fault {
 
 /// What node 0 sends while it falsifies every message, and the descriptions of its lies.
 fn tell_lies(is_bold: bool) -> (Vec<Received>, BTreeSet<String>) {
-    let plain = Setup::plain(1, 3, 20 * SECOND, Distribution::Constant { ns: MILLISECOND });
+    let plain = Setup::plain(1, 3, effort(4, 20) * SECOND, Distribution::Constant { ns: MILLISECOND });
     let mut description = RunDescription::from(&Setup { faults: vec![fault_at(0, liar(1.0))], ..plain });
     description.has_bold_lies = is_bold;
     let job = erased::ErasedJob::new::<Node>(description, &(), Vec::new().into());
@@ -183,7 +184,7 @@ fn a_replica_that_accepts_a_falsified_proof_is_caught() {
             let job = quorate::registry::Job { variant, ..quorate_testkit::script::job(&setup, &options, &workload) };
             verdict(&(protocol.run)(&job).expect("the job must be valid"), "valid-proofs").starts_with("violation")
         };
-        assert!(!(1..=5).any(|seed| is_caught("right", seed)), "{}", protocol.name);
+        assert!(!(1..=effort(1, 5)).any(|seed| is_caught("right", seed)), "{}", protocol.name);
         assert!((1..=30).any(|seed| is_caught(variant, seed)), "{}", protocol.name);
     }
 }

@@ -6,6 +6,7 @@ use quorate_engine::fault::Fault;
 use quorate_engine::setup::{ClockGroup, Setup};
 use quorate_harness::options::Value::{Choice, Integer};
 use quorate_harness::registry::Report;
+use quorate_testkit::effort;
 use quorate_testkit::script::*;
 use quorate_testkit::worlds::World;
 
@@ -35,7 +36,7 @@ fn each_clock_stamps_a_message_and_its_answer() {
 
 #[test]
 fn vectors_order_exactly_the_events_that_a_chain_connects() {
-    for seed in 0..50 {
+    for seed in 0..effort(7, 50) {
         let events: Vec<_> = (0..20).map(|index| (3 * index, ((index * index + seed) % 7 % 5) as u32)).collect();
         let report = run(&[("clock", Choice("vector"))], &World::FaultFree.setup(seed), &events);
         // The causal past of each event, as one bit per event.
@@ -66,15 +67,18 @@ fn a_hybrid_clock_accepts_exactly_max_offset() {
 
 #[test]
 fn normal_errors_invert_the_predicted_share() {
-    const RUNS: f64 = 4_000.0;
+    let run_count: f64 = effort(200.0, 4_000.0);
     let clocks = ClockGroup::of_all(2, Spread::Normal(0.0, 3.0 * MS as f64), Spread::ZERO);
     for gap_ms in [1, 3, 6] {
-        let inverted = (0..RUNS as u64).map(|seed| {
+        let inverted = (0..run_count as u64).map(|seed| {
             let setup = Setup { seed, clocks: clocks.clone(), ..with_offsets(&[0, 0], 1) };
             metric(&run(&[("clock", Choice("physical"))], &setup, &[(100, 0), (100 + gap_ms, 1)]), "timestamp.inverted")
         });
-        let (share, expected) = (inverted.sum::<f64>() / RUNS, libm::erfc(gap_ms as f64 / 6.0) / 2.0);
-        assert!((share - expected).abs() < 4.9 * (expected * (1.0 - expected) / RUNS).sqrt(), "{share} instead of {expected}");
+        let (share, expected) = (inverted.sum::<f64>() / run_count, libm::erfc(gap_ms as f64 / 6.0) / 2.0);
+        assert!(
+            (share - expected).abs() < 4.9 * (expected * (1.0 - expected) / run_count).sqrt(),
+            "{share} instead of {expected}"
+        );
     }
 }
 

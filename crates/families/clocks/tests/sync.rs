@@ -6,6 +6,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::options::Value::{Choice, Integer};
 use quorate_harness::registry::{JobError, Report};
+use quorate_testkit::sample;
 use quorate_testkit::script::*;
 
 fn run(options: &Overrides, setup: &Setup) -> Report {
@@ -19,7 +20,7 @@ fn drifting(ppm: i64, duration_sec: u64) -> Setup {
 /// Each server's interval reaches 10 ms to both sides of its offset. The oracle tries every whole millisecond.
 #[test]
 fn selection_matches_a_count_of_the_intervals_at_each_point() {
-    for code in 0..4i64.pow(5) {
+    for code in sample(75, 0..4i64.pow(5)) {
         let servers: Vec<i64> = (0..5).map(|server| [0, 7, 22, -30][(code >> (2 * server) & 3) as usize]).collect();
         let votes = |point: &i64| servers.iter().filter(|offset| (*offset - point).abs() <= 10).count();
         let possible: Vec<i64> = (-50..=50).filter(|point| votes(point) >= 3).collect();

@@ -8,6 +8,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, Network, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_harness::options::Value;
+use quorate_testkit::effort;
 use quorate_testkit::script::{Key, ToNode, job, write_at};
 
 const PROTOCOL: &str = "three-phase-commit";
@@ -41,6 +42,7 @@ fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
 const SHORTEST_VIOLATION_STEPS: u32 = 12;
 
 #[test]
+#[ignore = "slow: no shallower search reaches the violation"]
 fn without_quorums_late_messages_violate_atomicity() {
     let result = explore_transaction("skeen", SHORTEST_VIOLATION_STEPS + 1);
     let (violation, path) = result.violation.expect("late messages must violate atomicity");
@@ -49,7 +51,7 @@ fn without_quorums_late_messages_violate_atomicity() {
 
 #[test]
 fn with_quorums_no_short_schedule_violates_atomicity() {
-    let result = explore_transaction("quorum", SHORTEST_VIOLATION_STEPS + 1);
+    let result = explore_transaction("quorum", effort(8, SHORTEST_VIOLATION_STEPS + 1));
     assert_eq!(result.violation, None);
     assert!(result.complete);
 }

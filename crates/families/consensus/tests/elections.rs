@@ -9,15 +9,19 @@ use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::{NodeSet, Time};
 use quorate_harness::options::Value;
 use quorate_harness::registry::{Job, ReportDetail};
+use quorate_testkit::effort;
 use quorate_testkit::script::{job, metric};
 
 const SERVER_COUNT: u32 = 5;
-/// The number of runs for each measurement.
-const RUN_COUNT: u64 = 1_000;
 /// 4.9 standard errors give a two-sided significance level of 1e-6.
 const TOLERANCE_STANDARD_ERRORS: f64 = 4.9;
 
-/// Runs [`RUN_COUNT`] Raft clusters, with election timeouts of 300 to 600 ms and `down_count` crashed servers. Returns the value
+/// The number of runs for each measurement.
+fn run_count() -> u64 {
+    effort(50, 1_000)
+}
+
+/// Runs [`run_count`] Raft clusters, with election timeouts of 300 to 600 ms and `down_count` crashed servers. Returns the value
 /// of `metric_name` in each run.
 fn measure(metric_name: &str, down_count: u32, latency: &Distribution) -> Vec<f64> {
     let mut options = SUITE.options_with("raft", &[("pre-vote", Value::Flag(false))]);
@@ -25,7 +29,7 @@ fn measure(metric_name: &str, down_count: u32, latency: &Distribution) -> Vec<f6
         options.set(name, Value::Duration(duration_ms * MILLISECOND));
     }
     let run = |seed| {
-        let mut setup = Setup::plain(seed, SERVER_COUNT, 10 * SECOND, latency.clone());
+        let mut setup = Setup::plain(seed, SERVER_COUNT, effort(3, 10) * SECOND, latency.clone());
         if down_count > 0 {
             let crash = Fault::Crash(NodeSet::range(SERVER_COUNT - down_count, SERVER_COUNT), UnsyncedTail::Lost);
             setup.faults = vec![ScheduledFault::new(Time::ZERO, crash)];
@@ -33,7 +37,7 @@ fn measure(metric_name: &str, down_count: u32, latency: &Distribution) -> Vec<f6
         let job = Job { keep: ReportDetail::Metrics, ..job(&setup, &options, &[]) };
         metric(&(SUITE.protocol_named("raft").run)(&job).expect("the job must be valid"), metric_name)
     };
-    (0..RUN_COUNT).map(run).collect()
+    (0..run_count()).map(run).collect()
 }
 
 fn mean(values: &[f64]) -> f64 {
@@ -53,7 +57,7 @@ fn mean_election_time_matches_the_thesis() {
         let times = measure("raft.election_time", down_count, &latency);
         let mean = mean(&times);
         let variance = times.iter().map(|time| (time - mean) * (time - mean)).sum::<f64>() / (times.len() - 1) as f64;
-        let standard_error = (variance / RUN_COUNT as f64).sqrt();
+        let standard_error = (variance / run_count() as f64).sqrt();
         assert_close(&format!("seconds until there is a leader, {down_count} down"), mean, expected_sec, standard_error);
     }
 }
@@ -62,7 +66,7 @@ fn mean_election_time_matches_the_thesis() {
 fn split_vote_rate_matches_the_formula() {
     for (down_count, latency_ms, expected_rate) in [(1, 30, 0.0523), (1, 60, 0.1808), (2, 60, 0.488)] {
         let rate = mean(&measure("raft.split_votes", down_count, &Distribution::Constant { ns: latency_ms * MILLISECOND }));
-        let standard_error = (expected_rate * (1.0 - expected_rate) / RUN_COUNT as f64).sqrt();
+        let standard_error = (expected_rate * (1.0 - expected_rate) / run_count() as f64).sqrt();
         let quantity = format!("share of first terms without a leader, {down_count} down, {latency_ms} ms");
         assert_close(&quantity, rate, expected_rate, standard_error);
     }

@@ -9,6 +9,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
 use quorate_harness::options::Value;
 use quorate_harness::registry::{ClientOperation, Report};
+use quorate_testkit::effort;
 use quorate_testkit::script::*;
 
 /// Runs three nodes. Node 2 starts out down, and `disk_fault` damages the disk of node 1. Nodes 0 and 1 then crash. Node 1
@@ -32,7 +33,9 @@ fn an_acceptor_that_lost_its_promises_does_not_vote() {
     for (protocol, disk_fault) in
         ["paxos", "multi-paxos"].into_iter().flat_map(|name| disk_faults.iter().map(move |fault| (name, fault)))
     {
-        for (extra_restarts, seed) in (0..3).flat_map(|extra_restarts| (1..=10).map(move |seed| (extra_restarts, seed))) {
+        for (extra_restarts, seed) in
+            (0..3).flat_map(|extra_restarts| (1..=effort(2, 10)).map(move |seed| (extra_restarts, seed)))
+        {
             let report = run_with_damaged_disk(protocol, seed, disk_fault, extra_restarts);
             let case = format!("{protocol}, {disk_fault:?}, {extra_restarts} extra restarts, seed {seed}");
             // The run cannot converge, because the only node that still holds the acknowledged writes is down.

@@ -1,16 +1,17 @@
 //! Measures how many synchronous rounds gossip needs to spread an update to all nodes, when each node contacts one peer per
 //! round. This is the model of Pittel (1987), Frieze and Grimmett (1985) and Karp et al. (2000). The expected values come from
-//! independent simulations of that model. Each test averages 400 runs and allows ±0.15 rounds.
+//! independent simulations of that model. At the full size, each test averages 400 runs and allows ±0.15 rounds.
 
 use crate::SUITE;
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_harness::options::Value;
 use quorate_harness::registry::Report;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, write_at};
+use quorate_testkit::{effort, sample};
 
-/// The number of runs for each mean.
+/// The number of runs for each mean at the full size.
 const RUN_COUNT: u64 = 400;
-/// The maximum deviation from the expected mean.
+/// The maximum deviation from the expected mean of [`RUN_COUNT`] runs.
 const TOLERANCE_ROUNDS: f64 = 0.15;
 
 /// Runs a protocol on a single update, which node 0 receives before the first round. Every message takes 1 ms.
@@ -42,28 +43,33 @@ fn assert_mean_rounds(node_count: u32, mode: &'static str, reply: &'static str, 
         assert_eq!(report.metrics, [("gossip.rounds", rounds)], "the gossip.rounds metric differs from convergence.rounds");
         rounds
     };
-    let mean = (0..RUN_COUNT).map(count_rounds).sum::<f64>() / RUN_COUNT as f64;
-    let summary = format!("{mode}, {reply}, {node_count} nodes: {mean:.3} rounds, expected {expected} ± {TOLERANCE_ROUNDS}");
+    let run_count = effort(4, RUN_COUNT);
+    let tolerance = TOLERANCE_ROUNDS * (RUN_COUNT as f64 / run_count as f64).sqrt();
+    let mean = (0..run_count).map(count_rounds).sum::<f64>() / run_count as f64;
+    let summary = format!("{mode}, {reply}, {node_count} nodes: {mean:.3} rounds, expected {expected} ± {tolerance}");
     println!("{summary}");
-    assert!((mean - expected).abs() <= TOLERANCE_ROUNDS, "{summary}");
+    assert!((mean - expected).abs() <= tolerance, "{summary}");
 }
 
 #[test]
 fn push_takes_the_expected_number_of_rounds() {
-    assert_mean_rounds(256, "push", "round-start", 14.66);
-    assert_mean_rounds(1024, "push", "round-start", 18.09);
+    for (node_count, expected) in sample(1, [(256, 14.66), (1024, 18.09)]) {
+        assert_mean_rounds(node_count, "push", "round-start", expected);
+    }
 }
 
 #[test]
 fn push_pull_with_round_start_replies_takes_the_expected_number_of_rounds() {
-    assert_mean_rounds(256, "push-pull", "round-start", 7.64);
-    assert_mean_rounds(1024, "push-pull", "round-start", 9.17);
+    for (node_count, expected) in sample(1, [(256, 7.64), (1024, 9.17)]) {
+        assert_mean_rounds(node_count, "push-pull", "round-start", expected);
+    }
 }
 
 #[test]
 fn push_pull_with_live_replies_takes_the_expected_number_of_rounds() {
-    assert_mean_rounds(256, "push-pull", "live", 6.92);
-    assert_mean_rounds(1024, "push-pull", "live", 8.22);
+    for (node_count, expected) in sample(1, [(256, 6.92), (1024, 8.22)]) {
+        assert_mean_rounds(node_count, "push-pull", "live", expected);
+    }
 }
 
 /// The number of nodes without the update after each round. Replies carry the state at the start of the round.
@@ -77,16 +83,16 @@ fn count_susceptible(node_count: u32, mode: &'static str, seed: u64) -> Vec<f64>
 /// susceptible if it contacts another susceptible node. With push, a node stays susceptible if no updated node contacts it.
 #[test]
 fn the_tail_of_anti_entropy_follows_the_formulas() {
-    const NODE_COUNT: u32 = 1_000;
-    let peers = f64::from(NODE_COUNT - 1);
+    let node_count: u32 = effort(400, 1_000);
+    let peers = f64::from(node_count - 1);
     let after_pull = |susceptible: f64| susceptible * (susceptible - 1.0) / peers;
     let after_push =
-        |susceptible: f64| (0..NODE_COUNT - susceptible as u32).fold(susceptible, |remaining, _| remaining * (1.0 - 1.0 / peers));
+        |susceptible: f64| (0..node_count - susceptible as u32).fold(susceptible, |remaining, _| remaining * (1.0 - 1.0 / peers));
     for (mode, formula) in [("pull", &after_pull as &dyn Fn(f64) -> f64), ("push", &after_push)] {
         let (mut observed, mut expected) = (0.0, 0.0);
-        for counts in (0..100).map(|seed| count_susceptible(NODE_COUNT, mode, seed)) {
+        for counts in (0..effort(1, 100)).map(|seed| count_susceptible(node_count, mode, seed)) {
             // The tail consists of the rounds that start with at most half of the nodes susceptible.
-            for pair in counts.windows(2).filter(|pair| pair[0] <= f64::from(NODE_COUNT) / 2.0) {
+            for pair in counts.windows(2).filter(|pair| pair[0] <= f64::from(node_count) / 2.0) {
                 observed += pair[1];
                 expected += formula(pair[0]);
             }

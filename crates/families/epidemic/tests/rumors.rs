@@ -8,6 +8,7 @@ use quorate_engine::outcome::StopReason;
 use quorate_engine::setup::StopCondition;
 use quorate_harness::options::Value;
 use quorate_harness::registry::Report;
+use quorate_testkit::effort;
 use quorate_testkit::script::{Overrides, assert_passed, metric, sent_count};
 
 /// Spreads one rumor among `node_count` nodes, and asserts that all checks pass.
@@ -40,7 +41,7 @@ fn k(k: u64) -> (&'static str, Value) {
 
 #[test]
 fn message_counts_match_the_removal_rules() {
-    for (node_count, k_value, seed) in (0..120).map(|seed| (2 + seed as u32 * 7 % 60, 1 + seed % 5, seed)) {
+    for (node_count, k_value, seed) in (0..effort(15, 120)).map(|seed| (2 + seed as u32 * 7 % 60, 1 + seed % 5, seed)) {
         let case = format!("{node_count} nodes, k = {k_value}, seed {seed}");
         // Without feedback ("blind"), every node that hears the rumor sends it exactly k times.
         let blind = spread_rumor(node_count, seed, 200, &[WITHOUT_FEEDBACK, k(k_value)]);
@@ -92,26 +93,31 @@ fn assert_means(options: &Overrides, duration_sec: u64, run_count: u64, expected
 #[test]
 fn push_with_feedback_and_a_counter_matches_table_1() {
     let means_for_k_1 = [("rumor.residue", 0.174, 0.016), ("rumor.traffic", 1.745, 0.036), ("rumor.t_last", 16.84, 1.2)];
-    assert_means(&[k(1)], 200, 200, &means_for_k_1);
+    assert_means(&[k(1)], 200, effort(1, 200), &means_for_k_1);
     let means_for_k_2 = [("rumor.residue", 0.037, 0.007), ("rumor.traffic", 3.299, 0.033), ("rumor.t_last", 16.96, 1.2)];
-    assert_means(&[k(2)], 200, 100, &means_for_k_2);
+    assert_means(&[k(2)], 200, effort(1, 100), &means_for_k_2);
 }
 
 #[test]
 fn feedback_on_arrival_without_counter_reset_matches_the_closed_form() {
     // For n → ∞, the residue s satisfies s = e^(-(k+1)(1-s)).
-    assert_means(&[FEEDBACK_ON_ARRIVAL, WITHOUT_COUNTER_RESET, k(1)], 200, 200, &[("rumor.residue", 0.2032, 0.017)]);
-    assert_means(&[FEEDBACK_ON_ARRIVAL, WITHOUT_COUNTER_RESET, k(2)], 200, 100, &[("rumor.residue", 0.0595, 0.009)]);
+    assert_means(&[FEEDBACK_ON_ARRIVAL, WITHOUT_COUNTER_RESET, k(1)], 200, effort(1, 200), &[("rumor.residue", 0.2032, 0.017)]);
+    assert_means(&[FEEDBACK_ON_ARRIVAL, WITHOUT_COUNTER_RESET, k(2)], 200, effort(1, 100), &[("rumor.residue", 0.0595, 0.009)]);
 }
 
 #[test]
 fn blind_push_with_a_coin_matches_the_closed_form() {
     // For n → ∞, the residue s and the traffic m satisfy s = e^(-k(1-s)) and m = k(1-s).
     let expected_means = [("rumor.residue", 0.0595, 0.01), ("rumor.traffic", 2.82, 0.1)];
-    assert_means(&[WITHOUT_FEEDBACK, REMOVAL_BY_COIN, k(3)], 200, 200, &expected_means);
+    assert_means(&[WITHOUT_FEEDBACK, REMOVAL_BY_COIN, k(3)], 200, effort(1, 200), &expected_means);
 }
 
 #[test]
 fn pull_with_feedback_and_a_counter_matches_table_3() {
-    assert_means(&[MODE_PULL, k(1)], 45, 40, &[("rumor.residue", 0.0316, 0.0062), ("rumor.traffic", 2.699, 0.031)]);
+    assert_means(
+        &[MODE_PULL, k(1)],
+        effort(25, 45),
+        effort(1, 40),
+        &[("rumor.residue", 0.0316, 0.0062), ("rumor.traffic", 2.699, 0.031)],
+    );
 }

@@ -8,6 +8,7 @@ use quorate_engine::time::SECOND;
 use quorate_harness::hosted::intern;
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Report, ReportDetail};
+use quorate_testkit::effort;
 use quorate_testkit::script::{
     FaultFree, Key, ToNode, assert_no_violation, crash_at, fault_at, job, metric, restart_at, single_node, write_at,
 };
@@ -74,12 +75,13 @@ fn producers(report: &Report) -> String {
 
 #[test]
 fn attacks_on_proof_of_work_match_their_closed_forms() {
+    let block_count = effort(2_500, 40_000);
     for (attack, name, expected, tolerance) in
         [("double-spend", "ledger.double_spend_rate", 0.432, 0.075), ("selfish", "chain.attacker_share", 0.273, 0.025)]
     {
         let settings = [choice("attack", attack), float("attacker-share", 0.3), integer("confirmations", 2), DIRECT];
-        let report = run("proof-of-work", &settings, &setup(2, 40_000 * 600));
-        assert_near(&report, name, expected, tolerance);
+        let report = run("proof-of-work", &settings, &setup(2, block_count * 600));
+        assert_near(&report, name, expected, tolerance * (40_000.0 / block_count as f64).sqrt());
         assert!(evidence(&report, "common-prefix").starts_with("violated"), "{attack}");
     }
 }
@@ -144,7 +146,8 @@ fn conflicting_final_blocks_convict_and_slash_the_liar() {
     let faults = vec![twins, cut(0, 1), cut(1, 0), fault_at(400_000, Fault::Heal(0)), fault_at(400_000, Fault::Heal(1))];
     let settings = with_stakes(&[3, 3, 4], &[integer("slots-per-epoch", 3), DIRECT]);
     let reports = (0..30).map(|seed| run("proof-of-stake", &settings, &Setup { seed, faults: faults.clone(), ..setup(3, 900) }));
-    let conflicts: Vec<Report> = reports.filter(|report| !evidence(report, "common-prefix").is_empty()).collect();
+    let conflicts: Vec<Report> =
+        reports.filter(|report| !evidence(report, "common-prefix").is_empty()).take(effort(1, usize::MAX)).collect();
     assert!(!conflicts.is_empty());
     for report in &conflicts {
         assert!(evidence(report, "common-prefix").ends_with("convict {n2}, with a stake of 4 of 10"));
@@ -164,9 +167,11 @@ fn wrong_miners_are_refused() {
 /// In balance, a new block removes one tip on average, so half of the tips are approved by blocks that are still in work.
 #[test]
 fn a_tangle_has_twice_as_many_tips_as_blocks_in_work() {
-    let report = run("tangle", &[float("issue-rate", 500.0)], &setup(2, 20));
-    assert_near(&report, "tangle.tips", 2.0 * 500.0 * 0.1, 8.0);
-    assert_near(&report, "tangle.approval_time", 0.2, 0.01);
+    let duration_sec = effort(4, 20);
+    let error_scale = (20.0 / duration_sec as f64).sqrt();
+    let report = run("tangle", &[float("issue-rate", 500.0)], &setup(2, duration_sec));
+    assert_near(&report, "tangle.tips", 2.0 * 500.0 * 0.1, 8.0 * error_scale);
+    assert_near(&report, "tangle.approval_time", 0.2, 0.01 * error_scale);
 }
 
 #[test]

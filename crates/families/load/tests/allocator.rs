@@ -2,12 +2,20 @@
 
 use crate::SUITE;
 use quorate_harness::options::Value;
+use quorate_testkit::effort;
 use quorate_testkit::script::*;
 
-/// Runs 200 rounds, of which the last 100 count. `tables` has the paths and values of options.
+/// The number of rounds that count. As many rounds of warm-up precede them.
+fn round_count() -> u64 {
+    effort(10, 100)
+}
+
+/// `tables` has the paths and values of options.
 #[track_caller]
 fn check(choice: (&'static str, &'static str), node_count: u32, tables: &[(&'static str, u64)], expected: &[(&str, f64)]) {
-    let overrides = [(choice.0, Value::Choice(choice.1)), ("warm-up-rounds", Value::Integer(100))];
+    // The market needs more rounds to converge.
+    let round_count = if choice.1 == "market" { 100 } else { round_count() };
+    let overrides = [(choice.0, Value::Choice(choice.1)), ("warm-up-rounds", Value::Integer(round_count))];
     let mut options = SUITE.options_with("allocator", &overrides);
     for (path, value) in tables {
         if !options.is_in_table(path) {
@@ -15,7 +23,7 @@ fn check(choice: (&'static str, &'static str), node_count: u32, tables: &[(&'sta
         }
         options.set(path, Value::Integer(*value));
     }
-    let setup = FaultFree { seed: 1, node_count, duration_sec: 200, latency_ms: 1 }.setup();
+    let setup = FaultFree { seed: 1, node_count, duration_sec: 2 * round_count, latency_ms: 1 }.setup();
     let report = (SUITE.protocol_named("allocator").run)(&job(&setup, &options, &[])).expect("the job must be valid");
     assert_no_violation(&report);
     for (name, value) in expected {
@@ -53,8 +61,8 @@ fn an_indivisible_item_is_envied_or_wasted() {
     let names = ["allocation.utilisation", "allocation.envy", "allocation.starvation", "allocation.jain", "tenant.oscillation"];
     let cases: [(_, &[f64]); 3] = [
         ("max-min", &[1.0, 0.5, 1.0, 1.0, 1.0]),
-        ("priority", &[1.0, 0.5, 100.0, 0.5, 0.0]),
-        ("equal-split", &[0.0, 0.0, 100.0]),
+        ("priority", &[1.0, 0.5, round_count() as f64, 0.5, 0.0]),
+        ("equal-split", &[0.0, 0.0, round_count() as f64]),
     ];
     for (sharing, values) in cases {
         check(("sharing", sharing), 4, &tables, &names.into_iter().zip(values.iter().copied()).collect::<Vec<_>>());

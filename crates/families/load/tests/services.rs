@@ -6,6 +6,7 @@ use quorate_lab::expect::RunResults;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, check_with_protocol, run_seed};
 use quorate_lab::text::{Files, Override, Source, parse_with, risky_options, with_defaults};
+use quorate_testkit::{effort, sample};
 use std::ops::RangeInclusive;
 
 /// Twelve requests, 10 ms apart, for a server that takes no time. A round trip takes 2 ms.
@@ -79,9 +80,11 @@ fn the_replies_of_a_byzantine_server_raise_no_false_alarm() {
 
 #[test]
 fn jitter_has_its_mean() {
+    let count = effort(200, 1_000);
+    let tolerance = 0.1 * (1_000.0 / f64::from(count)).sqrt();
     for (jitter, mean) in [("full", 0.5), ("equal", 0.75), ("proportional", 1.0), ("decorrelated", 2.0)] {
-        let changes = format!("@server.failure-rate=1 workload.reads.count=1000 >attempts=2 >backoff=1s >jitter={jitter}");
-        check_range(PAIR, &changes, "op.latency", 0.9 * mean..=1.1 * mean);
+        let changes = format!("@server.failure-rate=1 workload.reads.count={count} >attempts=2 >backoff=1s >jitter={jitter}");
+        check_range(PAIR, &changes, "op.latency", (1.0 - tolerance) * mean..=(1.0 + tolerance) * mean);
     }
 }
 
@@ -169,10 +172,12 @@ fn a_failure_sends_the_next_hedge_at_once() {
 
 #[test]
 fn retries_avoid_the_chosen_replicas_and_follow_the_chosen_failures() {
-    let common = "workload.reads.count=2000 >balancer=random @server.replicas=3 @server.group.bad={replicas=2,failure-rate=1}";
+    let count = effort(400, 2_000);
+    let tolerance = 0.05 * (2_000.0 / f64::from(count)).sqrt();
+    let common = ">balancer=random @server.replicas=3 @server.group.bad={replicas=2,failure-rate=1}";
     for (avoids, expected) in [("none", 19.0 / 27.0), ("previous", 5.0 / 6.0), ("tried", 1.0)] {
-        let changes = format!("{common} >attempts=3 >retry-avoids={avoids}");
-        check_range(PAIR, &changes, "availability", expected - 0.05..=expected + 0.05);
+        let changes = format!("workload.reads.count={count} {common} >attempts=3 >retry-avoids={avoids}");
+        check_range(PAIR, &changes, "availability", expected - tolerance..=expected + tolerance);
     }
     let cases = [
         ("@server.service-time=1s", "service.requests", 24.0),
@@ -226,7 +231,7 @@ fn sweeps_eject_by_success_rate_and_failure_percentage() {
         (">failure-percentage-threshold=85", "ops.refused", 200.0),
         (">failure-percentage-threshold=85 >minimum-hosts=6", "ops.refused", 300.0),
     ];
-    check(PAIR, common, &cases);
+    check(PAIR, common, &sample(2, cases));
 }
 
 #[test]
@@ -259,8 +264,10 @@ fn a_draining_replica_finishes_its_calls_and_takes_no_others() {
     ];
     let common = "@server={replicas=2,workers=12,service-time='100ms',connections=true,drain-replicas=1}";
     check(PAIR, common, &cases);
-    check_range(&scenario("-rolling"), "", "availability", 1.0..=1.0);
-    check_range(&scenario("-rolling"), "parameters.drain=0s", "ops.refused", 10.0..=35.0);
+    // The small size ends after the first of four restarts.
+    let (load, share) = effort(("workload.clients[0].at=3s workload.clients[0].until=8s", 0.25), ("", 1.0));
+    check_range(&scenario("-rolling"), load, "availability", 1.0..=1.0);
+    check_range(&scenario("-rolling"), &format!("{load} parameters.drain=0s"), "ops.refused", 10.0 * share..=35.0 * share);
 }
 
 #[test]
@@ -273,7 +280,7 @@ fn a_breaker_stops_a_cascade_and_scaling_ends_shedding() {
 
 #[test]
 fn recovery_is_judged() {
-    for (changes, expected) in [
+    let cases = [
         ("", "violation"),
         ("@server.queue=lifo", "ok"),
         ("@server.queue=lifo @server.failure-rate=0.5", "ok"),
@@ -288,18 +295,19 @@ fn recovery_is_judged() {
         ("faults=[{at='5s',partition={groups=[0,1]}}]", "not-judged"),
         ("faults=[] @server.group.slow={slowdown=9,at='2s',until='9s'}", "violation"),
         ("faults=[] workload.clients=[{rate='load/1s'},{rate='99/s',at='3s',until='9s'}]", "violation"),
-    ] {
+    ];
+    for (changes, expected) in effort(&cases[..2], &cases) {
         let text = scenario("-overload").replace("\"10s + outage", "\"20s + outage");
         let plan = load(&text, &format!("parameters.capacity=60 parameters.load=36 {changes}")).unwrap();
         let checks = run_seed(&plan, 1, Verify::IfExpected).unwrap().checks;
         let verdict = &checks.iter().find(|check| check.name == "recovers").unwrap().verdict;
-        assert_eq!(verdict.name(), expected, "{changes}: {}", verdict.evidence());
+        assert_eq!(verdict.name(), *expected, "{changes}: {}", verdict.evidence());
     }
 }
 
 #[test]
 fn copies_of_a_scenario_keep_its_tables() {
-    for suffix in ["", "-backoff", "-swarm"] {
+    for suffix in sample(1, ["", "-backoff", "-swarm"]) {
         let plan = load(&scenario(suffix), "").unwrap();
         let text = scenario(suffix);
         let shown = with_defaults(&plan, &Source { name: "test".to_string(), bytes: text.as_bytes() }, &[]).unwrap();

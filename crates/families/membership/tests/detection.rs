@@ -6,6 +6,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_harness::options::Value;
 use quorate_harness::registry::{JobError, Report};
+use quorate_testkit::effort;
 use quorate_testkit::script::*;
 
 const DETECTORS: [&str; 2] = ["heartbeat-detector", "swim"];
@@ -83,7 +84,7 @@ fn lifeguard_spares_the_peers_of_a_member_that_hears_late() {
     let mut faults: Vec<_> = links.flat_map(|link| link.delay_messages(8 * SECOND)).collect();
     faults.sort_by_key(|fault| fault.at);
     let [with, without] = [true, false].map(|is_on| {
-        let reports = (0..10).map(|seed| run_minute("swim", &[("lifeguard", Value::Flag(is_on))], seed, &faults));
+        let reports = (0..effort(2, 10)).map(|seed| run_minute("swim", &[("lifeguard", Value::Flag(is_on))], seed, &faults));
         reports.map(|report| metric(&report, "detection.false_convictions")).sum::<f64>()
     });
     assert!(2.0 * with < without, "{with} false convictions with Lifeguard, {without} without");

@@ -7,27 +7,36 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::Value;
 use quorate_harness::registry::Report;
+use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_passed, fault_at, metric, read_at, verdict};
 
-/// Ends with 2,000 lookups.
+fn lookup_count() -> u32 {
+    effort(100, 2_000)
+}
+
+/// Ends with [`lookup_count`] lookups.
 fn run(protocol: &str, options: &Overrides, node_count: u32, duration_sec: u64, faults: Vec<ScheduledFault>) -> Report {
     let setup = Setup { faults, ..FaultFree { seed: 1, node_count, duration_sec, latency_ms: 2 }.setup() };
-    let lookups: Vec<_> = (0..2_000).map(|key| read_at(duration_sec * 1_000 - 500, ToNode(key % node_count), Key(key))).collect();
+    let lookups: Vec<_> =
+        (0..lookup_count()).map(|key| read_at(duration_sec * 1_000 - 500, ToNode(key % node_count), Key(key))).collect();
     SUITE.run_protocol(protocol, options, &setup, &lookups)
 }
 
 #[test]
 fn each_doubling_adds_half_a_hop() {
+    let tolerance = 0.03 * (2_000.0 / f64::from(lookup_count())).sqrt();
     let idle = ("interval", Value::Duration(3_600 * SECOND));
     for (protocol, options) in [("chord", vec![idle.clone()]), ("kademlia", vec![idle, ("k", Value::Integer(1))])] {
-        let [small, large] = [7, 14].map(|bits| metric(&run(protocol, &options, 1 << bits, 1, Vec::new()), "lookup.hops"));
-        assert!(((large - small) / 7.0 - 0.5).abs() <= 0.03, "{protocol}: {small} and {large} hops");
+        let [small, large] =
+            effort([3, 10], [7, 14]).map(|bits| metric(&run(protocol, &options, 1 << bits, 1, Vec::new()), "lookup.hops"));
+        assert!(((large - small) / 7.0 - 0.5).abs() <= tolerance, "{protocol}: {small} and {large} hops");
     }
 }
 
 #[test]
 fn kademlia_needs_at_most_log_n_hops() {
-    assert!(metric(&run("kademlia", &[], 1 << 9, 1, Vec::new()), "lookup.hops_max") <= 9.0);
+    let bits = effort(7, 9);
+    assert!(metric(&run("kademlia", &[], 1 << bits, 1, Vec::new()), "lookup.hops_max") <= f64::from(bits));
 }
 
 #[test]

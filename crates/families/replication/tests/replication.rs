@@ -11,10 +11,10 @@ use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{Report, ScheduledOperation};
-use quorate_testkit::Suite;
 use quorate_testkit::conformance::assert_survives_byzantine_messages;
 use quorate_testkit::script::*;
 use quorate_testkit::worlds::{FAULTS_END, NODE_COUNT, World};
+use quorate_testkit::{Suite, effort};
 
 fn primary_backup_options(mode: &'static str, failover: &'static str) -> Values {
     SUITE.options_with("primary-backup", &[("mode", Value::Choice(mode)), ("failover", Value::Choice(failover))])
@@ -112,7 +112,8 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
         .chain([read_at(5_500, ToNode(0), Key(1)), read_at(8_500, ToNode(0), Key(1))])
         .collect();
     let (mut refusing_runs, mut truncated_runs) = (0, 0);
-    for seed in 0..200 {
+    let run_count = effort(60, 200);
+    for seed in 0..run_count {
         let mut setup = with_slow_disks(fault_free_setup(seed, 1), 2, 10);
         setup.faults = vec![
             fault_at(4_000, Fault::Corrupt(single_node(0), 1)),
@@ -137,7 +138,10 @@ fn a_register_with_a_damaged_log_refuses_all_requests() {
         }
     }
     println!("{refusing_runs} runs detected the damage, {truncated_runs} mistook it for a torn write");
-    assert!(refusing_runs > 150 && (1..50).contains(&truncated_runs), "{refusing_runs} refused, {truncated_runs} truncated");
+    assert!(
+        refusing_runs > run_count * 3 / 4 && (1..run_count / 4).contains(&truncated_runs),
+        "{refusing_runs} refused, {truncated_runs} truncated"
+    );
 }
 
 /// Like [`World::Crashes`], but with two replicas and a view server (node 2). Every two seconds one replica crashes, and its disk
@@ -177,7 +181,8 @@ fn primary_backup_survives_the_loss_of_either_disk() {
     // An eviction would leave the data on a single disk.
     let mut options = primary_backup_options("synchronous", "view-server");
     options.set("patience", Value::Duration(SECOND));
-    for seed in 0..300 {
+    let run_count = effort(6, 300);
+    for seed in 0..run_count as u64 {
         let setup = setup_with_failing_disks(seed);
         let mut workload = World::Crashes.workload(seed);
         workload.iter_mut().for_each(|operation| operation.to = NodeId(operation.to.0 % 2));
@@ -191,12 +196,16 @@ fn primary_backup_survives_the_loss_of_either_disk() {
         answered_read_count += final_reads.filter(|operation| operation.status == OperationStatus::Ok).count();
     }
     println!("{damage_count} disks damaged, {failover_count} failovers, {answered_read_count} reads answered at the end");
-    assert!(damage_count > 500 && failover_count > 300.0 && answered_read_count > 1_000);
+    assert!(
+        damage_count > 500 * run_count / 300
+            && failover_count > run_count as f64
+            && answered_read_count > 1_000 * run_count / 300
+    );
 }
 
 #[test]
 fn without_failover_the_backup_restores_the_primarys_log() {
-    for seed in 0..50 {
+    for seed in 0..effort(5, 50) {
         let mut setup = with_slow_disks(fault_free_setup(seed, 2), 2, 10);
         setup.faults = vec![
             fault_at(3_000, Fault::Wipe(single_node(0))),
@@ -318,11 +327,12 @@ fn with_busy_clients(setup: Setup) -> Setup {
 
 #[test]
 fn retried_operations_take_effect_once() {
+    let run_count = effort(2, 100);
     let primary_backup = |failover| SUITE.options_with("primary-backup", &[("failover", Value::Choice(failover))]);
     for (protocol, failover) in [("register", None), ("primary-backup", Some("none")), ("primary-backup", Some("view-server"))] {
         let options = failover.map_or_else(|| SUITE.options_with(protocol, &[]), primary_backup);
         let (mut retry_count, mut redirect_count, mut answered_count, mut late_answer_count) = (0u64, 0u64, 0, 0);
-        for seed in 0..100 {
+        for seed in 0..run_count {
             let setup = with_busy_clients(World::Crashes.setup(seed));
             let report = run(protocol, &setup, &options, &[]);
             assert_passed(&report, format_args!("{protocol} {failover:?} seed {seed}"));
@@ -330,13 +340,14 @@ fn retried_operations_take_effect_once() {
                 retry_count += u64::from(operation.retries());
                 redirect_count += u64::from(operation.redirects);
                 let is_ok = operation.status == OperationStatus::Ok;
-                answered_count += usize::from(is_ok);
-                late_answer_count += usize::from(is_ok && operation.invoked() > Some(Time(FAULTS_END + 4 * SECOND)));
+                answered_count += u64::from(is_ok);
+                late_answer_count += u64::from(is_ok && operation.invoked() > Some(Time(FAULTS_END + 4 * SECOND)));
             }
         }
         println!(
             "{protocol} {failover:?}: {answered_count} answered, {retry_count} retries, {redirect_count} redirects, {late_answer_count} after recovery"
         );
-        assert!(retry_count > 5_000 && redirect_count > 500 && answered_count > 20_000 && late_answer_count > 1_500);
+        assert!(retry_count > 50 * run_count && redirect_count > 5 * run_count);
+        assert!(answered_count > 200 * run_count && late_answer_count > 15 * run_count);
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::quorum_store::{load, verdict};
 use quorate_check::Verdict;
+use quorate_testkit::sample;
 
 #[test]
 fn each_invariant_catches_planted_mistakes() {
@@ -21,8 +22,8 @@ fn each_invariant_catches_planted_mistakes() {
         ("adaptive-store", "versions-true", "buffer-in-memory"),
         ("adaptive-store", "paths-kept", "withdraw-when-degraded strong-read-when-degraded"),
     ];
-    for (swarm, check, variants) in cases {
-        for variant in variants.split(' ') {
+    for (swarm, check, variants) in sample(3, cases) {
+        for variant in sample(1, variants.split(' ')) {
             let plan = load(&format!("stores/{swarm}-swarm"), &format!("variant={variant}")).unwrap();
             let is_caught = (1..=30).any(|seed| matches!(verdict(&plan, seed, check), Verdict::Violation(_)));
             assert!(is_caught, "{variant} does not violate {check} in {swarm}-swarm");

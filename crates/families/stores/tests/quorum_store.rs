@@ -7,6 +7,7 @@ use quorate_lab::expect::RunResults;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunReport, Verify, run_seed};
 use quorate_lab::text::{Files, Override, Source, parse_with};
+use quorate_testkit::effort;
 
 /// `changes` are separated by spaces, and each is as for `--set`. A leading dot stands for the protocol's options.
 pub(crate) fn load(scenario: &str, changes: &str) -> Result<Plan, String> {
@@ -37,7 +38,7 @@ fn metric(plan: &Plan, name: &str) -> f64 {
 
 #[test]
 fn reads_are_fresh_exactly_if_r_and_w_exceed_n() {
-    for (n, r, w) in (2..=4).flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
+    for (n, r, w) in (2..=effort(2, 4)).flat_map(|n| (1..=n).flat_map(move |r| (1..=n).map(move |w| (n, r, w)))) {
         let plan = example("-staleness", &format!("parameters.n={n} .r={r} .w={w} parameters.operations=300"));
         let verdict = verdict(&plan, 1, "fresh-reads");
         let is_refuted = unpromised_violation(&verdict).is_some_and(|text| text.contains("R + W <= N"));
@@ -260,19 +261,21 @@ fn metrics_match_runs_that_can_be_followed_by_hand() {
     }
 }
 
-/// Each bound is 4.9 standard errors, which is the level 1e-6, of about 4,000 first reads.
+/// Each bound is 4.9 standard errors, which is the level 1e-6, of the first reads. These are a quarter of the operations.
 #[test]
 fn the_values_of_reads_confirm_the_published_staleness_and_the_measured_t() {
-    let plan = example("-staleness", "parameters.operations=16000");
+    let count = effort(1_000, 16_000);
+    let error_scale = (16_000.0 / f64::from(count)).sqrt();
+    let plan = example("-staleness", &format!("parameters.operations={count}"));
     let report = run(&plan, 1);
     let at_once = report.metric("quorum.first_reads_fresh").unwrap();
-    assert!((at_once - 0.439).abs() < 0.039, "{at_once}");
+    assert!((at_once - 0.439).abs() < 0.039 * error_scale, "{at_once}");
     let t_us = report.metric("quorum.visibility_p99").unwrap() * 1e6;
     let later = metric(
-        &example("-staleness", &format!("parameters.operations=16000 parameters.t={t_us:.0}us")),
+        &example("-staleness", &format!("parameters.operations={count} parameters.t={t_us:.0}us")),
         "quorum.first_reads_fresh",
     );
-    assert!((later - 0.99).abs() < 0.0077, "{later}");
+    assert!((later - 0.99).abs() < 0.0077 * error_scale, "{later}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
+use quorate_testkit::sample;
 use quorate_testkit::script::*;
 
 const NAME: &str = "sharded-store";
@@ -35,7 +36,7 @@ fn keys_have_the_slots_of_redis() {
 
 #[test]
 fn resharding_moves_the_least_share_and_keeps_all_keys() {
-    for (before, after) in (1..=5u32).flat_map(|before| (1..=5).map(move |after| (before, after))) {
+    for (before, after) in sample(7, (1..=5u32).flat_map(|before| (1..=5).map(move |after| (before, after)))) {
         let mut workload: Vec<_> = (0..60).map(|key| write_at(u64::from(key), ToNode(key % 5), Key(key))).collect();
         workload.push(set_members(30, 0, after));
         let options = [("shards", Value::Integer(before.into())), ("slots", Value::Integer(60))];

@@ -1,6 +1,7 @@
 use crate::SUITE;
 use quorate_harness::options::Value;
 use quorate_harness::registry::Report;
+use quorate_testkit::sample;
 use quorate_testkit::script::{
     FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, setup_with_faults, verdict, write_at,
 };
@@ -31,7 +32,7 @@ fn check(overrides: &Overrides, expected: f64) -> Report {
 
 #[test]
 fn each_classical_strategy_wins_one_or_three_of_four_games() {
-    for answers in 0..16u64 {
+    for answers in sample(3, 0..16u64) {
         let wins = |&(x, y): &(u64, u64)| ((answers >> x) ^ (answers >> (2 + y))) & 1 == x & y;
         let win_count = [(0, 0), (0, 1), (1, 0), (1, 1)].into_iter().filter(wins).count();
         assert!(win_count == 1 || win_count == 3);

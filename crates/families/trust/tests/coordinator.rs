@@ -3,6 +3,7 @@ use quorate_engine::setup::Setup;
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Report};
 use quorate_testkit::script::{Key, ToNode, assert_no_violation, job, metric, setup_with_faults, verdict, write_at};
+use quorate_testkit::{effort, sample};
 
 fn choice(name: &'static str) -> OptionValue {
     OptionValue::Basic(Value::Choice(name))
@@ -18,7 +19,7 @@ fn run(nodes: u32, overrides: &[(&'static str, OptionValue)], variant: &str) -> 
 
 #[test]
 fn real_and_ideal_proofs_give_the_same_metrics_and_reject_every_cheat() {
-    for nodes in [1, 2, 3, 5] {
+    for nodes in effort(vec![2], vec![1, 2, 3, 5]) {
         for cheat in ["none", "exceed-supply", "negative-share"] {
             let options = |proofs| [("proofs", choice(proofs)), ("cheat", choice(cheat))];
             let [real, ideal] = ["real", "ideal"].map(|proofs| run(nodes, &options(proofs), "right").unwrap());
@@ -33,7 +34,8 @@ fn real_and_ideal_proofs_give_the_same_metrics_and_reject_every_cheat() {
 /// Seven rounds in a seed, each with one of the eight forgeries.
 #[test]
 fn the_leader_rejects_each_forged_certificate() {
-    for (seed, nodes, proofs) in [(1, 2, "ideal"), (2, 3, "ideal"), (3, 4, "ideal"), (4, 5, "ideal"), (5, 3, "real")] {
+    let cases = [(1, 2, "ideal"), (2, 3, "ideal"), (3, 4, "ideal"), (4, 5, "ideal"), (5, 3, "real")];
+    for (seed, nodes, proofs) in sample(4, cases) {
         let options = [("cheat", Value::Choice("forge-evidence")), ("proofs", Value::Choice(proofs))];
         let workload: Vec<_> = (1..=7).map(|round| write_at(round * 1_000, ToNode(round as u32 % nodes), Key(0))).collect();
         let setup = Setup { seed, ..setup_with_faults(nodes, Vec::new()) };

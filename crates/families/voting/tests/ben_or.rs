@@ -1,5 +1,6 @@
 use crate::{Overrides, assert_mean, choice, integer, run};
 use quorate_harness::registry::Report;
+use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, ToNode, metric, sent_count, verdict, write_at};
 
 /// A round takes 4 ms, so a run has 250.
@@ -10,7 +11,7 @@ fn run_hostile(process_count: u32, seed: u64, options: &Overrides) -> Report {
 
 #[test]
 fn the_scheduler_stalls_a_deterministic_protocol_that_tolerates_any_crash() {
-    for (count, quorum) in (3..=8).flat_map(|count| (count / 2 + 1..count).map(move |quorum| (count, quorum))) {
+    for (count, quorum) in (3..=effort(5, 8)).flat_map(|count| (count / 2 + 1..count).map(move |quorum| (count, quorum))) {
         let report = run_hostile(count, 1, &[("coin", choice("none")), ("quorum", integer(quorum))]);
         let results = (metric(&report, "instances.decided"), metric(&report, "instances.round_max"), sent_count(&report, "ask"));
         assert_eq!(results, (0.0, 250.0, 0), "{quorum} of {count}");
@@ -22,7 +23,7 @@ fn the_scheduler_stalls_a_deterministic_protocol_that_tolerates_any_crash() {
 fn coins_escape_after_the_expected_number_of_rounds() {
     for (coin, count, expected) in [("local", 3, 5.0), ("local", 4, 9.0), ("common", 3, 3.0), ("common", 6, 3.0)] {
         assert_mean(
-            (0..300).map(|seed| metric(&run_hostile(count, seed, &[("coin", choice(coin))]), "instances.rounds")),
+            (0..effort(50, 300)).map(|seed| metric(&run_hostile(count, seed, &[("coin", choice(coin))]), "instances.rounds")),
             expected,
         );
     }

@@ -3,6 +3,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::OptionValue;
+use quorate_testkit::effort;
 use quorate_testkit::script::{metric, verdict};
 
 fn setup(seed: u64, nodes: u32) -> Setup {
@@ -12,7 +13,8 @@ fn setup(seed: u64, nodes: u32) -> Setup {
 #[test]
 fn the_voter_rule_is_a_fair_random_walk() {
     let options = [("rule", choice("voter")), ("ones", OptionValue::Float(0.25))];
-    let reports: Vec<_> = (0..500).map(|seed| run("opinion-dynamics", &options, &setup(seed, 4), &[]).unwrap()).collect();
+    let reports: Vec<_> =
+        (0..effort(60, 500)).map(|seed| run("opinion-dynamics", &options, &setup(seed, 4), &[]).unwrap()).collect();
     assert_mean(reports.iter().map(|report| metric(report, "opinion.ones")), 0.25);
     // With a single 1, the walk takes n - 1 times the harmonic number H(n - 1).
     assert_mean(reports.iter().map(|report| metric(report, "opinion.polls_to_agree")), 5.5);

@@ -2,11 +2,12 @@ use crate::{choice, integer, run};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_harness::options::OptionValue;
+use quorate_testkit::effort;
 use quorate_testkit::script::{Key, ToNode, assert_no_violation, fault_at, metric, setup_with_faults, write_at};
 
 #[test]
 fn each_attack_succeeds_exactly_from_its_threshold() {
-    for (nodes, attackers) in (3..=10).flat_map(|nodes| (1..nodes - 1).map(move |attackers| (nodes, attackers))) {
+    for (nodes, attackers) in (3..=effort(6, 10)).flat_map(|nodes| (1..nodes - 1).map(move |attackers| (nodes, attackers))) {
         let (honest, is_quorum) = (nodes - attackers, |count| 3 * count > 2 * nodes);
         for (attack, proposer, name, expected) in [
             ("withhold", 0, "motions.passed", is_quorum(honest)),

@@ -3,13 +3,14 @@
 use crate::SUITE;
 use quorate_engine::setup::Setup;
 use quorate_harness::options::Value::Integer;
+use quorate_testkit::sample;
 use quorate_testkit::script::{FaultFree, Key, ToNode, crash_at, write_at};
 
 /// With one request a second, four times the outage takes 16 times the copies at a fixed interval.
 #[test]
 fn enough_doublings_make_messages_grow_about_as_the_outage() {
     for (protocol, down, contacted) in
-        [("saga", 1, 0), ("speculation", 0, 1), ("conflict-resolution", 1, 0), ("obligations", 2, 0)]
+        sample(1, [("saga", 1, 0), ("speculation", 0, 1), ("conflict-resolution", 1, 0), ("obligations", 2, 0)])
     {
         let growth = |doublings| {
             let [short, long] = [40, 160].map(|duration_sec| {
