@@ -68,6 +68,17 @@ pub type DescribeOperation<T> = fn(&Request, &<T as Crdt>::Operation) -> String;
 
 /// Tests all laws on histories of requests of the given kinds.
 pub fn test_laws<T: Crdt>(initial: &T, config: &CrdtConfig, kinds: &[RequestKind], describe: DescribeOperation<T>) -> Vec<Law> {
+    test_laws_on_share(1, initial, config, kinds, describe)
+}
+
+/// Like [`test_laws`], with the numbers of histories divided by `divisor`.
+fn test_laws_on_share<T: Crdt>(
+    divisor: u64,
+    initial: &T,
+    config: &CrdtConfig,
+    kinds: &[RequestKind],
+    describe: DescribeOperation<T>,
+) -> Vec<Law> {
     let untested_law = |(index, (name, summary))| {
         // These two laws are optional: only some types tolerate duplicated or causally reordered operations.
         let required = ![OperationsInAnyOrder as usize, ApplyIdempotent as usize].contains(&index);
@@ -81,7 +92,7 @@ pub fn test_laws<T: Crdt>(initial: &T, config: &CrdtConfig, kinds: &[RequestKind
     'lengths: for operation_count in 1..=SHORT_HISTORY_LENGTH_MAX {
         let spec = HistorySpec { kinds, replica_count: 2, operation_count, has_skewed_clocks: false };
         let mut sequences = ChoiceEnumerator::default();
-        for history_number in 0..SHORT_HISTORIES_MAX {
+        for history_number in 0..SHORT_HISTORIES_MAX / divisor {
             let history = generate(spec, &mut |bound| sequences.choose(bound));
             check_history(&history, &mut random_choices(SEED, history_number));
             if !sequences.advance() {
@@ -89,12 +100,12 @@ pub fn test_laws<T: Crdt>(initial: &T, config: &CrdtConfig, kinds: &[RequestKind
             }
         }
         // The enumeration was cut off, so add random histories of the same length.
-        for history_number in 0..SHORT_HISTORIES_MAX {
+        for history_number in 0..SHORT_HISTORIES_MAX / divisor {
             let mut choose = random_choices(SEED ^ u64::from(operation_count) << 32, history_number);
             check_history(&generate(spec, &mut choose), &mut choose);
         }
     }
-    for history_number in 0..LONG_HISTORY_COUNT {
+    for history_number in 0..LONG_HISTORY_COUNT / divisor {
         // Complement the seed, so that long histories do not repeat the random choices of the short ones.
         let mut choose = random_choices(!SEED, history_number);
         let operation_count = 2 + choose(u64::from(LONG_HISTORY_LENGTH_MAX) - 1) as u32;

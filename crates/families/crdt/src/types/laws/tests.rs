@@ -5,48 +5,23 @@ pub(in super::super) use super::checker::differing_pieces;
 pub(in super::super) use super::choices::random_choices;
 use super::orders::topological_orders;
 use super::*;
-use quorate_effort::{effort, is_thorough};
+use quorate_effort::effort;
 
 pub(in super::super) const ADD_REMOVE: [RequestKind; 2] = [RequestKind::Add, RequestKind::Remove];
 
-/// Like [`test_laws`], but on the simplest history and 50 random ones. Tries more until `broken_count` required laws are broken.
-fn test_laws_briefly<T: Crdt>(
-    initial: &T,
-    config: &CrdtConfig,
-    kinds: &[RequestKind],
-    describe: DescribeOperation<T>,
-    broken_count: usize,
-) -> Vec<Law> {
-    let untested_law =
-        |(name, summary)| Law { name, summary, required: true, holds: true, tried: 0, histories: 0, counterexample: None };
-    let mut laws = Vec::from(LAWS.map(untested_law));
-    for optional in [OperationsInAnyOrder, ApplyIdempotent] {
-        laws[optional as usize].required = false;
-    }
-    for number in 0..5_000 {
-        let mut choose = random_choices(SEED, number.into());
-        let operation_count = 1 + number % LONG_HISTORY_LENGTH_MAX;
-        let spec = HistorySpec { kinds, replica_count: 3, operation_count, has_skewed_clocks: number % 2 == 1 };
-        let history = History::generate(initial, config, spec, &mut |bound| if number == 0 { 0 } else { choose(bound) });
-        LawChecker { history: &history, describe_operation: describe, laws: &mut laws }.test_all_laws(&mut choose);
-        if number >= 50 && laws.iter().filter(|law| law.required && !law.holds).count() >= broken_count {
-            break;
-        }
-    }
-    laws
-}
-
-/// Tests all laws, and returns those that do not hold. Asserts that every other law was tried many times.
+/// Tests all laws, and returns those that do not hold. Asserts that every other law was tried many times. The small size begins with
+/// few histories, and takes more until `expected_count` required laws are broken.
 fn broken_laws<T: Crdt + Default>(config: &CrdtConfig, kinds: &[RequestKind], expected_count: usize) -> Vec<Law> {
-    let describe: DescribeOperation<T> = |request, _| format!("{request:?}");
-    let mut laws = if is_thorough() {
-        test_laws(&T::default(), config, kinds, describe)
-    } else {
-        test_laws_briefly(&T::default(), config, kinds, describe, expected_count)
-    };
-    assert!(laws.iter().all(|law| law.tried > effort(30, 1_000) || !law.holds), "{laws:?}");
-    laws.retain(|law| !law.holds);
-    laws
+    let mut divisor = effort(64, 1);
+    loop {
+        let mut laws = test_laws_on_share(divisor, &T::default(), config, kinds, |request, _| format!("{request:?}"));
+        assert!(laws.iter().all(|law| law.tried > 1_000 / divisor || !law.holds), "{laws:?}");
+        laws.retain(|law| !law.holds);
+        if divisor == 1 || laws.iter().filter(|law| law.required).count() >= expected_count {
+            return laws;
+        }
+        divisor /= 4;
+    }
 }
 
 /// Asserts that all required laws hold.
