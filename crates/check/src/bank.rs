@@ -137,6 +137,7 @@ mod tests {
     use super::*;
     use crate::history::Outcome;
     use crate::testing::{HistoryBuilder, Random, assert_verdict, read_history, unlimited_budget};
+    use quorate_effort::effort;
 
     /// Checks reads of the accounts a and b.
     fn check(init: &str, reads: &[&str], overdraft: Overdraft, expected: &str) {
@@ -196,7 +197,7 @@ mod tests {
     #[test]
     fn verdicts_agree_with_the_balances() {
         let (mut violation_count, mut overdraft_count) = (0, 0);
-        for seed in 0..100_000 {
+        for seed in 0..effort(2_000, 100_000) {
             let mut random = Random::new(seed);
             let mut builder = HistoryBuilder::new(Model::Bank);
             let accounts = ["a", "b", "c"].map(|name| builder.key(name));
@@ -233,6 +234,9 @@ mod tests {
             violation_count += u64::from(has_wrong_total);
             overdraft_count += u64::from(is_overdrawn && !has_wrong_total);
         }
-        assert!(violation_count > 5_000 && overdraft_count > 500, "{violation_count}, {overdraft_count}");
+        assert!(
+            violation_count > effort(100, 5_000) && overdraft_count > effort(10, 500),
+            "{violation_count}, {overdraft_count}"
+        );
     }
 }

@@ -190,6 +190,7 @@ mod tests {
     use super::*;
     use crate::history::Outcome;
     use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_set_or_counter, random_slots, unlimited_budget};
+    use quorate_effort::effort;
 
     fn check(model: Model, lines: &[&str], expected: &str) {
         let history = parse_set_or_counter(model, lines);
@@ -269,7 +270,7 @@ mod tests {
     #[test]
     fn sets_agree_with_all_orders_of_the_changes() {
         let mut counts = [0; 2];
-        for seed in 0..100_000 {
+        for seed in 0..effort(1_000, 100_000) {
             let mut random = Random::new(seed);
             let count = 1 + random.below(4);
             let slots = random_slots(&mut random, count, 3, 5);
@@ -290,13 +291,13 @@ mod tests {
             assert_eq!(verdict == Verdict::Ok, expected, "seed {seed}: {verdict:?}\n{}", crate::history::write::text(&history));
             counts[usize::from(expected)] += 1;
         }
-        assert!(counts.iter().all(|count| *count > 20_000), "{counts:?}");
+        assert!(counts.iter().all(|count| *count > effort(200, 20_000)), "{counts:?}");
     }
 
     #[test]
     fn counters_agree_with_all_subsets_of_the_additions() {
         let mut counts = [0; 2];
-        for seed in 0..100_000 {
+        for seed in 0..effort(1_000, 100_000) {
             let mut random = Random::new(seed);
             let count = 1 + random.below(5);
             let slots = random_slots(&mut random, count, 3, 3);
@@ -325,6 +326,6 @@ mod tests {
             assert_eq!(verdict.name(), if expected { "ok" } else { "violation" }, "seed {seed}: {verdict:?}");
             counts[usize::from(expected)] += 1;
         }
-        assert!(counts.iter().all(|count| *count > 20_000), "{counts:?}");
+        assert!(counts.iter().all(|count| *count > effort(200, 20_000)), "{counts:?}");
     }
 }

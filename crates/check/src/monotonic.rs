@@ -231,6 +231,7 @@ fn describe_cycle(history: &History, ranges: &[ValueRange], cycle: &[u32]) -> Ju
 mod tests {
     use super::*;
     use crate::testing::{Random, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget};
+    use quorate_effort::effort;
 
     fn check(text: &str, expected: &str) {
         assert_verdict(&judge(&parse_sessions(Model::MultiRegister, text), &mut unlimited_budget()).verdict, expected);
@@ -273,7 +274,7 @@ mod tests {
     #[test]
     fn verdicts_agree_with_all_orders() {
         let mut counts = [0; 2];
-        for seed in 0..100_000 {
+        for seed in 0..effort(1_000, 100_000) {
             let mut random = Random::new(seed);
             let steps = random_steps(&mut random, [&[2, 2][..], &[3, 2], &[2, 2, 1], &[1, 1, 1, 1]][seed as usize % 4], 2);
             let expected = has_order(&steps, 0, [0; 4]);
@@ -282,6 +283,6 @@ mod tests {
             assert_eq!(verdict == Verdict::Ok, expected, "seed {seed}: {}: {verdict:?}", format_steps(&steps));
             counts[usize::from(expected)] += 1;
         }
-        assert!(counts.iter().all(|count| *count > 5_000), "{counts:?}");
+        assert!(counts.iter().all(|count| *count > effort(50, 5_000)), "{counts:?}");
     }
 }

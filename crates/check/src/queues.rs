@@ -173,6 +173,7 @@ mod tests {
     use super::*;
     use crate::history::Outcome;
     use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_timed, random_slots, unlimited_budget};
+    use quorate_effort::effort;
 
     /// Asserts the verdicts of `unordered-queue` and `total-queue`. The actions are `in 3`, `out 3`, and `out` for an empty
     /// queue.
@@ -235,7 +236,7 @@ mod tests {
     #[test]
     fn verdicts_agree_with_all_assignments() {
         let mut counts = [[0; 2]; 2];
-        for seed in 0..100_000 {
+        for seed in 0..effort(1_000, 100_000) {
             let mut random = Random::new(seed);
             let count = random.below(8);
             let slots = random_slots(&mut random, count, 3, 8);
@@ -273,6 +274,6 @@ mod tests {
                 counts[index][usize::from(expected)] += 1;
             }
         }
-        assert!(counts.iter().flatten().all(|count| *count > 10_000), "{counts:?}");
+        assert!(counts.iter().flatten().all(|count| *count > effort(100, 10_000)), "{counts:?}");
     }
 }

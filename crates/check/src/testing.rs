@@ -24,7 +24,7 @@ macro_rules! test_many_seeds {
             }
 
             #[test]
-            #[ignore = "long"]
+            #[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
             fn with_100_000_seeds() {
                 println!("{:?}", super::$compare(0..100_000));
             }

@@ -8,6 +8,7 @@ use quorate_check::checks::CHECKS;
 use quorate_check::history::model::MODELS;
 use quorate_check::history::read::{ReadError, Reader};
 use quorate_check::history::{History, Model};
+use quorate_effort::effort;
 
 /// Small valid histories of various models, which the test mutates.
 const VALID_FILES: &[&str] = &[
@@ -160,7 +161,12 @@ fn undamaged_files_are_valid() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 20_000, failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: effort(1_000, 20_000),
+        failure_persistence: None,
+        rng_seed: RngSeed::Fixed(1),
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn damaged_files_are_rejected_or_checked(

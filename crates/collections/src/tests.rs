@@ -1,6 +1,7 @@
 //! Compares the collections with those of the standard library, under random operations.
 
 use super::{ChunkMap, ChunkSet, CompactSort, Entry};
+use quorate_effort::effort;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Bound;
@@ -54,7 +55,7 @@ fn assert_same(map: &ChunkMap<u64, Value>, oracle: &BTreeMap<u64, Value>, ends: 
 #[test]
 fn a_map_behaves_like_a_btree_map() {
     let mut len_max = 0;
-    for seed in 0..40 {
+    for seed in 0..effort(4, 40) {
         let mut below = generator(seed);
         let (mut map, mut oracle) = (ChunkMap::new(), BTreeMap::new());
         let key_count = [3, 40, 300, 1_000][seed as usize % 4];

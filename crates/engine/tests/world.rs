@@ -330,6 +330,7 @@ fn a_paused_node_is_late_and_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow: the engine looks for a livelock only once in four million events"]
 fn a_run_in_which_time_stands_still_is_ended_and_a_long_one_is_not() {
     let mut still = setup(2);
     still.network = Network::faultless(Distribution::Constant { ns: 0 });

@@ -3,6 +3,7 @@
 use super::*;
 use crate::history::{Init, Model, Outcome};
 use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_set_or_counter, unlimited_budget};
+use quorate_effort::effort;
 
 fn verdict(history: &History) -> Verdict {
     judge(history, &FinalMarks::new(), &mut unlimited_budget()).verdict
@@ -107,12 +108,14 @@ fn replicated_history(seed: u64, rule: Rule) -> History {
 
 #[test]
 fn add_wins_replicas_pass_and_other_rules_are_caught() {
-    for seed in 0..20_000 {
+    for seed in 0..effort(200, 20_000) {
         let history = replicated_history(seed, Rule::AddWins);
         assert_eq!(verdict(&history), Verdict::Ok, "seed {seed}\n{}", crate::history::write::text(&history));
     }
     for rule in [Rule::RemovalIsForever, Rule::RemoveWins, Rule::RemovalStaysLocal] {
-        let caught = (0..1_000).filter(|seed| matches!(verdict(&replicated_history(*seed, rule)), Verdict::Violation(_))).count();
-        assert!(caught > 30, "{rule:?}: {caught}");
+        let caught = (0..effort(100, 1_000))
+            .filter(|seed| matches!(verdict(&replicated_history(*seed, rule)), Verdict::Violation(_)))
+            .count();
+        assert!(caught > effort(3, 30), "{rule:?}: {caught}");
     }
 }

@@ -7,6 +7,7 @@ use crate::testing::{
     HistoryBuilder, Random, Step, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget,
 };
 use crate::verdict::Verdict;
+use quorate_effort::{effort, sample};
 
 const CAUSAL_MODELS: [CausalModel; 3] = [CausalModel::Consistency, CausalModel::Convergence, CausalModel::Memory];
 
@@ -217,13 +218,16 @@ fn compare_with_definition(seeds: std::ops::Range<u64>) -> [[u64; 2]; 3] {
 
 #[test]
 fn small_histories_agree_with_the_definitions() {
-    let counts = compare_with_definition(0..2_000);
-    assert!(counts.iter().all(|[violation_count, ok_count]| *violation_count > 300 && *ok_count > 300), "{counts:?}");
+    let counts = compare_with_definition(0..effort(200, 2_000));
+    assert!(
+        counts.iter().all(|[violation_count, ok_count]| *violation_count > effort(30, 300) && *ok_count > effort(30, 300)),
+        "{counts:?}"
+    );
     assert!(counts[1][0] > counts[0][0] && counts[2][0] > counts[0][0], "{counts:?}");
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_small_histories_agree_with_the_definitions() {
     println!("[violation, ok] of {CAUSAL_MODELS:?}: {:?}", compare_with_definition(0..100_000));
 }
@@ -349,7 +353,7 @@ fn replicated_history(seed: u64, operations: i64, processes: usize, rule: Replic
 fn replicas_satisfy_the_model_of_their_replication_rule() {
     use crate::sessions::{self, Guarantee};
     let (mut divergence_count, mut causality_violation_count) = (0, 0);
-    for seed in 0..60 {
+    for seed in 0..effort(12, 60) {
         let is_violation = |history: &History, causal_model| {
             matches!(judge(history, causal_model, &mut unlimited_budget()).verdict, Verdict::Violation(_))
         };
@@ -369,13 +373,13 @@ fn replicas_satisfy_the_model_of_their_replication_rule() {
         assert_verdict(&sessions::judge(&history, &guarantees, &mut unlimited_budget()).verdict, "ok");
     }
     assert!(
-        divergence_count > 30 && causality_violation_count > 10,
+        divergence_count > effort(6, 30) && causality_violation_count > effort(1, 10),
         "{divergence_count} diverged, {causality_violation_count} violated causality"
     );
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "checks histories of 10,000 operations: scripts/test-thoroughly --oracles"]
 fn large_replicated_histories_are_checked() {
     for rule in [ReplicationRule::Causal, ReplicationRule::CausalLastWriterWins] {
         let history = replicated_history(1, 10_000, 10, rule);
@@ -393,7 +397,7 @@ fn the_causal_and_session_checks_grow_linearly() {
     const BYTES_PER_OPERATION: u64 = 1_000;
     let names = ["read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads", "session-guarantees"];
     let histories = [3_000, 30_000].map(|operations| single_store_history(1, operations, 20));
-    for name in names.into_iter().chain(["causal", "causal-convergence", "causal-memory"]) {
+    for name in sample(1, names.into_iter().chain(["causal", "causal-convergence", "causal-memory"])) {
         let [few_steps, many_steps] = histories.each_ref().map(|history| {
             let mut budget = Budget::new(u64::MAX, BYTES_PER_OPERATION * history.operations.len() as u64);
             assert_eq!((crate::checks::find_check(name).expect(name).judge)(history, &mut budget).verdict, Verdict::Ok, "{name}");

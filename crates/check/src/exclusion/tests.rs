@@ -6,6 +6,7 @@ use crate::testing::{
     HistoryBuilder, Random, assert_verdict, effect_order, parse_timed, random_slots, test_many_seeds, unlimited_budget,
 };
 use quorate_collections::ChunkSet;
+use quorate_effort::effort;
 use serde_json::json;
 
 const FREE: Init = Init::Held(false);
@@ -224,12 +225,12 @@ fn compare_with_oracles(seeds: std::ops::Range<u64>) -> ([u64; 2], u64) {
 
 #[test]
 fn small_histories_agree_with_enumeration() {
-    let (counts, _) = compare_with_oracles(0..2_000);
-    assert!(counts.iter().all(|count| *count > 200), "{counts:?}");
+    let (counts, _) = compare_with_oracles(0..effort(400, 2_000));
+    assert!(counts.iter().all(|count| *count > effort(20, 200)), "{counts:?}");
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_small_histories_agree_with_enumeration() {
     println!("[violation, ok], accepted but not linearizable: {:?}", compare_with_oracles(0..100_000));
 }

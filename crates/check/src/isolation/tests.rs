@@ -10,6 +10,7 @@ use crate::history::{Access, Act, Answer, Call, History, Init, Model, Outcome, R
 use crate::testing::HistoryBuilder;
 use crate::verdict::Verdict;
 use quorate_collections::{ChunkMap, ChunkSet};
+use quorate_effort::effort;
 
 const STEPS_MAX: u64 = 50_000_000;
 
@@ -63,22 +64,22 @@ fn is_ambiguous_at_read_uncommitted(history: &History) -> bool {
 
 #[test]
 fn lists_agree_with_the_oracle() {
-    compare_with_oracle(Model::ListAppend, 0..2_000);
+    compare_with_oracle(Model::ListAppend, 0..effort(100, 2_000));
 }
 
 #[test]
 fn registers_agree_with_the_oracle() {
-    compare_with_oracle(Model::RwRegister, 0..2_000);
+    compare_with_oracle(Model::RwRegister, 0..effort(100, 2_000));
 }
 
 #[test]
-#[ignore = "checks 100,000 histories, which takes minutes in a release build"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_lists_agree_with_the_oracle() {
     compare_with_oracle(Model::ListAppend, 1_000_000..1_100_000);
 }
 
 #[test]
-#[ignore = "checks 100,000 histories, which takes minutes in a release build"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_registers_agree_with_the_oracle() {
     compare_with_oracle(Model::RwRegister, 1_000_000..1_100_000);
 }
@@ -145,11 +146,11 @@ const STRONG_SI: Level = Level::StrongSnapshotIsolation;
 #[test]
 fn long_register_histories_pass_on_a_small_budget() {
     // Each key gets many writes, whose order is unknown.
-    let size = Size { transactions: 3_000, keys: 4, accesses: 4, processes: 10 };
+    let size = Size { transactions: effort(600, 3_000), keys: 4, accesses: 4, processes: 10 };
     for is_snapshot in [false, true] {
         let history = generate::correct_history(Model::RwRegister, size, is_snapshot, 1);
         for level in Level::ALL.into_iter().filter(|level| !is_snapshot || level.is_snapshot()) {
-            let judgement = judge(&history, level, &mut Budget::new(2_000_000, 1 << 30));
+            let judgement = judge(&history, level, &mut Budget::new(effort(400_000, 2_000_000), 1 << 30));
             assert_eq!(judgement.verdict, Verdict::Ok, "{level:?}");
         }
     }
@@ -225,11 +226,11 @@ fn has_serial_order(history: &History, key_order: KeyOrder, executed: &[usize]) 
 
 #[test]
 fn key_orders_agree_with_brute_force() {
-    compare_key_orders(8_000);
+    compare_key_orders(effort(2_000, 8_000));
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn key_orders_agree_with_brute_force_on_many_histories() {
     compare_key_orders(100_000);
 }

@@ -176,12 +176,13 @@ mod tests {
     use super::*;
     use crate::budget::Budget;
     use crate::history::{Model, write};
+    use quorate_effort::effort;
 
     /// Checks soundness: a valid history stays valid under any removal that respects the requirements. So a violation in the
     /// reduced history implies one in the whole history.
     #[test]
     fn removals_that_respect_the_requirements_keep_a_history_valid() {
-        for seed in 0..20_000 {
+        for seed in 0..effort(500, 20_000) {
             let models = super::super::MODELS;
             let model = models[seed as usize % models.len()];
             let mut random = TestRandom::new(!seed);

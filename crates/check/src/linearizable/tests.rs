@@ -10,6 +10,7 @@ use super::*;
 use crate::history::write;
 use crate::sessions;
 use crate::testing::read_history;
+use quorate_effort::effort;
 
 const STEPS_MAX: u64 = 1_000_000;
 const MEMORY_BYTES_MAX: u64 = 1 << 30;
@@ -129,12 +130,12 @@ fn compare_all(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn small_histories_agree_with_the_oracle() {
-    compare_all(0..1_000);
+    compare_all(0..effort(60, 1_000));
 }
 
 /// Continues with the remaining models after a failure, because a rerun takes minutes.
 #[test]
-#[ignore = "takes minutes: run it in release"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_small_histories_agree_with_the_oracle() {
     let cases = MODELS.iter().flat_map(|model| [(*model, OrderConstraint::RealTime), (*model, OrderConstraint::ProgramOrder)]);
     let fails = |(model, constraint): &(Model, OrderConstraint)| {
@@ -188,7 +189,7 @@ fn parse_history(model: &str, init: &str, lines: &[&str]) -> History {
 #[test]
 fn the_session_shortcut_for_linearizable_histories_agrees_with_the_full_check() {
     let (mut satisfied_count, mut undecided_count) = (0, 0);
-    for seed in 0..6_000 {
+    for seed in 0..effort(300, 6_000) {
         let model = [Model::MultiRegister, Model::CasRegister, Model::ListAppend, Model::RwRegister][seed as usize % 4];
         let values = [3, 30][seed as usize / 4 % 2];
         let shape = Shape { operation_count: 12, processes: 4, keys: 2, values, unknown_percent: [0, 15][seed as usize / 8 % 2] };
@@ -206,5 +207,8 @@ fn the_session_shortcut_for_linearizable_histories_agrees_with_the_full_check() 
             *(if full_verdict == Verdict::Ok { &mut satisfied_count } else { &mut undecided_count }) += 1;
         }
     }
-    assert!(satisfied_count > 500 && undecided_count > 500, "{satisfied_count} satisfied, {undecided_count} undecided");
+    assert!(
+        satisfied_count > effort(25, 500) && undecided_count > effort(25, 500),
+        "{satisfied_count} satisfied, {undecided_count} undecided"
+    );
 }

@@ -3,6 +3,7 @@
 use super::*;
 use crate::history::Outcome;
 use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_timed, unlimited_budget};
+use quorate_effort::effort;
 
 /// Asserts the verdict of a history on one log, with the actions `send 5 @3` (offset 3), `poll 3:5,4:6`, `assign` and
 /// `subscribe`.
@@ -216,7 +217,7 @@ fn has_anomaly(history: &History) -> bool {
 #[test]
 fn verdicts_agree_with_the_oracle() {
     let mut counts = [0; 2];
-    for seed in 0..100_000 {
+    for seed in 0..effort(1_000, 100_000) {
         let history = random_history(&mut Random::new(seed));
         let verdict = judge(&history, &mut unlimited_budget()).verdict;
         let expected = has_anomaly(&history);
@@ -228,5 +229,5 @@ fn verdicts_agree_with_the_oracle() {
         );
         counts[usize::from(expected)] += 1;
     }
-    assert!(counts.iter().all(|count| *count > 10_000), "{counts:?}");
+    assert!(counts.iter().all(|count| *count > effort(100, 10_000)), "{counts:?}");
 }

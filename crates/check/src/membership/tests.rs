@@ -4,6 +4,7 @@ use super::*;
 use crate::history::{Answer, Call, Init, Operation, Outcome};
 use crate::testing::{HistoryBuilder, Random, assert_verdict, effect_order, parse_timed, random_slots, unlimited_budget};
 use quorate_collections::{ChunkMap, ChunkSet};
+use quorate_effort::effort;
 use serde_json::{Value as Json, json};
 
 /// Parses `lines` in the notation of [`parse_timed`], with the actions `add 1`, `rem 1` (remove), `has 1` and `not 1` (a lookup
@@ -255,7 +256,7 @@ fn small_histories_agree_with_the_definitions() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_small_histories_agree_with_the_definitions() {
     println!("clean, anomalies: {:?}", compare_with_definitions(0..100_000));
 }
@@ -264,7 +265,7 @@ fn many_small_histories_agree_with_the_definitions() {
 fn the_number_of_steps_is_linear_in_the_size_of_the_reads() {
     let mut builder = HistoryBuilder::new(Model::Set);
     let mut members: Vec<Value> = Vec::new();
-    for index in 0..4_000 {
+    for index in 0..effort(1_000, 4_000) {
         let element = builder.int(index);
         builder.push(index % 5, Value::NULL, Call::Add(element), Outcome::Ok(Answer::Done), 2 * index, 2 * index);
         members.push(element);
@@ -276,7 +277,7 @@ fn the_number_of_steps_is_linear_in_the_size_of_the_reads() {
     let mut history = builder.finish();
     let mut budget = unlimited_budget();
     assert_verdict(&nothing_stale(&history, &mut budget).verdict, "ok");
-    assert!(budget.steps() < 1_000_000, "{} steps", budget.steps());
+    assert!(budget.steps() < effort(62_500, 1_000_000), "{} steps", budget.steps());
     let Outcome::Ok(Answer::Values(values)) = &mut history.operations.last_mut().expect("a read").outcome else {
         panic!("the last operation is a read");
     };

@@ -4,6 +4,7 @@
 use super::*;
 use crate::testing::{Random, Step, assert_verdict, format_steps, parse_sessions, random_steps, unlimited_budget};
 use crate::verdict::Verdict;
+use quorate_effort::effort;
 
 // The usual abbreviations.
 const RYW: Guarantee = Guarantee::ReadYourWrites;
@@ -220,21 +221,21 @@ fn compare_with_definition(seeds: std::ops::Range<u64>, reads_lists: bool) -> [[
 
 #[test]
 fn small_histories_agree_with_the_definition() {
-    let counts = compare_with_definition(0..2_000, false);
+    let counts = compare_with_definition(0..effort(200, 2_000), false);
     for (set, count) in GUARANTEE_SETS.iter().zip(counts) {
         // On its own, monotonic writes forbids nothing if every read covers a single key.
-        assert!(count[1] > 100 && (count[0] > 10 || *set == [MW]), "{set:?}: {count:?}");
+        assert!(count[1] > effort(10, 100) && (count[0] > effort(1, 10) || *set == [MW]), "{set:?}: {count:?}");
     }
 }
 
 #[test]
 fn small_histories_of_lists_agree_with_the_definition() {
-    let counts = compare_with_definition(0..2_000, true);
-    assert!(counts.iter().flatten().all(|count| *count > 100), "{counts:?}");
+    let counts = compare_with_definition(0..effort(100, 2_000), true);
+    assert!(counts.iter().flatten().all(|count| *count > effort(5, 100)), "{counts:?}");
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "checks 100,000 histories: scripts/test-thoroughly --oracles"]
 fn many_small_histories_agree_with_the_definition() {
     println!("[violation, ok] of {GUARANTEE_SETS:?}: {:?}", compare_with_definition(0..100_000, false));
     println!("of lists: {:?}", compare_with_definition(0..100_000, true));

@@ -3,6 +3,7 @@
 use super::*;
 use crate::history::{Access, Outcome};
 use crate::testing::{HistoryBuilder, Random, assert_verdict, parse_sessions, random_slots, unlimited_budget};
+use quorate_effort::effort;
 
 fn check(text: &str, long_fork: &str, causal_reverse: &str) {
     let history = parse_sessions(Model::RwRegister, text);
@@ -72,7 +73,7 @@ fn visibility_by_read(history: &History, names: &[Value]) -> Vec<Vec<Option<bool
 #[test]
 fn verdicts_agree_with_all_pairs() {
     let mut counts = [[0; 2]; 2];
-    for seed in 0..100_000 {
+    for seed in 0..effort(1_000, 100_000) {
         let mut random = Random::new(seed);
         let history = random_history(&mut random, [Model::Set, Model::RwRegister][seed as usize % 2]);
         let names: Vec<Value> =
@@ -105,5 +106,5 @@ fn verdicts_agree_with_all_pairs() {
             counts[index][usize::from(expected)] += 1;
         }
     }
-    assert!(counts.iter().flatten().all(|count| *count > 5_000), "{counts:?}");
+    assert!(counts.iter().flatten().all(|count| *count > effort(50, 5_000)), "{counts:?}");
 }

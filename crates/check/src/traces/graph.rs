@@ -153,6 +153,7 @@ impl Components {
 pub(super) mod tests {
     use super::*;
     use crate::testing::{Random, unlimited_budget};
+    use quorate_effort::effort;
 
     /// Whether each node reaches each other by at least one edge (Warshall's algorithm).
     pub(in crate::traces) fn transitive_closure(graph: &impl Graph) -> Vec<Vec<bool>> {
@@ -170,7 +171,7 @@ pub(super) mod tests {
 
     #[test]
     fn small_graphs_agree_with_the_transitive_closure() {
-        for seed in 0..2_000 {
+        for seed in 0..effort(200, 2_000) {
             let mut random = Random::new(seed);
             let nodes = 1 + random.below(40);
             let mut graph = vec![Vec::new(); nodes as usize];

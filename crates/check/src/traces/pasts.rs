@@ -122,10 +122,11 @@ mod tests {
     use super::*;
     use crate::testing::{Random, unlimited_budget};
     use crate::traces::graph::tests::transitive_closure;
+    use quorate_effort::effort;
 
     #[test]
     fn clocks_of_short_and_long_chains_agree_with_the_transitive_closure() {
-        for seed in 0..500 {
+        for seed in 0..effort(50, 500) {
             let mut random = Random::new(seed);
             let (mut graph, mut chains): (Vec<Vec<u32>>, Vec<Vec<usize>>) = Default::default();
             for _ in 0..=random.below(8) {

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::testing::{Random, assert_verdict};
+use quorate_effort::effort;
 
 /// Parses events: `a:+5` means that origin a adds element 5 (or 1 to key 5), `a:+5*3` that it adds 3 to key 5, `a:-5` that it
 /// removes element 5, `a:w5=7@3` that it writes 7 to key 5 with timestamp 3, and `a:m5<2@3` that it moves node 5 below node
@@ -116,7 +117,9 @@ fn the_judge_agrees_with_the_definitions() {
     const COUNT: u32 = 8;
     let sums_and_sets = [Sum, ClearableSum, Sums, ClearableSums, GrowOnly, TwoPhase, AddWins, RemoveWins];
     let specifications = sums_and_sets.into_iter().chain([LastWriter, FirstWriter, LastSum, MultiValue, Tree]);
-    for (specification, seed) in specifications.flat_map(|specification| (0..200).map(move |seed| (specification, seed))) {
+    for (specification, seed) in
+        specifications.flat_map(|specification| (0..effort(5, 200)).map(move |seed| (specification, seed)))
+    {
         let random = &mut Random::new(seed);
         let ids = (0..3).flat_map(|origin| (1..=COUNT).map(move |number| (origin, number)));
         let events: Vec<Event> = ids

@@ -99,6 +99,7 @@ mod tests {
     use super::super::tests::draws_of_all_magnitudes;
     use super::*;
     use proptest::prelude::*;
+    use quorate_effort::sample;
 
     const MS: u64 = 1_000_000;
 
@@ -202,7 +203,7 @@ mod tests {
     fn quantiles_are_close_within_cells() {
         for (distribution, tolerance) in distributions() {
             let table = build_table(&distribution);
-            for cell in 0..HALF_CELLS {
+            for cell in sample(101, 0..HALF_CELLS) {
                 let octave_start = DISTANCE_MIN << (cell / CELLS_PER_OCTAVE);
                 let width = octave_start / CELLS_PER_OCTAVE as u64;
                 let begin = octave_start + width * (cell % CELLS_PER_OCTAVE) as u64;

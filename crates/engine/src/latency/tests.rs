@@ -6,6 +6,7 @@ use super::{Distribution, Sampler};
 use crate::random::{Purpose, RandomStreams, StreamKey, TWO_POW_64};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use quorate_effort::effort;
 
 const MS: u64 = 1_000_000;
 
@@ -198,22 +199,22 @@ fn cdf(distribution: &Distribution, ns: f64) -> f64 {
 
 #[test]
 fn samples_have_the_exact_distribution_function() {
-    const COUNT: usize = 1 << 18;
+    let sample_count: usize = effort(1 << 11, 1 << 18);
     for distribution in examples() {
         let sampler = Sampler::new(&distribution);
         for seed in [42, 43] {
             let key = RandomStreams::from_seed(seed).stream(Purpose::Network);
-            let mut samples: Vec<u64> = (0..COUNT as u32).map(|n| sampler.sample(key.draw(7, n))).collect();
+            let mut samples: Vec<u64> = (0..sample_count as u32).map(|n| sampler.sample(key.draw(7, n))).collect();
             samples.sort_unstable();
             let (_, largest_gap) =
                 samples.chunk_by(|a, b| a == b).fold((0_usize, 0.0_f64), |(count_below, largest_gap), ties| {
                     let (ns, count_up_to) = (ties[0] as f64, count_below + ties.len());
-                    let share = |count: usize| count as f64 / COUNT as f64;
+                    let share = |count: usize| count as f64 / sample_count as f64;
                     let (gap_before, gap_after) =
                         (cdf(&distribution, ns - 1.0) - share(count_below), cdf(&distribution, ns) - share(count_up_to));
                     (count_up_to, largest_gap.max(gap_before.abs()).max(gap_after.abs()))
                 });
-            assert!(largest_gap <= dkw_bound(COUNT), "{distribution:?}, seed {seed}: off by {largest_gap}");
+            assert!(largest_gap <= dkw_bound(sample_count), "{distribution:?}, seed {seed}: off by {largest_gap}");
         }
     }
 }
@@ -221,13 +222,13 @@ fn samples_have_the_exact_distribution_function() {
 /// The CDF test above has little power in the tails, so this test counts the samples beyond extreme quantiles.
 #[test]
 fn samples_have_the_exact_tails() {
-    const COUNT: u32 = 1 << 20;
+    let sample_count: u32 = effort(1 << 17, 1 << 20);
     for distribution in [ssd(), hdd(), yammer(), hdd().truncated(Some(MS), Some(100 * MS)).shifted(MS)] {
         let (sampler, key) = (Sampler::new(&distribution), RandomStreams::from_seed(44).stream(Purpose::Network));
-        let samples: Vec<u64> = (0..COUNT).map(|n| sampler.sample(key.draw(7, n))).collect();
+        let samples: Vec<u64> = (0..sample_count).map(|n| sampler.sample(key.draw(7, n))).collect();
         for p in [0.05, 0.01, 1e-3, 2e-4] {
             let (low, high) = (distribution.quantile(p), distribution.quantile(1.0 - p));
-            let expected = f64::from(COUNT) * p;
+            let expected = f64::from(sample_count) * p;
             // A two-sided significance level of 1e-6 is 4.9 standard deviations. The added 5 allows for skewness.
             let tolerance = 4.9 * expected.sqrt() + 5.0;
             let below = samples.iter().filter(|&&ns| (ns as f64) < low).count() as f64;
@@ -341,7 +342,12 @@ fn any_distribution() -> impl Strategy<Value = Distribution> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 3_000, failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: effort(50, 3_000),
+        failure_persistence: None,
+        rng_seed: RngSeed::Fixed(1),
+        ..ProptestConfig::default()
+    })]
 
     /// Any parameters either fail validation or yield a working sampler.
     #[test]

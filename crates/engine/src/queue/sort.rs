@@ -175,6 +175,7 @@ mod tests {
     use super::*;
     use crate::queue::Key;
     use crate::random::mix;
+    use quorate_effort::sample;
 
     /// Sorts `count` entries whose keys are random within `mask`, and compares the result with that of std's sort.
     fn check(count: usize, mask: u128) {
@@ -198,7 +199,7 @@ mod tests {
     fn entries_are_sorted_however_many_short_keys_are_equal() {
         let sparse_bits = 1 << 127 | 3 << 90 | 1 << 64 | 7 << 30 | 1;
         for mask in [u128::MAX, 0, 1, u64::MAX.into(), 0xf_ffff << 64, 3 << 100 | 0xffff_ffff, 0xff << 60, sparse_bits] {
-            (0..70).chain([255, 256, 1_000, 4_096, 16_383, 16_384]).for_each(|count| check(count, mask));
+            (0..70).chain(sample(2, [255, 256, 1_000, 4_096, 16_383, 16_384])).for_each(|count| check(count, mask));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{Entry, Heap, Hold, Key, Payload, Queue, Tag, Wheel};
 use proptest::prelude::*;
+use quorate_effort::effort;
 
 /// A wheel and a heap with the same entries.
 #[derive(Default)]
@@ -74,7 +75,7 @@ const YEAR: u64 = 365 * 86_400 * SECOND;
 
 #[test]
 fn wheel_and_heap_agree_in_the_hold_model() {
-    for pending in [1, 2, 3, 10, 100, 1_000, 30_000] {
+    for pending in [1, 2, 3, 10, 100, 1_000, effort(3_000, 30_000)] {
         for delta_max in [1, 2, 1_000, 10_000_000, YEAR] {
             let operations = u64::from(pending) * 4 + 1_000;
             let wheel = Hold::new(Wheel::new(), pending, delta_max, 5).run(operations);
@@ -259,7 +260,7 @@ fn entries_of_uneven_density_are_popped_in_order() {
 fn peek_iter_and_clone_agree_with_pop() {
     let mut wheel = Wheel::new();
     let mut rng = Rng(6);
-    for number in 0..3_000 {
+    for number in 0..effort(600, 3_000) {
         let key = Key::new(rng.below(1_000_000), number, number);
         wheel.push(Entry { key, destination: number, tag: Tag::default(), payload: Payload::EMPTY });
         if number % 5 == 0 {
@@ -329,7 +330,7 @@ fn action() -> impl Strategy<Value = Action> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 512, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: effort(16, 512), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn any_interleaving_pops_in_order(start in edge_case_delta(), actions in prop::collection::vec(action(), 1..200)) {

@@ -356,6 +356,7 @@ impl fmt::Debug for Wheel {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::sample;
 
     /// Runs the hold model with these delays. Returns how often the tick changed.
     fn count_tick_changes(wheel: &mut Wheel, operations: u32, mut delay: impl FnMut(u32) -> u64) -> u32 {
@@ -386,7 +387,7 @@ mod tests {
 
     #[test]
     fn the_tick_settles_at_about_one_late_entry_per_bucket() {
-        for pending in [100, 1_000, 20_000] {
+        for pending in sample(1, [100, 1_000, 20_000]) {
             for range in [1_000_000, 1_000_000_000, 1 << 45] {
                 let mut wheel = filled_wheel(pending, |number| scramble(number, range));
                 count_tick_changes(&mut wheel, 5 * pending.max(2_000), |number| 1 + scramble(number, range));

@@ -84,6 +84,7 @@ mod tests {
     use super::*;
     use crate::random::{Purpose, RandomStreams};
     use proptest::prelude::*;
+    use quorate_effort::effort;
 
     fn from_seed(seed: u64) -> Permutation {
         Permutation::new(RandomStreams::from_seed(seed).stream(Purpose::Order))
@@ -137,7 +138,7 @@ mod tests {
 
     #[test]
     fn each_node_is_first_and_last_equally_often() {
-        const KEYS: u32 = 200_000;
+        let key_count: u32 = effort(4_000, 200_000);
         let id_sets: [[u32; 8]; 3] = [
             [0, 1, 2, 3, 4, 5, 6, 7],
             [0, 1 << 16, 2 << 16, 3 << 16, 4 << 16, 5 << 16, 6 << 16, 7 << 16],
@@ -145,7 +146,7 @@ mod tests {
         ];
         for ids in id_sets {
             let (mut firsts, mut lasts, mut before_counts) = ([0; 8], [0; 8], [[0; 8]; 8]);
-            for number in 0..KEYS {
+            for number in 0..key_count {
                 let key = StreamKey::new(u64::from(number), 0);
                 let ranks = ids.map(|id| Permutation::new(key).rank(id));
                 firsts[index_of(&ranks, ranks.iter().min())] += 1;
@@ -155,11 +156,11 @@ mod tests {
                 }
             }
             for index in 0..8 {
-                assert_near(firsts[index], KEYS, 1.0 / 8.0, &format!("node {} is first", ids[index]));
-                assert_near(lasts[index], KEYS, 1.0 / 8.0, &format!("node {} is last", ids[index]));
+                assert_near(firsts[index], key_count, 1.0 / 8.0, &format!("node {} is first", ids[index]));
+                assert_near(lasts[index], key_count, 1.0 / 8.0, &format!("node {} is last", ids[index]));
             }
             for (one, other) in pairs() {
-                assert_near(before_counts[one][other], KEYS, 0.5, &format!("node {} before {}", ids[one], ids[other]));
+                assert_near(before_counts[one][other], key_count, 0.5, &format!("node {} before {}", ids[one], ids[other]));
             }
         }
     }

@@ -5,9 +5,13 @@
 //! limit of 6.7 standard deviations gives a significance level of 1e-6 for the worst of up to 16,384 counts.
 
 use super::{Hasher64, StreamKey, lane, mix};
+use quorate_effort::effort;
 
-const SAMPLES: u32 = 4_096;
 const DEVIATIONS_MAX: f64 = 6.7;
+
+fn sample_count() -> u32 {
+    effort(256, 4_096)
+}
 
 /// How often each of the 64 bits was set.
 struct BitCounts([u32; 64]);
@@ -41,12 +45,12 @@ fn assert_avalanche<const WORDS: usize>(
 ) {
     for word in 0..WORDS {
         for bit in 0..widths[word] {
-            let flips = (0..SAMPLES).map(|sample| {
+            let flips = (0..sample_count()).map(|sample| {
                 let mut changed = input(sample);
                 changed[word] ^= 1 << bit;
                 output(input(sample)) ^ output(changed)
             });
-            BitCounts::count(flips).assert_fair(SAMPLES, &format!("{subject}: word {word}, bit {bit} flipped"));
+            BitCounts::count(flips).assert_fair(sample_count(), &format!("{subject}: word {word}, bit {bit} flipped"));
         }
     }
 }
@@ -97,7 +101,7 @@ fn all_words_of_a_hash_have_an_avalanche_effect() {
 fn draws_with_neighbouring_inputs_are_independent() {
     let [low, high] = test_key(0);
     let draw = |node, counter| StreamKey::new(low, high).draw(node, counter);
-    let draw_count = 64 * SAMPLES;
+    let draw_count = 64 * sample_count();
     let draw_with_key = |low, high| StreamKey::new(low, high).draw(1, 1);
     let checks: [(&str, &dyn Fn(u32) -> u64); 9] = [
         ("alone, over counters", &|n| draw(0, n)),
@@ -119,7 +123,7 @@ fn draws_with_neighbouring_inputs_are_independent() {
 #[test]
 fn lanes_are_independent() {
     let [low, high] = test_key(3);
-    let draws = || (0..64 * SAMPLES).map(|counter| StreamKey::new(low, high).draw(9, counter));
+    let draws = || (0..64 * sample_count()).map(|counter| StreamKey::new(low, high).draw(9, counter));
     for condition_lane in [0, 1] {
         let selected: Vec<u64> = draws().filter(|&draw| lane(draw, condition_lane) < 1 << 60).collect();
         for other in [0, 1, 2, 3].into_iter().filter(|&other| other != condition_lane) {

@@ -144,6 +144,7 @@ impl RejectionInversion {
 mod tests {
     use super::*;
     use crate::random::StreamKey;
+    use quorate_effort::effort;
 
     /// Reference probabilities from the definition. The weights are summed smallest first for accuracy.
     fn probabilities(keys: u32, skew: f64) -> Vec<f64> {
@@ -184,11 +185,11 @@ mod tests {
     }
 
     fn assert_follows_zipf(keys: u32, skew: f64, zipf: &Zipf) {
-        const DRAWS: u32 = 400_000;
+        let draws: u32 = effort(4_000, 400_000);
         let stream = StreamKey::new(u64::from(keys), skew.to_bits());
         let mut counts = vec![0; keys as usize];
-        (0..DRAWS).for_each(|counter| counts[zipf.key(stream.draw(1, counter)) as usize] += 1);
-        let (statistic, degrees_of_freedom) = chi_square(&probabilities(keys, skew), &counts, f64::from(DRAWS));
+        (0..draws).for_each(|counter| counts[zipf.key(stream.draw(1, counter)) as usize] += 1);
+        let (statistic, degrees_of_freedom) = chi_square(&probabilities(keys, skew), &counts, f64::from(draws));
         assert!(
             degrees_of_freedom >= 1.0 && statistic < critical_value(degrees_of_freedom),
             "{keys} keys, skew {skew}: chi-square {statistic}"
@@ -199,7 +200,7 @@ mod tests {
 
     #[test]
     fn keys_follow_the_distribution() {
-        for keys in [2, 3, 10, 100, 1_000, TABLE_KEYS_MAX, TABLE_KEYS_MAX + 1, 1_000_000] {
+        for keys in [2, 3, 10, 100, 1_000, TABLE_KEYS_MAX, TABLE_KEYS_MAX + 1, effort(30_000, 1_000_000)] {
             for skew in SKEWS {
                 assert_follows_zipf(keys, skew, &Zipf::new(keys, skew));
             }

@@ -2,6 +2,7 @@
 
 use super::store::*;
 use crate::support::{constant_ms, crash, fault_at, probability, single_node};
+use quorate_effort::effort;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::OperationStatus;
@@ -66,14 +67,14 @@ fn retries_happen_at_the_configured_times() {
 fn jitter_gives_uniform_waits() {
     let backoff = Backoff { jitter: true, ..constant_backoff(40) };
     let retries = RetryPolicy { attempts: 2, backoff, use_next_replica: true, ..RETRY_POLICY };
-    let run = run_checked(&cluster_setup(2, 20, vec![open_loop(10, 1, retries)]), &with_silent_replicas(&[0]));
+    let run = run_checked(&cluster_setup(2, effort(2, 20), vec![open_loop(10, 1, retries)]), &with_silent_replicas(&[0]));
     // The first attempt fails after 30 ms, the jittered backoff is up to 40 ms, and the second attempt takes 10 ms.
     let durations = run.outcome.operations.iter().filter_map(|op| Some(op.completed()?.since(op.invoked()?)));
     let mut waits: Vec<f64> = durations.map(|nanos| nanos as f64 / (40 * MILLISECOND) as f64 - 1.0).collect();
     waits.sort_by(f64::total_cmp);
     assert!(waits[0] >= 0.0 && waits[waits.len() - 1] <= 1.0);
     let sample_count = waits.len() as f64;
-    assert!(sample_count > 19_000.0);
+    assert!(sample_count > effort(1_900.0, 19_000.0));
     // Kolmogorov-Smirnov test against the uniform distribution. The critical value at significance level 1e-6 is 2.69 / sqrt(n).
     let ks_statistic =
         waits.iter().enumerate().map(|(index, wait)| (wait - index as f64 / sample_count).abs()).fold(0.0, f64::max);

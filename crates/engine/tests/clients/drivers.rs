@@ -2,6 +2,7 @@
 
 use super::store::*;
 use crate::support::{constant_ms, crash, fault_at, single_node};
+use quorate_effort::effort;
 use quorate_engine::explore::{SearchBounds, explore};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::OperationStatus;
@@ -129,9 +130,9 @@ fn retries_can_cause_several_updates() {
 fn an_operation_record_takes_40_bytes() {
     // 8 of the 40 bytes order simultaneous events, which the strict history checkers need.
     assert_eq!(size_of::<outcome::OperationOutcome>(), 40);
-    let setup = cluster_setup(3, 10, vec![closed_loop(0, 100, 3, constant_ms(1))]);
+    let setup = cluster_setup(3, 10, vec![closed_loop(0, effort(5, 100), 3, constant_ms(1))]);
     let outcome = simulate::<Counter>(&setup, &u32::MAX, workload()).unwrap().outcome;
-    // Each of the 100 clients completes one operation per 11 ms. The last responses arrive 1 ms before the end.
-    assert_eq!(outcome.operations.len(), 100 * 9_999 / 11);
+    // Each of the clients completes one operation per 11 ms. The last responses arrive 1 ms before the end.
+    assert_eq!(outcome.operations.len(), effort(5, 100) * 9_999 / 11);
     assert!(outcome.operations.iter().all(|operation| operation.status == OperationStatus::Ok));
 }

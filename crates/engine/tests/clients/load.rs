@@ -3,6 +3,7 @@
 
 use super::store::*;
 use crate::support::{constant_ms, probability, single_node};
+use quorate_effort::effort;
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::{OperationStatus, StopReason};
 use quorate_engine::setup::{HostGroup, Population, Setup, StopCondition};
@@ -31,15 +32,16 @@ fn open_loops_have_fixed_intervals_and_use_clients_round_robin() {
 
 #[test]
 fn exponential_intervals_give_poisson_arrivals() {
+    let (seconds, deviation) = effort((10, 71.0), (100, 224.0));
     let population = open_loop(10, Distribution::Exponential { mean_ns: 2 * MILLISECOND });
-    let run = run_default(&cluster_setup(2, 100, vec![population]));
+    let run = run_default(&cluster_setup(2, seconds, vec![population]));
     let request_times: Vec<u64> = run.outcome.operations.iter().map(|op| op.invoked().unwrap().0).collect();
-    // The expected count is 50,000, with a standard deviation of 224. Allow 4.9 standard deviations (significance level 1e-6).
-    assert!((request_times.len() as f64 - 50_000.0).abs() < 4.9 * 224.0, "{}", request_times.len());
-    // For a Poisson process, the counts in 1,000 windows of 100 ms have a variance equal to their mean. The dispersion statistic
+    // The standard deviation is the square root of the expected count. Allow 4.9 of them (significance level 1e-6).
+    assert!((request_times.len() as f64 - 500.0 * seconds as f64).abs() < 4.9 * deviation, "{}", request_times.len());
+    // For a Poisson process, the counts in 1,000 equal windows have a variance equal to their mean. The dispersion statistic
     // is then chi-square with 999 degrees of freedom.
     let mut counts = [0.0f64; 1_000];
-    request_times.iter().for_each(|at| counts[(at / (100 * MILLISECOND)) as usize] += 1.0);
+    request_times.iter().for_each(|at| counts[(at / (seconds * MILLISECOND)) as usize] += 1.0);
     let mean = request_times.len() as f64 / 1_000.0;
     let dispersion: f64 = counts.iter().map(|count| (count - mean) * (count - mean) / mean).sum();
     assert!((dispersion - 999.0).abs() < 4.9 * libm::sqrt(2.0 * 999.0), "{dispersion}");
@@ -59,15 +61,16 @@ fn expected_throughput(clients: u32, think_s: f64, service_s: f64) -> f64 {
 
 #[test]
 fn closed_loops_match_the_machine_repairman_model() {
+    let seconds = effort(40, 2_000);
     for (clients, think_ms, service_ms) in [(1, 30, 10), (5, 30, 10), (20, 100, 10)] {
         let think = Distribution::Exponential { mean_ns: think_ms * MILLISECOND };
-        let mut setup = cluster_setup(1, 2_000, vec![closed_loop(0, clients, 1, think)]);
+        let mut setup = cluster_setup(1, seconds, vec![closed_loop(0, clients, 1, think)]);
         setup.network.client_latency = None;
         let service = Distribution::Exponential { mean_ns: service_ms * MILLISECOND };
         setup.hosts = vec![HostGroup { service: Some(service.into()), ..HostGroup::plain(NodeSet::range(0, 1)) }];
         let run = run_default(&setup);
         let completed_count = count_with_status(&run.outcome, OperationStatus::Ok) as f64;
-        let expected = 2_000.0 * expected_throughput(clients, think_ms as f64 / 1e3, service_ms as f64 / 1e3);
+        let expected = seconds as f64 * expected_throughput(clients, think_ms as f64 / 1e3, service_ms as f64 / 1e3);
         // The variance is lower than that of a Poisson distribution, because the loop is closed.
         assert!((completed_count - expected).abs() < 4.9 * libm::sqrt(expected), "{clients}: {completed_count}, not {expected}");
         // Little's law with measured values: N = X (R + Z). Only operations that are pending at the end are missing.
@@ -80,9 +83,9 @@ fn closed_loops_match_the_machine_repairman_model() {
                 last_completions.insert(op.client, op.completed().unwrap_or(Time::NEVER)).unwrap_or(Time::ZERO);
             total_think_time += op.invoked().unwrap().since(previous_completion) as f64 / SECOND as f64;
         }
-        let active_clients = (total_response_time + total_think_time) / 2_000.0;
+        let active_clients = (total_response_time + total_think_time) / seconds as f64;
         let active_share = active_clients / f64::from(clients);
-        assert!(active_share <= 1.0 && active_share > 0.999, "{active_share} of {clients} clients are active");
+        assert!(active_share <= 1.0 && active_share > effort(0.95, 0.999), "{active_share} of {clients} clients are active");
         // The mean think time must match its distribution.
         let mean_think_time = total_think_time / run.outcome.operations.len() as f64;
         let deviation = think_ms as f64 / 1e3 / libm::sqrt(completed_count);
@@ -165,7 +168,7 @@ fn network_effects_on_a_population_are_independent_of_others() {
 
 #[test]
 fn operations_and_keys_have_the_configured_frequencies() {
-    let run = run_default(&cluster_setup(2, 100, vec![mixed_population(0, 20)]));
+    let run = run_default(&cluster_setup(2, effort(3, 100), vec![mixed_population(0, 20)]));
     let operations: Vec<ClientOperation> = operations_by_client(&run, 0, 20).into_iter().flatten().collect();
     let count_if = |matches: fn(&ClientOperation) -> bool| operations.iter().filter(|op| matches(op)).count() as f64;
     let assert_share = |actual: f64, total: f64, share: f64| {

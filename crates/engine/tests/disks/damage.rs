@@ -2,6 +2,7 @@
 
 use super::log_node::*;
 use crate::support::crash;
+use quorate_effort::effort;
 use quorate_engine::disk::Damage;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
@@ -13,7 +14,7 @@ fn recovery_detects_flipped_bits() {
     let operations = [append(100, 0), append(101, 40), append(102, 12), append(300, 0)];
     let without_fault = run_checked(&cluster_setup(1, 1), Options::default(), &operations[..3]);
     let mut damaged_counts = [0u32; 3];
-    let run_count = 5_000;
+    let run_count = effort(150, 5_000);
     for seed in 0..run_count {
         let corruption = fault_at(200, corrupt(1));
         let setup = Setup { seed, faults: vec![corruption.clone()], ..cluster_setup(1, 1) };
@@ -47,7 +48,7 @@ fn recovery_detects_flipped_bits() {
 fn only_durable_records_can_be_corrupted() {
     // When the bits flip, one of three entries is durable.
     let operations = appends([100, 109, 109]);
-    for seed in 0..200 {
+    for seed in 0..effort(20, 200) {
         let faults = vec![fault_at_ns(110 * MILLISECOND + 1, corrupt(1)), fault_at(200, crash), fault_at(201, Fault::Restart)];
         let run = run_checked(&Setup { seed, faults, ..cluster_setup(1, 10) }, Options::default(), &operations);
         assert_eq!(recoveries(&run), [(vec![], Some(Damage { record: 0, readable_after: 2 }))], "seed {seed}");

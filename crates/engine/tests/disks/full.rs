@@ -2,6 +2,7 @@
 
 use super::log_node::*;
 use crate::support::{crash, single_node};
+use quorate_effort::sample;
 use quorate_engine::fault::Fault;
 use quorate_engine::outcome::OperationStatus::{self, Ok, Refused};
 use quorate_engine::setup::Setup;
@@ -22,7 +23,7 @@ fn statuses(run: &Run<LogNode>) -> Vec<OperationStatus> {
 
 #[test]
 fn only_durable_entries_are_acknowledged_for_every_capacity() {
-    for capacity in 0..=ENTRY_SIZES.iter().sum() {
+    for capacity in sample(20, (0..=ENTRY_SIZES.iter().sum()).rev()) {
         use WhenFull::{Halt, Refuse, Retry};
         for (when_full, sync_ms) in [(Halt, 0), (Halt, 25), (Refuse, 0), (Refuse, 25), (Retry, 0), (Retry, 25)] {
             let faults = vec![fault_at_ns(SECOND, crash), fault_at_ns(SECOND + 1, Fault::Restart)];

@@ -3,6 +3,7 @@
 
 use super::log_node::*;
 use crate::support::crash;
+use quorate_effort::effort;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{PlannedOperation, Setup};
@@ -51,7 +52,7 @@ fn assert_same_facts(actual: &Facts, expected: &Facts, fault: &str) {
 
 #[test]
 fn disk_faults_do_not_affect_messages_timers_and_choices() {
-    for seed in 0..10 {
+    for seed in 0..effort(1, 10) {
         let without_fault = facts_of_run(seed, Vec::new());
         assert!(without_fault.len() > 2_000, "{} facts", without_fault.len());
         let with_fault = |fault: fn(NodeSet) -> Fault| facts_of_run(seed, vec![fault_at(500, fault)]);
@@ -68,7 +69,7 @@ fn disk_faults_do_not_affect_messages_timers_and_choices() {
 
 #[test]
 fn torn_writes_only_affect_the_disk() {
-    for seed in 0..10 {
+    for seed in 0..effort(1, 10) {
         let run_with_crash =
             |fault: fn(NodeSet) -> Fault| facts_of_run(seed, vec![fault_at(501, fault), fault_at(600, Fault::Restart)]);
         let (lost_tail, torn_tail) = (run_with_crash(crash), run_with_crash(crash_with_torn_write));
@@ -80,7 +81,7 @@ fn torn_writes_only_affect_the_disk() {
 
 #[test]
 fn damage_does_not_change_the_duration_of_forced_writes() {
-    for seed in 0..20 {
+    for seed in 0..effort(1, 20) {
         let faults = vec![fault_at(300, corrupt(50)), fault_at(310, Fault::Wipe), fault_at(320, corrupt(1))];
         assert_same_facts(&facts_of_run(seed, faults), &facts_of_run(seed, Vec::new()), "forced writes");
     }

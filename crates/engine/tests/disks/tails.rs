@@ -2,6 +2,7 @@
 
 use super::log_node::*;
 use crate::support::crash;
+use quorate_effort::effort;
 use quorate_engine::disk::Damage;
 use quorate_engine::fault::{Fault, Trigger, TriggerEvent};
 use quorate_engine::setup::Setup;
@@ -48,7 +49,7 @@ fn torn_writes_have_random_lengths() {
     let operations = [append(50, 0), append(100, 0), append(101, 4), append(102, 1), append(200, 0)];
     let faults = vec![fault_at(105, crash_with_torn_write), fault_at(106, Fault::Restart)];
     let mut counts: BTreeMap<(usize, bool), u32> = BTreeMap::new();
-    let run_count = 5_000;
+    let run_count = effort(400, 5_000);
     for seed in 0..run_count {
         let setup = Setup { seed, faults: faults.clone(), ..cluster_setup(1, 10) };
         let run = run_checked(&setup, Options::default(), &operations);

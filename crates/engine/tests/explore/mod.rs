@@ -6,6 +6,7 @@ mod random_actor;
 mod reductions;
 mod timetables;
 
+use quorate_effort::effort;
 use quorate_engine::Violation;
 use quorate_engine::explore::{
     Coverage, Exploration, Judgement, SearchBounds, SearchResult, Supervisor, SupervisorRef, Timetable, explore,
@@ -14,9 +15,8 @@ use quorate_engine::setup::{Settings, Setup};
 use random_actor::{RandomActor, Rules};
 use std::sync::{Arc, Mutex};
 
-#[expect(clippy::disallowed_methods, reason = "the caller chooses the effort")]
 fn seeds() -> std::ops::Range<u64> {
-    if std::env::var("QUORATE_THOROUGH").is_ok() { 0..1_000 } else { 0..40 }
+    0..effort(10, 1_000)
 }
 
 /// Seeds in turn have no fault, a loss, a duplicate or a crash.

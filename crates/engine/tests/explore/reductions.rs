@@ -3,6 +3,7 @@
 use super::random_actor::Rules;
 use super::timetables::simulate_path;
 use super::{search, seeds};
+use quorate_effort::sample;
 use quorate_engine::explore::{Exploration, Hints, SearchStop};
 use std::collections::BTreeSet;
 
@@ -41,7 +42,7 @@ fn no_reduction_loses_a_violation() {
 
 #[test]
 fn no_reduction_loses_a_final_state() {
-    for seed in seeds() {
+    for seed in sample(2, seeds()) {
         let rules = Rules { seed, has_io: seed % 8 < 4, ..Rules::default() };
         let final_states = |change: fn(&mut Exploration)| {
             let searched = search(&rules.setup(), &rules, |settings| {

@@ -2,6 +2,7 @@
 
 use super::counter::{CounterOptions, Facts, cluster_setup, run_checked};
 use crate::support::{crash, fault_at, probability, single_node};
+use quorate_effort::sample;
 use quorate_engine::fault::{Behaviour, Corruption, Degradation, Fault, Partition, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
@@ -77,7 +78,7 @@ fn removing_a_fault_only_changes_its_own_pair() {
     };
     let all_facts = run_without(None);
     let facts_of_pair = |facts: &Facts, pair: u32| facts.iter().filter(|fact| fact.1.0 / 2 == pair).cloned().collect::<Facts>();
-    for removed_pair in 0..15 {
+    for removed_pair in sample(3, 0..15) {
         let remaining_facts = run_without(Some(removed_pair));
         for pair in 0..15 {
             let is_unchanged = facts_of_pair(&all_facts, pair) == facts_of_pair(&remaining_facts, pair);

@@ -6,6 +6,7 @@ use super::counter::{
     run_checked, run_with_faults,
 };
 use crate::support::{constant_ms, count_dropped, fault_at, probability, single_node};
+use quorate_effort::effort;
 use quorate_engine::fault::{BurstLoss, Corruption, Degradation, Fault, Partition};
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::DropCause;
@@ -178,7 +179,7 @@ fn burst_losses_have_the_expected_rate_and_length() {
     };
     let latency = constant_ms(1);
     let network = Network::mesh(Link { bursts: Some(bursts), ..Link::faultless(latency) });
-    let setup = Setup { network, duration: 4_000_000 * MILLISECOND, ..cluster_setup(2, Vec::new()) };
+    let setup = Setup { network, duration: effort(1_000_000, 4_000_000) * MILLISECOND, ..cluster_setup(2, Vec::new()) };
     let options = CounterOptions { group_size: 2, sends_acks: false };
     let run = simulate::simulate::<super::counter::Counter>(&setup, &options, Vec::new()).unwrap();
     let total = run.outcome.ledger.between_replicas();

@@ -1,6 +1,7 @@
 //! Tests that the faults that the nemesis draws for one fault kind do not depend on its other kinds, nodes or durations.
 
 use super::common::{NODES, all_kinds, churn, fault_kind, faults_by_node, nemesis_until, periodic, plain_context};
+use quorate_effort::effort;
 use quorate_engine::fault::{ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::nemesis::{Absence, FaultKind, Nemesis, NemesisContext, Pattern, TargetNodes};
@@ -28,7 +29,7 @@ fn combined_kinds_have_the_same_schedules_as_separate_ones() {
     for swarm in [false, true] {
         let nemesis_with =
             |kinds: &[FaultKind]| Nemesis { swarm, kinds: kinds.to_vec(), ..nemesis_until(60 * SECOND, Vec::new()) };
-        for seed in 0..60 {
+        for seed in 0..effort(2, 60) {
             let faults_with = |kinds: &[FaultKind]| nemesis_with(kinds).schedule(seed, &context);
             let separate_faults: Vec<ScheduledFault> = kinds.chunks(1).flat_map(faults_with).collect();
             let expected = faults_by_node(&separate_faults);

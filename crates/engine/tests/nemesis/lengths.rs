@@ -2,6 +2,7 @@
 //! episode is one occurrence of a fault kind, from its first fault to its last repair.
 
 use super::common::{churn, fault_kind, nemesis_until, patterns_with_duration, periodic, plain_context, uniform};
+use quorate_effort::{effort, sample};
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::RandomDuration;
@@ -45,7 +46,7 @@ fn fault_times(faults: &[ScheduledFault]) -> Vec<u64> {
 fn durations_and_intervals_follow_their_distributions() {
     let regions = [NodeSet::range(0, 2), NodeSet::range(2, 5)];
     let context = NemesisContext { regions: &regions, ..plain_context(5) };
-    for pattern in patterns_with_duration() {
+    for pattern in sample(2, patterns_with_duration()) {
         let name = pattern.name();
         let faults = nemesis_until(END_NS, vec![fault_kind(0, 5, pattern)]).schedule(11, &context);
         // Starts and ends of a kind's episodes alternate. The last episode may be cut short.
@@ -86,12 +87,12 @@ fn flapping_links_follow_their_distributions() {
     let pattern = Pattern::FlappingLink { down, up: uniform(10 * MILLISECOND, 20 * MILLISECOND) };
     // Episodes of 100 s at intervals of 10 s, so that few failures are cut short by the end of an episode.
     let flapping = periodic(10 * SECOND, 100 * SECOND, fault_kind(0, 5, pattern));
-    let faults = nemesis_until(END_NS, vec![flapping]).schedule(8, &plain_context(5));
+    let faults = nemesis_until(effort(END_NS / 50, END_NS), vec![flapping]).schedule(8, &plain_context(5));
     let times = fault_times(&faults);
     let down_durations: Vec<u64> =
         times.chunks_exact(2).map(|outage| outage[1] - outage[0]).filter(|down| *down >= 50 * MILLISECOND).collect();
     let cut_short_count = times.len() / 2 - down_durations.len();
-    assert!(cut_short_count < 200, "only the end of an episode may cut a failure short: {cut_short_count}");
+    assert!(cut_short_count < effort(4, 200), "only the end of an episode may cut a failure short: {cut_short_count}");
     assert_matches_cdf("down", down_durations, uniform_cdf(50 * MILLISECOND, 90 * MILLISECOND));
     let up_durations = times[1..].chunks_exact(2).map(|gap| gap[1] - gap[0]).filter(|up| *up < SECOND);
     assert_matches_cdf("up", up_durations.collect(), uniform_cdf(10 * MILLISECOND, 20 * MILLISECOND));
@@ -102,7 +103,10 @@ fn flapping_links_follow_their_distributions() {
             pairs_by_episode.entry((entry.at.0 - 5 * SECOND) / (110 * SECOND)).or_default().push(partition.to_string());
         }
     }
-    assert!(pairs_by_episode.len() > 150 && pairs_by_episode.values().all(|pairs| pairs.iter().all(|pair| *pair == pairs[0])));
+    assert!(
+        pairs_by_episode.len() > effort(3, 150)
+            && pairs_by_episode.values().all(|pairs| pairs.iter().all(|pair| *pair == pairs[0]))
+    );
 }
 
 #[test]

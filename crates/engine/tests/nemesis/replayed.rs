@@ -6,6 +6,7 @@ use super::common::{
     uniform,
 };
 use super::model::{Model, Presence};
+use quorate_effort::effort;
 use quorate_engine::NodeId;
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
@@ -57,7 +58,7 @@ fn single_patterns_are_consistent_and_end_in_time() {
         let name = kind.pattern.name();
         let nemesis = nemesis_until(END_NS, vec![FaultKind { node_count: 2, ..kind }]);
         let mut fault_count = 0;
-        for seed in 0..100 {
+        for seed in 0..effort(10, 100) {
             let faults = nemesis.schedule(seed, &three_regions());
             fault_count += faults.len();
             let times = faults.iter().map(|entry| entry.at.0);
@@ -66,14 +67,14 @@ fn single_patterns_are_consistent_and_end_in_time() {
             // The model rejects faults that affect a node twice.
             assert!(replay(&faults, NODES, |_, _| {}).is_initial(), "{name}, seed {seed}: faults remain at the end");
         }
-        assert!(fault_count > 100, "pattern {index}, {name}: {fault_count} faults");
+        assert!(fault_count > effort(10, 100), "pattern {index}, {name}: {fault_count} faults");
     }
 }
 
 #[test]
 fn combined_patterns_are_consistent_and_end_in_time() {
     let nemesis = nemesis_until(END_NS, all_kinds(NODES));
-    for seed in 0..300 {
+    for seed in 0..effort(5, 300) {
         let faults = nemesis.schedule(seed, &three_regions());
         assert!(faults.len() > 200);
         let model = replay(&faults, NODES, |at, model| assert!(model.is_initial() || at.0 < END_NS));
@@ -85,7 +86,7 @@ fn combined_patterns_are_consistent_and_end_in_time() {
 fn the_limit_on_unavailable_nodes_holds() {
     for limit in [0, 1, 2, 3, 5] {
         let (mut observed_max, mut fault_count) = (0, 0);
-        for seed in 0..150 {
+        for seed in 0..effort(3, 150) {
             let nemesis =
                 Nemesis { max_unavailable: Some(limit), swarm: seed % 2 == 0, ..nemesis_until(END_NS, all_kinds(NODES)) };
             let faults = nemesis.schedule(seed, &three_regions());
@@ -96,7 +97,7 @@ fn the_limit_on_unavailable_nodes_holds() {
             });
         }
         assert_eq!(observed_max, limit as usize, "some run must reach the limit");
-        assert!(fault_count > 1_000);
+        assert!(fault_count > effort(20, 1_000));
     }
 }
 
@@ -108,7 +109,7 @@ fn ending_a_fault_does_not_end_those_of_other_kinds() {
         (0..).zip(patterns).map(|(number, pattern)| FaultKind { node_count: 2, ..fault_kind(number, 4, pattern) }).collect();
     let all_kinds_nemesis = nemesis_until(END_NS, kinds.clone());
     let mut overlap_count = 0;
-    for seed in 0..100 {
+    for seed in 0..effort(10, 100) {
         let separate_schedules: Vec<Vec<ScheduledFault>> = kinds
             .iter()
             .map(|kind| Nemesis { kinds: vec![kind.clone()], ..all_kinds_nemesis.clone() }.schedule(seed, &plain_context(4)))
@@ -127,7 +128,7 @@ fn ending_a_fault_does_not_end_those_of_other_kinds() {
             assert_eq!(model.presence, expected, "seed {seed}, {at}");
         });
     }
-    assert!(overlap_count > 1_000, "kinds overlapped only {overlap_count} times");
+    assert!(overlap_count > effort(100, 1_000), "kinds overlapped only {overlap_count} times");
 }
 
 #[test]
@@ -135,7 +136,7 @@ fn random_faults_do_not_conflict_with_scheduled_faults() {
     let scenario_faults = scenario_faults();
     let context = NemesisContext { scenario_faults: &scenario_faults, ..three_regions() };
     let mut nemesis = Nemesis { max_unavailable: Some(4), ..nemesis_until(END_NS, all_kinds(NODES)) };
-    for seed in 0..200 {
+    for seed in 0..effort(6, 200) {
         nemesis.swarm = seed % 3 == 0;
         let mut all_faults = scenario_faults.clone();
         all_faults.extend(nemesis.schedule(seed, &context));
@@ -208,7 +209,7 @@ fn overlapping_partitions_have_at_most_64_classes() {
     let nemesis = nemesis_until(END_NS, shapes.map(frequent_partition).collect());
     let regions = [NodeSet::range(0, 90), NodeSet::range(90, NODE_COUNT)];
     let mut observed_max = 0;
-    for seed in 0..10 {
+    for seed in 0..effort(1, 10) {
         let context = NemesisContext { has_clients: seed % 2 == 0, regions: &regions, ..plain_context(NODE_COUNT) };
         replay(&nemesis.schedule(seed, &context), NODE_COUNT, |at, model| {
             observed_max = observed_max.max(model.count_classes());
@@ -267,7 +268,7 @@ fn a_leader_fault_ends_at_the_node_where_it_started() {
     for pattern in partitions.into_iter().chain(patterns) {
         let name = format!("{pattern:?}");
         let (mut fault_count, mut affected) = (0, BTreeSet::new());
-        for seed in 0..50 {
+        for seed in 0..effort(10, 50) {
             let nemesis = nemesis_until(END_NS, vec![leader_kind(pattern.clone())]);
             let faults = resolve_targets(&nemesis.schedule(seed, &plain_context(NODES)));
             fault_count += faults.len();
@@ -279,7 +280,7 @@ fn a_leader_fault_ends_at_the_node_where_it_started() {
             }
             assert!(replay(&faults, NODES, |_, _| {}).is_initial(), "{name}, seed {seed}: faults remain at the end");
         }
-        assert!(fault_count > 40, "{name}: {fault_count} faults");
+        assert!(fault_count > effort(8, 40), "{name}: {fault_count} faults");
         assert!(affected.is_empty() || affected.len() == NODES as usize || matches!(pattern, Pattern::Byzantine(_)), "{name}");
     }
 }
@@ -291,7 +292,7 @@ fn the_limit_on_unavailable_nodes_holds_for_any_leader() {
     for limit in [1, 2, 3] {
         let nemesis = Nemesis { max_unavailable: Some(limit), ..nemesis_until(END_NS, kinds.clone()) };
         let mut observed_max = 0;
-        for seed in 0..150 {
+        for seed in 0..effort(10, 150) {
             let faults = resolve_targets(&nemesis.schedule(seed, &plain_context(NODES)));
             // Ignore pauses: one kind may pause a node that another has crashed as the leader, which the model would reject.
             let without_pauses: Vec<ScheduledFault> =

@@ -2,6 +2,7 @@
 
 use super::common::{fault_kind, nemesis_until, plain_context};
 use super::model::can_send;
+use quorate_effort::effort;
 use quorate_engine::NodeId;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::NodeSet;
@@ -16,7 +17,7 @@ fn partitions(shape: PartitionShape, nodes: u32, target_count: u32) -> Vec<Parti
     let kind = FaultKind { node_count: target_count, ..fault_kind(0, nodes, Pattern::Partition(vec![shape])) };
     let nemesis = nemesis_until(60 * SECOND, vec![kind]);
     // Each seed gives about 14 partitions. The checks take quadratic time, so large clusters use fewer seeds.
-    let faults = (0..if nodes > 20 { 3 } else { 40 }).flat_map(|seed| nemesis.schedule(seed, &context));
+    let faults = (0..if nodes > 20 { effort(1, 3) } else { effort(8, 40) }).flat_map(|seed| nemesis.schedule(seed, &context));
     faults.filter_map(|entry| if let Fault::Partition(_, partition) = entry.fault { Some(partition) } else { None }).collect()
 }
 
@@ -24,7 +25,7 @@ fn partitions(shape: PartitionShape, nodes: u32, target_count: u32) -> Vec<Parti
 fn check_partitions(shape: PartitionShape, nodes: u32, target_count: u32, check: impl Fn(&Partition)) {
     let partitions = partitions(shape, nodes, target_count);
     partitions.iter().for_each(check);
-    assert!(partitions.len() > if nodes > 20 { 20 } else { 300 });
+    assert!(partitions.len() > if nodes > 20 { effort(6, 20) } else { effort(60, 300) });
 }
 
 /// The nodes with which a node can exchange messages in both directions, including itself.
@@ -94,7 +95,7 @@ fn bridges_have_exactly_one_node_that_reaches_all() {
 
 #[test]
 fn nodes_of_a_ring_reach_different_majorities() {
-    for nodes in (4..=12).chain([31, 32, 63, 64, 65, 95, 100, 257]) {
+    for nodes in (4..=12).chain(effort(vec![64], vec![31, 32, 63, 64, 65, 95, 100, 257])) {
         check_partitions(PartitionShape::RingOfMajorities, nodes, 1, |partition| {
             let reachable_sets = reachable_sets(partition, nodes);
             let majority_sizes = nodes as usize / 2 + 1..nodes as usize;

@@ -2,6 +2,7 @@
 
 use super::messenger::*;
 use crate::support::single_node;
+use quorate_effort::effort;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, NetworkChange, Packets, ScheduledChange, Setup, Sites};
@@ -35,9 +36,9 @@ fn three_sites_setup() -> (Setup, Vec<Distribution>) {
 fn latencies_of_each_link_match_their_distribution() {
     let (setup, distributions) = three_sites_setup();
     for (index, distribution) in distributions.iter().enumerate() {
-        // The first node of one site sends 8,000 messages to the second node of another.
+        // The first node of one site sends messages to the second node of another.
         let (from, to) = (2 * (index as u32 / 3), 2 * (index as u32 % 3) + 1);
-        let message_count = 8_000;
+        let message_count = effort(1_000, 8_000);
         let commands: Vec<_> = (0..message_count).map(|index| send(index * 100, from, to)).collect();
         let run = simulate::simulate::<Messenger>(&setup, &0, commands).unwrap();
         let delay_of = |(at, _, event): &(Time, NodeId, Event)| {

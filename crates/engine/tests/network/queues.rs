@@ -3,6 +3,7 @@
 
 use super::messenger::*;
 use crate::support::single_node;
+use quorate_effort::{effort, sample};
 use quorate_engine::latency::{Distribution, Sampler};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::random::{Purpose, RandomStreams};
@@ -17,12 +18,15 @@ const PADDING_BYTES: u16 = 96;
 const LOCAL_REQUEST: Command = Command::ReadClocks;
 /// The number of independent runs per measurement. Their means are approximately normal.
 const RUNS: u64 = 24;
+
 /// The number of initial operations that are not measured, because the queue has not reached its steady state.
-const WARM_UP_OPERATIONS: usize = 5_000;
+fn warm_up_count() -> usize {
+    effort(100, 5_000)
+}
 
 /// The number of measured operations per run. A high load needs more, because successive waits stay correlated for longer.
 fn sample_count(load: f64) -> usize {
-    if load > 0.9 { 300_000 } else { 30_000 }
+    if load > 0.9 { 300_000 } else { effort(2_000, 30_000) }
 }
 
 /// Requests at the times of a Poisson process with `load` requests per service time.
@@ -34,7 +38,7 @@ fn poisson_requests(seed: u64, load: f64, request: &Command) -> Vec<PlannedOpera
         at += interarrival_times.sample(key.draw(0, index));
         command(at, 0, request.clone())
     };
-    (0..(WARM_UP_OPERATIONS + sample_count(load)) as u32).map(next_request).collect()
+    (0..(warm_up_count() + sample_count(load)) as u32).map(next_request).collect()
 }
 
 /// Returns the mean sojourn time in units of the service time, and the half-width of its confidence interval at significance
@@ -45,7 +49,7 @@ fn measure_sojourn_time(setup: impl Fn() -> Setup, load: f64, request: &Command)
             let setup = Setup { seed, duration: 1_000_000 * SECOND, ..setup() };
             let run =
                 simulate::simulate::<Messenger>(&setup, &PADDING_BYTES, poisson_requests(1_000 + seed, load, request)).unwrap();
-            let samples = &run.outcome.operations[WARM_UP_OPERATIONS..];
+            let samples = &run.outcome.operations[warm_up_count()..];
             let times = samples.iter().map(|operation| operation.completed().unwrap().since(operation.invoked().unwrap()) as f64);
             times.sum::<f64>() / samples.len() as f64 / SERVICE_NS as f64
         })
@@ -56,10 +60,9 @@ fn measure_sojourn_time(setup: impl Fn() -> Setup, load: f64, request: &Command)
     (mean, 6.6 * (variance / RUNS as f64).sqrt())
 }
 
-/// Compares the measured mean sojourn time with `exact_time` at loads of 50 and 80 %, and in `scripts/test-thoroughly` of 95 %.
+/// Compares the measured mean sojourn time with `exact_time`, which is a function of the load.
 fn check_sojourn_time(name: &str, setup: impl Fn() -> Setup, request: &Command, exact_time: impl Fn(f64) -> f64) {
-    let is_thorough = std::env::var_os("QUORATE_THOROUGH").is_some_and(|value| value == "1");
-    for load in [0.5, 0.8].into_iter().chain(is_thorough.then_some(0.95)) {
+    for load in sample(1, [0.5, 0.8, 0.95]) {
         let (mean, half_width) = measure_sojourn_time(&setup, load, request);
         let exact = exact_time(load);
         println!("{name} at {load}: {mean:.4} +-{half_width:.4}, expected {exact:.4}");

@@ -1,6 +1,7 @@
 //! Tests of Erdős-Rényi graphs: the exact probability of each four-node graph, and the edge counts and degrees of large graphs.
 
 use super::{Z_CRITICAL, assert_chi_square_fit, degree_histogram, edges_of, mean_degree, pool_tail, random_graph};
+use quorate_effort::{effort, sample};
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{EdgeDensity, RandomGraphModel};
 
@@ -22,11 +23,11 @@ fn probabilities_zero_and_one_are_exact() {
 
 #[test]
 fn graphs_of_four_nodes_have_the_exact_probabilities() {
-    const SEEDS: u64 = 60_000;
+    let seeds: u64 = effort(7_000, 60_000);
     let pairs = [(0, 1), (0, 2), (1, 2), (0, 3), (1, 3), (2, 3)];
     for p in [0.5, 0.3] {
         let mut counts = [0_u64; 64];
-        for seed in 0..SEEDS {
+        for seed in 0..seeds {
             let edges = edges_of(&random_graph(erdos_renyi(p), 4, seed));
             // Index the graph by its edge bitmask, which has one bit per pair of nodes.
             counts[edges.iter().map(|edge| 1 << pairs.iter().position(|pair| pair == edge).unwrap()).sum::<usize>()] += 1;
@@ -35,14 +36,14 @@ fn graphs_of_four_nodes_have_the_exact_probabilities() {
             let edge_count = edge_mask.count_ones();
             (0..edge_count).map(|_| p).product::<f64>() * (edge_count..6).map(|_| 1.0 - p).product::<f64>()
         };
-        let expected: Vec<f64> = (0..64).map(|edge_mask| SEEDS as f64 * probability_of(edge_mask)).collect();
+        let expected: Vec<f64> = (0..64).map(|edge_mask| seeds as f64 * probability_of(edge_mask)).collect();
         assert_chi_square_fit(&format!("graphs of p {p}"), &counts, &expected, 0);
     }
 }
 
 #[test]
 fn edge_counts_are_binomial() {
-    for (nodes, p) in [(1_000, 0.01), (1_000, 0.5), (1_000, 0.97), (100_000, 5e-5), (30_000, 1e-8)] {
+    for (nodes, p) in sample(1, [(1_000, 0.01), (1_000, 0.5), (1_000, 0.97), (100_000, 5e-5), (30_000, 1e-8)]) {
         let pairs = f64::from(nodes) * f64::from(nodes - 1) / 2.0;
         let (mean, standard_deviation) = (pairs * p, (pairs * p * (1.0 - p)).sqrt());
         let mut z_score_sum = 0.0;

@@ -1,6 +1,7 @@
 //! Tests the exact links of deterministic topologies.
 
 use super::{degrees_of, edges_of, make_graph};
+use quorate_effort::effort;
 use quorate_engine::NodeId;
 use quorate_engine::topology::{GroupLinks, Topology};
 
@@ -83,7 +84,9 @@ fn the_last_row_of_a_grid_can_be_shorter() {
 
 #[test]
 fn grids_are_nearly_square_by_default() {
-    for (nodes, columns) in [(1, 1), (2, 2), (3, 2), (4, 2), (5, 3), (9, 3), (10, 4), (12, 4), (1_000_000, 1_000)] {
+    for (nodes, columns) in
+        [(1, 1), (2, 2), (3, 2), (4, 2), (5, 3), (9, 3), (10, 4), (12, 4), effort((10_000, 100), (1_000_000, 1_000))]
+    {
         let square = make_graph(&Topology::Grid { columns: None, wraps: false }, nodes, 0);
         assert_eq!(square, make_graph(&Topology::Grid { columns: Some(columns), wraps: false }, nodes, 0), "{nodes}");
     }

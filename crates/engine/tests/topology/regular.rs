@@ -1,6 +1,7 @@
 //! Tests of random regular graphs: exact degrees, the probabilities of all small graphs, and triangles of large ones.
 
 use super::{assert_chi_square_fit, degrees_of, edges_of, pool_tail, random_graph};
+use quorate_effort::effort;
 use quorate_engine::NodeId;
 use quorate_engine::topology::{Graph, RandomGraphModel};
 use std::collections::BTreeMap;
@@ -10,7 +11,7 @@ fn all_nodes_have_the_configured_degree() {
     for (nodes, degree) in
         [(2, 1), (10, 3), (11, 10), (50, 25), (51, 24), (1_000, 3), (1_000, 10), (200, 99), (200, 150), (10_000, 4)]
     {
-        for seed in 0..3 {
+        for seed in 0..effort(1, 3) {
             let graph = random_graph(RandomGraphModel::Regular { degree }, nodes, seed);
             assert_eq!(degrees_of(&graph), vec![degree; nodes as usize], "{nodes} nodes");
             assert_eq!(graph.edge_count(), nodes * degree / 2);
@@ -21,11 +22,13 @@ fn all_nodes_have_the_configured_degree() {
 #[test]
 fn graphs_of_degree_three_or_more_are_nearly_always_connected() {
     let count_unconnected = |degree, nodes| {
-        (0..1_000).filter(|&seed| !random_graph(RandomGraphModel::Regular { degree }, nodes, seed).is_connected()).count()
+        (0..effort(100, 1_000))
+            .filter(|&seed| !random_graph(RandomGraphModel::Regular { degree }, nodes, seed).is_connected())
+            .count()
     };
     // Unconnected graphs are rare from degree 3 on (Wormald 1981), but common for degree 2, where the components are cycles.
     assert!(count_unconnected(3, 100) <= 3 && count_unconnected(4, 100) == 0);
-    assert!(count_unconnected(2, 100) > 500);
+    assert!(count_unconnected(2, 100) > effort(50, 500));
 }
 
 const NODES: usize = 6;
@@ -67,7 +70,7 @@ fn exact_probabilities() -> BTreeMap<u32, f64> {
 /// close to uniform at this size.
 #[test]
 fn cubic_graphs_of_six_nodes_have_the_exact_probabilities() {
-    const SEEDS: u64 = 140_000;
+    let seeds: u64 = effort(700, 140_000);
     let probabilities = exact_probabilities();
     assert_eq!(probabilities.len(), 70);
     for (graph, weight) in &probabilities {
@@ -75,13 +78,13 @@ fn cubic_graphs_of_six_nodes_have_the_exact_probabilities() {
     }
     let mut counts: BTreeMap<u32, u64> = probabilities.keys().map(|&graph| (graph, 0)).collect();
     let pairs: Vec<(u32, u32)> = (0..NODES as u32).flat_map(|b| (0..b).map(move |a| (a, b))).collect();
-    for seed in 0..SEEDS {
+    for seed in 0..seeds {
         let linked_pairs = edges_of(&random_graph(RandomGraphModel::Regular { degree: 3 }, NODES as u32, seed));
         let complement = (0..pairs.len()).filter(|&index| !linked_pairs.contains(&pairs[index])).map(|index| 1 << index).sum();
         *counts.get_mut(&complement).expect("the graph must be cubic") += 1;
     }
     let (counts, expected): (Vec<u64>, Vec<f64>) =
-        counts.iter().map(|(graph, &count)| (count, probabilities[graph] * SEEDS as f64)).unzip();
+        counts.iter().map(|(graph, &count)| (count, probabilities[graph] * seeds as f64)).unzip();
     assert_chi_square_fit("cubic graphs", &counts, &expected, 0);
 }
 
@@ -95,6 +98,7 @@ fn count_triangles(graph: &Graph) -> usize {
 /// For uniformly distributed graphs, the number of triangles is nearly Poisson with the mean (d - 1)^3 / 6 (Bollobás 1980,
 /// Wormald 1981).
 #[test]
+#[ignore = "slow: the formula needs large graphs, and the rarest count needs thousands of them"]
 fn triangles_are_as_frequent_as_in_uniform_graphs() {
     const SEEDS: u64 = 4_000;
     for degree in [3_u32, 4] {

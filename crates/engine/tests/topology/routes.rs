@@ -2,6 +2,7 @@
 
 use super::{make_graph, mean_degree, random_graph};
 use petgraph::graph::{NodeIndex, UnGraph};
+use quorate_effort::effort;
 use quorate_engine::NodeId;
 use quorate_engine::random::{Permutation, Purpose, RandomStreams};
 use quorate_engine::topology::{Graph, RandomGraphModel, Routes, Topology};
@@ -10,7 +11,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// Graphs of different kinds, some of them unconnected.
 fn graphs() -> Vec<Graph> {
     let sparse_and_dense = |seed| [1.5, 4.0].map(|degree| random_graph(mean_degree(degree), 60, seed));
-    let mut graphs: Vec<Graph> = (0..20).flat_map(sparse_and_dense).collect();
+    let mut graphs: Vec<Graph> = (0..effort(1, 20)).flat_map(sparse_and_dense).collect();
     graphs.push(make_graph(&Topology::Grid { columns: Some(7), wraps: true }, 60, 0));
     graphs.push(make_graph(&Topology::Tree { branching: 3 }, 60, 0));
     graphs.push(make_graph(&Topology::Ring { reach: 2 }, 61, 0));

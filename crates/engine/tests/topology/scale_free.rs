@@ -1,6 +1,7 @@
 //! Tests of scale-free graphs: exact numbers of edges, and the distribution of degrees.
 
 use super::{assert_chi_square_fit, degree_histogram, degrees_of, pool_tail, random_graph};
+use quorate_effort::sample;
 use quorate_engine::NodeId;
 use quorate_engine::topology::RandomGraphModel;
 
@@ -23,7 +24,7 @@ fn nodes_join_with_the_configured_number_of_edges() {
 #[test]
 fn degrees_follow_a_power_law() {
     const NODES: u32 = 200_000;
-    for edges in [1_u32, 3] {
+    for edges in sample(1, [1_u32, 3]) {
         let counts = degree_histogram(&random_graph(RandomGraphModel::ScaleFree { edges }, NODES, 1));
         let scale = f64::from(NODES) * f64::from(edges * (edges + 1));
         let expected_count = |k: f64| 2.0 * scale / (k * (k + 1.0) * (k + 2.0));

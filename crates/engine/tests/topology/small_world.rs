@@ -1,6 +1,7 @@
 //! Tests of small-world graphs: a ring without rewiring, and otherwise the published clustering and path lengths.
 
 use super::{make_graph, random_graph};
+use quorate_effort::{effort, sample};
 use quorate_engine::NodeId;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::{Graph, RandomGraphModel, Routes, Topology};
@@ -58,27 +59,28 @@ fn clustering(graph: &Graph) -> f64 {
 /// ring survives rewiring with probability (1 - β)^3, and new triangles are negligible. Unequal degrees lower the mean slightly.
 #[test]
 fn clustering_decreases_with_the_cube_of_kept_edges() {
-    let (nodes, degree) = (20_000, 10);
+    let (nodes, degree) = (effort(1_000, 20_000), 10);
     let ring_clustering = 3.0 * f64::from(degree - 2) / (4.0 * f64::from(degree - 1));
     assert!((clustering(&small_world(nodes, degree, 0.0, 1)) - ring_clustering).abs() < 1e-12);
-    for rewire in [0.01, 0.05, 0.1, 0.2, 0.5] {
+    for rewire in sample(2, [0.01, 0.05, 0.1, 0.2, 0.5]) {
         let expected = ring_clustering * (1.0 - rewire) * (1.0 - rewire) * (1.0 - rewire);
         let measured = clustering(&small_world(nodes, degree, rewire, 1));
         println!("β {rewire}: clustering {measured:.4}, expected {expected:.4}");
         assert!((measured / expected - 1.0).abs() < 0.03 + 0.1 * rewire, "β {rewire}: {measured}, expected {expected}");
     }
-    assert!(clustering(&small_world(nodes, degree, 1.0, 1)) < 0.002);
+    assert!(clustering(&small_world(nodes, degree, 1.0, 1)) < effort(0.04, 0.002));
 }
 
-/// The mean number of hops over all pairs.
+/// The mean number of hops over all pairs, or at the small size over a sample of them.
 fn mean_path_length(graph: &Graph) -> f64 {
     let mut routes = Routes::new();
     let nodes = || (0..graph.len()).map(NodeId);
     let total_hops_to = |target| {
         nodes().map(|source| u64::from(routes.hops(graph, source, target).expect("the graph is connected"))).sum::<u64>()
     };
-    let total: u64 = nodes().map(total_hops_to).sum();
-    total as f64 / (f64::from(graph.len()) * f64::from(graph.len() - 1))
+    let targets = sample(20, nodes());
+    let total: u64 = targets.iter().copied().map(total_hops_to).sum();
+    total as f64 / (targets.len() as f64 * f64::from(graph.len() - 1))
 }
 
 /// Watts and Strogatz 1998, figure 2 (1000 nodes of degree 10): when one edge in a hundred has moved, paths are already short,

@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use std::os::unix::net::UnixListener;
 use std::time::Duration;
 
+use quorate_effort::{effort, sample};
 use quorate_host::{Clocks, CountingLoops, Launch, Next};
 
 use crate::driver::{Driver, MS, SECOND, check_kill_of, exited, launch};
@@ -70,7 +71,7 @@ fn run_alone(program: &str) {
 }
 
 pub(crate) fn a_seed_repeats() {
-    for seed in 0..4 {
+    for seed in 0..effort(1, 4) {
         let observe = || {
             let mut driver = start("observe", seed);
             (driver.finish(), driver.slices)
@@ -169,7 +170,7 @@ fn run_with_loops(program: &str, limit_ms: u64) -> (Driver, Next, usize) {
 }
 
 fn an_endless_loop_is_stuck() {
-    for program in ["endless", "endless_count", "endless_with_calls"] {
+    for program in sample(1, ["endless", "endless_count", "endless_with_calls"]) {
         let (driver, next, _) = run_with_loops(program, 100);
         assert_eq!(next, Next::Stuck);
         assert!(driver.process.spinner().unwrap().program.starts_with("programs-"));
@@ -177,7 +178,7 @@ fn an_endless_loop_is_stuck() {
 }
 
 fn a_loop_lets_others_end_it() {
-    for (program, limit_ms, attempts) in [("spin_for_others", 20_000, 1), ("count_for_others", 200, 3)] {
+    for (program, limit_ms, attempts) in sample(1, [("spin_for_others", 20_000, 1), ("count_for_others", 200, 3)]) {
         let observe = || {
             let (driver, next, count) = run_with_loops(program, limit_ms);
             assert_eq!((next, count), (exited(0), attempts), "{program}");

@@ -5,6 +5,7 @@ use crate::checks::find_check;
 use crate::history::input::HistoryReader;
 use crate::history::{History, write};
 use crate::testing::{Random, assert_verdict, read_history, unlimited_budget};
+use quorate_effort::effort;
 
 /// Reads a history in chunks of `size` bytes.
 fn read_in_chunks(text: &[u8], model: Option<Model>, size: usize) -> Result<(History, Option<Guess>), String> {
@@ -363,7 +364,7 @@ fn damaged_files_are_read_or_rejected() {
     let json = r#"[{"type":"invoke","process":0,"f":"add","value":1},{"type":"ok","process":0,"f":"add","value":1.5}]"#;
     let texts = [edn(&lines), edn(&lines).replace("{:process ", "").replace([',', '}'], "\t"), json.to_string()];
     let mut accepted_count = 0;
-    for seed in 0..3_000 {
+    for seed in 0..effort(300, 3_000) {
         let mut random = Random::new(seed);
         let mut text = random.pick(&texts).clone().into_bytes();
         for _ in 0..random.within(0, 3) {
@@ -381,7 +382,7 @@ fn damaged_files_are_read_or_rejected() {
         assert!(results.iter().all(|result| *result == results[0]), "seed {seed}: {results:?}");
         accepted_count += usize::from(results[0].is_ok());
     }
-    assert!((100..2_900).contains(&accepted_count), "{accepted_count}");
+    assert!(effort(10..290, 100..2_900).contains(&accepted_count), "{accepted_count}");
 }
 
 #[test]

@@ -255,6 +255,7 @@ mod tests {
     use crate::isolation::edges::{Certainty, Edge, EdgeKind};
     use crate::isolation::graph::Graph;
     use crate::test_random::TestRandom;
+    use quorate_effort::effort;
 
     type Sides = Vec<[Vec<(u32, u32)>; 2]>;
 
@@ -279,7 +280,7 @@ mod tests {
     #[test]
     fn the_search_agrees_with_enumeration() {
         let mut satisfiable_count = 0;
-        for seed in 0..3_000 {
+        for seed in 0..effort(100, 3_000) {
             let mut random = TestRandom::new(seed);
             let (nodes, choice_count) = (4 + random.below(9), 1 + random.below(10));
             let mut edges = Edges { node_count: nodes as u32, list: Vec::new() };
@@ -294,6 +295,6 @@ mod tests {
             let actual = SatSearch::new(&edges, sides.iter().cloned()).run(&mut Budget::new(1_000_000, 0));
             assert_eq!(actual, Ok(expected), "{seed}");
         }
-        assert!((300..2_700).contains(&satisfiable_count), "{satisfiable_count}");
+        assert!(effort(10..90, 300..2_700).contains(&satisfiable_count), "{satisfiable_count}");
     }
 }

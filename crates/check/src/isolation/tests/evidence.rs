@@ -1,6 +1,7 @@
 //! Tests that the descriptions of anomalies have the expected wording and agree with the history.
 
 use super::*;
+use quorate_effort::effort;
 
 #[test]
 fn anomalies_are_described() {
@@ -91,7 +92,7 @@ fn edge_text_is_true(history: &History, edge: &serde_json::Value) -> bool {
 #[test]
 fn every_sentence_of_the_evidence_is_true() {
     let mut checked_count = 0;
-    for (seed, model) in (0..2_000).flat_map(|seed| [(seed, Model::ListAppend), (seed, Model::RwRegister)]) {
+    for (seed, model) in (0..effort(60, 2_000)).flat_map(|seed| [(seed, Model::ListAppend), (seed, Model::RwRegister)]) {
         let history = generate::history(model, seed);
         for level in [PL2, SI, PL3, STRICT_PL3] {
             let judgement = judge(&history, level, &mut Budget::new(STEPS_MAX, 1 << 30));
@@ -102,7 +103,7 @@ fn every_sentence_of_the_evidence_is_true() {
             }
         }
     }
-    assert!(checked_count > 5_000, "{checked_count}");
+    assert!(checked_count > effort(75, 5_000), "{checked_count}");
 }
 
 #[test]

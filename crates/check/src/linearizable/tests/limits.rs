@@ -1,6 +1,7 @@
 //! Tests how many steps the linearizability search needs, and how it behaves when its budget runs out.
 
 use super::*;
+use quorate_effort::effort;
 
 /// A history that is hard for any search: concurrent transactions each write two keys, so many orders are possible.
 fn hard_history() -> Vec<String> {
@@ -56,7 +57,7 @@ fn an_exhausted_budget_gives_an_unknown_verdict() {
 
 #[test]
 fn a_small_budget_never_gives_a_wrong_verdict() {
-    for seed in 0..300 {
+    for seed in 0..effort(60, 300) {
         let shape = Shape { operation_count: 30, processes: 4, keys: 2, values: 3, unknown_percent: 10 };
         let model = MODELS[seed as usize % MODELS.len()];
         let history = generate::history(seed, model, ANSWER_KINDS[seed as usize % ANSWER_KINDS.len()], shape);

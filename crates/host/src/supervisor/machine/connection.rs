@@ -415,6 +415,7 @@ impl Connection {
 mod tests {
     use super::*;
     use crate::supervisor::random::Random;
+    use quorate_effort::effort;
 
     fn connection(phase: Phase) -> Connection {
         let address = SocketAddrV4::new([10, 0, 0, 1].into(), 1);
@@ -423,7 +424,7 @@ mod tests {
 
     #[test]
     fn both_streams_arrive_whole_despite_loss_duplicates_reordering_and_slow_readers() {
-        for seed in 0..20 {
+        for seed in 0..effort(3, 20) {
             let mut random = Random::new(seed);
             let streams = [0, 1].map(|_| {
                 let size = random.within(0..3 * BUFFER_SIZE as u64);
