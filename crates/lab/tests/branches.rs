@@ -2,6 +2,7 @@
 //! faults, and that schedules and features agree with it.
 
 use crate::common::{assert_round_trips, load_plan, parse_valid, scenarios_folder};
+use quorate_effort::{effort, sample};
 use quorate_engine::fault::Fault;
 use quorate_engine::id::NodeId;
 use quorate_engine::outcome::Outcome;
@@ -59,11 +60,12 @@ fn events_around(plan: &Plan, seed: u64, at: Time) -> (Vec<TraceEvent>, Vec<Trac
 /// Scenarios with all kinds of random faults, each with its number of seeds.
 fn swarms() -> Vec<(Plan, u64)> {
     let load = |name: &str, flags: &[&str]| load_plan(&scenarios_folder().join(name), flags);
-    vec![
-        (parse_valid(CROWDED), 20),
+    let swarms = [
+        (parse_valid(CROWDED), effort(1, 20)),
         (load("commit/swarm.toml", &["draw=false"]), 3),
         (load("world/nemesis.toml", &["protocol=raft"]), 2),
-    ]
+    ];
+    sample(1, swarms)
 }
 
 #[test]
@@ -141,7 +143,7 @@ fn most_unavailable(outcome: &Outcome) -> (usize, Time) {
 #[test]
 fn branches_respect_the_spare_and_the_quiet_period() {
     let (plan, mut cut_short) = (parse_valid(CROWDED), 0);
-    for seed in 0..150 {
+    for seed in 0..effort(8, 150) {
         let plan = lineage(&plan, seed).pop().unwrap();
         let report = run_seed(&plan, seed, Verify::Always).unwrap();
         assert_eq!(report.verdict, VerdictStatus::Held, "seed {seed}");
@@ -150,7 +152,8 @@ fn branches_respect_the_spare_and_the_quiet_period() {
         let ends_at_branch = |first: &Time| plan.branches().iter().any(|branch| branch.at == *first);
         cut_short += report.outcome.strikes.iter().filter_map(|record| record.first).filter(ends_at_branch).count();
     }
-    assert!(cut_short > 10, "only {cut_short} faults had to yield to a branch");
+    // Such faults are too rare for the small size.
+    assert!(cut_short > 10 || !quorate_effort::is_thorough(), "only {cut_short} faults had to yield to a branch");
 }
 
 #[test]

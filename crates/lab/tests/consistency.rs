@@ -2,14 +2,12 @@
 //! with a few seeds for the correct variant and one seed for each variant with a deliberate bug.
 
 use crate::common::load_variant;
+use quorate_effort::{effort, sample};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{RunReport, Verify, run_seed};
 use quorate_protocols::registry::{Protocol, protocols};
 use serde_json::Value;
-
-/// Number of seeds to run for the correct variant of each protocol.
-const SEED_COUNT: u64 = 3;
 
 /// These scenarios once produced contradictory reports.
 const REGRESSION_SCENARIOS: [&str; 5] = [
@@ -107,13 +105,14 @@ fn reports_have_no_contradictions() {
             }
         }
     };
-    for protocol in protocols() {
+    let seed_count = effort(1, 3);
+    for protocol in sample(3, protocols()) {
         let name = pick_scenario(protocol);
-        check(name, "right", SEED_COUNT);
-        protocol.variants.iter().for_each(|variant| check(name, variant.name, 1));
+        check(name, "right", seed_count);
+        sample(1, protocol.variants).iter().for_each(|variant| check(name, variant.name, 1));
     }
-    REGRESSION_SCENARIOS.iter().for_each(|name| check(name, "right", SEED_COUNT));
-    check("crdt/alice-and-bob.toml", "orset-no-tombstone", SEED_COUNT);
+    REGRESSION_SCENARIOS.iter().for_each(|name| check(name, "right", seed_count));
+    check("crdt/alice-and-bob.toml", "orset-no-tombstone", seed_count);
     assert!(problems.is_empty(), "{problems}");
 }
 
@@ -130,7 +129,7 @@ fn a_report_counts_the_nodes_blocked_by_a_crashed_node() {
 
 #[test]
 fn the_headline_names_a_planted_variant_that_no_check_caught() {
-    let plan = load_variant("raft/leader-crash.toml", "commit-earlier-term");
+    let plan = load_variant(effort("raft/steady.toml", "raft/leader-crash.toml"), "commit-earlier-term");
     let text = run_seed(&plan, 1, Verify::IfExpected).unwrap().to_text(Style::Plain, "replay");
     let headline = text.split_whitespace().take(20).collect::<Vec<_>>().join(" ");
     assert!(headline.starts_with("HELD") && headline.contains("the planted mistake commit-earlier-term"), "{headline}");

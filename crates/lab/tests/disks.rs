@@ -1,6 +1,7 @@
 //! Tests `[disks]`: parsing, metrics and reports.
 
 use crate::common::{assert_round_trips, parse_valid};
+use quorate_effort::effort;
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::DiskGroup;
@@ -86,7 +87,8 @@ fn a_write_can_survive_a_crash_without_an_acknowledgement() {
              [[faults]]\nwhen = {{ sync = true, nth = 3, by = 0, after = \"1ms\" }}\nfor = \"100ms\"\ncrash = {{ nodes = 0, tail = \"torn\" }}\n"
         ));
         let mut survived = 0;
-        for seed in 1..=200 {
+        let seeds = effort(60, 200);
+        for seed in 1..=seeds {
             let run = run_seed(&plan, seed, Verify::Always).unwrap();
             assert_eq!(run.verdict, VerdictStatus::Held, "{protocol}, seed {seed}: {:?}", run.checks);
             let updates = &run.outcome.convergence.updates;
@@ -95,9 +97,9 @@ fn a_write_can_survive_a_crash_without_an_acknowledgement() {
                 third_update.is_none_or(|update| !update.acknowledged && update.holders == 3 || update.superseded),
                 "seed {seed}"
             );
-            survived += u32::from(third_update.is_some());
+            survived += u64::from(third_update.is_some());
         }
         // A torn write keeps a random prefix of the record. About once in forty crashes, the prefix is the whole record.
-        assert!((1..50).contains(&survived), "{protocol}: {survived} of 200");
+        assert!((1..seeds / 4).contains(&survived), "{protocol}: {survived} of {seeds}");
     }
 }

@@ -2,6 +2,7 @@
 //! block that holds only a fragment is merged into the first block of `docs/scenarios.md`.
 
 use crate::common::{scenario_paths, scenarios_folder};
+use quorate_effort::sample;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, run_seed};
 use quorate_lab::text::schema::{Key, SCENARIO, ValueShape};
@@ -85,6 +86,7 @@ fn every_documented_example_runs() {
     let blocks = code_blocks();
     assert!(blocks.len() > 30, "{} blocks", blocks.len());
     let first_block = blocks[0].2.clone();
+    let mut plans = Vec::new();
     for (location, language, block) in &blocks {
         // Complete scenarios are parsed unchanged, including JSON.
         let text = if block.contains("schema") {
@@ -92,7 +94,9 @@ fn every_documented_example_runs() {
         } else {
             toml::to_string(&complete_scenario(&first_block, language, block)).unwrap()
         };
-        let plan = parse_example(text.as_bytes(), location);
+        plans.push((location, parse_example(text.as_bytes(), location)));
+    }
+    for (location, plan) in sample(3, plans) {
         let report = run_seed(&plan, plan.seed, Verify::Always);
         assert!(report.is_ok(), "{location} does not run: {:?}", report.err().map(|error| error.to_string()));
     }

@@ -1,6 +1,7 @@
 //! Tests `draw` with a protocol of a user's own, which fails with one value of one option.
 
 use crate::common::parse_valid;
+use quorate_effort::{effort, sample};
 use quorate_harness::objects::register::{Register, Request, Response};
 use quorate_harness::options::OptionRules;
 use quorate_harness::options::conditions::{custom, is_on};
@@ -114,7 +115,11 @@ fn parse(text: &str, sets: &[&str]) -> Plan {
 }
 
 fn drawn_plans(plan: &Plan) -> Vec<Plan> {
-    (1..=200).map(|seed| plan.for_seed(seed).into_owned()).collect()
+    first_drawn_plans(plan, effort(24, 200))
+}
+
+fn first_drawn_plans(plan: &Plan, count: u64) -> Vec<Plan> {
+    (1..=count).map(|seed| plan.for_seed(seed).into_owned()).collect()
 }
 
 /// The last parts of the keys that any seed draws.
@@ -129,7 +134,7 @@ fn drawn_keys(plan: &Plan) -> String {
 fn the_scenario_decides_which_keys_are_drawn() {
     const ALL: &str = "batch count every hedge hedge-after keys mix nodes quorum share spares think timeout";
     let without = |omitted: &[&str]| ALL.split(' ').filter(|key| !omitted.contains(key)).collect::<Vec<_>>().join(" ");
-    for (top, options, sets, expected) in [
+    let cases = [
         ("draw = true", "", &[][..], ALL.to_string()),
         ("draw = false", "", &[], String::new()),
         ("draw = true", "batch = 4", &[], ALL.to_string()),
@@ -150,14 +155,15 @@ fn the_scenario_decides_which_keys_are_drawn() {
         ("draw = { only = [], among.network.loss = [0.1, 0.2] }", "", &[], "loss".to_string()),
         ("draw = { only = [], among.'network.loss' = [0.1, 0.2] }", "", &["network.loss=0.5"], String::new()),
         ("draw = { only = ['workload'], among.'workload.clients[1].count' = [2] }", "", &["workload={}"], String::new()),
-    ] {
+    ];
+    for (top, options, sets, expected) in sample(5, cases) {
         assert_eq!(drawn_keys(&parse(&scenario(top, options), sets)), expected, "{top}, {options}, {sets:?}");
     }
 }
 
 #[test]
 fn values_are_small_near_at_boundaries_and_large() {
-    let plans = drawn_plans(&parse(&scenario("draw = true", "quorum = 1"), &[]));
+    let plans = first_drawn_plans(&parse(&scenario("draw = true", "quorum = 1"), &[]), 200);
     let batches: BTreeSet<u64> = plans.iter().map(|plan| plan.options.integer("batch")).collect();
     assert!([1, 2, 15, 17].iter().all(|batch| batches.contains(batch)), "{batches:?}");
     assert!((65..=136).contains(batches.last().unwrap()), "{batches:?}");
@@ -174,8 +180,9 @@ fn draws_keep_the_promises_that_the_scenario_keeps() {
     let has_majority = |plan: &Plan| 2 * plan.options.integer("quorum") > plan.nodes.into();
     let is_valid = |plan: &Plan| plan.options.integer("quorum") <= plan.nodes.into();
     assert!(drawn_plans(&parse(&scenario("draw = true", ""), &[])).iter().all(|plan| has_majority(plan) && is_valid(plan)));
-    let unpromised = drawn_plans(&parse(&scenario("draw = true", "quorum = 2"), &[]));
-    assert!(unpromised.iter().all(is_valid) && unpromised.iter().any(|plan| plan.nodes > 5 && !has_majority(plan)));
+    let unpromised = parse(&scenario("draw = true", "quorum = 2"), &[]);
+    assert!(drawn_plans(&unpromised).iter().all(is_valid));
+    assert!((1..=200).map(|seed| unpromised.for_seed(seed)).any(|plan| plan.nodes > 5 && !has_majority(&plan)));
 }
 
 #[test]
@@ -208,7 +215,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
     let copies = [with_defaults(&plan, &source(&text), &overrides(&sets)).unwrap(), plan.to_json().to_string()]
         .map(|text| parse(&text, &[]));
     let undrawn = parse(&text, &["draw=false"]);
-    for seed in 1..=24 {
+    for seed in 1..=effort(2, 24) {
         let (report, drawn) = (run_seed(&plan, seed, Verify::IfExpected).unwrap(), plan.for_seed(seed));
         let stored = parse(&report.to_json()["scenario"].to_string(), &[]);
         let recorded = write_out(&plan, seed, ScheduleScope::Run).unwrap();
@@ -229,7 +236,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
 fn shrinking_leaves_the_option_that_matters() {
     let plan = parse(&scenario("draw = true", ""), &[]);
     let fails = |seed: &u64| run_seed_result(&plan, *seed).unwrap().verdict == VerdictStatus::Failed;
-    let seed = (1..1_000).filter(fails).find(|seed| plan.for_seed(*seed).drawn_values().len() > 6).unwrap();
+    let seed = (1..1_000).filter(|seed| plan.for_seed(*seed).drawn_values().len() > 6).find(fails).unwrap();
     let reduction = reduce(&plan, seed, &ShrinkRequest::default(), &find_in_order).unwrap();
     assert_eq!(reduction.drawn, ["batch = 2 instead of 16"]);
     assert_eq!(reduction.shrunk.plan.to_json()["draw"], Json::Null);
@@ -277,6 +284,7 @@ fn a_report_names_a_key_whose_values_were_all_refused() {
 }
 
 #[test]
+#[ignore = "slow: any step of the whole search could break a promise"]
 fn shrinking_stays_within_the_promises_that_the_failed_run_keeps() {
     let plan = parse_valid(include_str!("data/background-repair.toml"));
     let reduction = reduce(&plan, plan.seed, &ShrinkRequest::default(), &find_in_order).unwrap();

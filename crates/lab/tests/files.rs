@@ -219,6 +219,7 @@ fn nodes_without_links_cause_a_warning() {
 }
 
 #[test]
+#[ignore = "slow: the matrix must have more than 65,535 links"]
 fn a_matrix_can_have_hundreds_of_regions() {
     let count = 300;
     let text = format!(

@@ -1,5 +1,6 @@
 //! Tests that a guided search makes progress step by step, where plain seeds must take all steps at once.
 
+use quorate_effort::effort;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::{Actor, Context, NoMessage, NodeId, OpId, SingleTimer};
 use quorate_harness::prelude::{Declaration, Protocol};
@@ -77,7 +78,7 @@ fn marks_lead_a_search_to_a_bug_of_one_run_in_a_million() {
         }
         None
     };
-    let runs: Vec<Option<u32>> = (1..=9).map(|repeat| runs_until_panic(repeat * 10_000)).collect();
+    let runs: Vec<Option<u32>> = (1..=effort(1, 9)).map(|repeat| runs_until_panic(repeat * 10_000)).collect();
     println!("runs: {runs:?}");
     assert!(runs.iter().all(Option::is_some), "{runs:?}");
 }

@@ -4,6 +4,7 @@ use crate::common::{
     Case, EVERYTHING, TYPICAL, assert_round_trips, check_error_cases, check_errors, parse_scenario, parse_valid,
     parse_with_files, read_included_files, scenario_paths, scenarios_folder,
 };
+use quorate_effort::sample;
 use std::path::PathBuf;
 
 const PARAMETERS: &str = include_str!("data/parameters.toml");
@@ -19,7 +20,7 @@ fn json_and_toml_give_the_same_plan() {
     assert!(scenarios.len() > 5);
     let examples = [("design", TYPICAL), ("everything", EVERYTHING), ("parameters", PARAMETERS)];
     let examples = examples.map(|(name, text)| (PathBuf::from(name), text.to_string()));
-    let files = scenarios.into_iter().map(|path| (path.clone(), std::fs::read_to_string(path).unwrap()));
+    let files = sample(5, scenarios).into_iter().map(|path| (path.clone(), std::fs::read_to_string(path).unwrap()));
     for (path, text) in examples.into_iter().chain(files) {
         let name = path.display();
         let files = read_included_files(text.as_bytes(), path.parent().unwrap());

@@ -84,6 +84,7 @@ fn a_latency_can_have_its_own_sections() {
 }
 
 #[test]
+#[ignore = "slow: the limit is 100,000 samples"]
 fn the_number_of_samples_is_limited() {
     let scenario_with_samples = |count: usize| {
         let samples: String = (0..count).rev().map(|ns| format!("\"{ns}ns\",")).collect();

@@ -5,6 +5,7 @@ use crate::common::{
     DISK_FAULTS, EVERYTHING, FAULTS, NEMESIS, TYPICAL, WORLD, case_budget_percent, parse_scenario, parse_with_files,
 };
 use proptest::prelude::*;
+use quorate_effort::{effort, sample};
 use quorate_lab::text::{Files, PathBase, RequiredFile};
 
 const PARAMETERS: &str = include_str!("data/parameters.toml");
@@ -208,17 +209,19 @@ proptest! {
 
 #[test]
 fn parsing_never_panics_for_any_key_and_token() {
-    let mut accepted = 0;
+    let mut cases = Vec::new();
     for example in [TYPICAL, EVERYTHING, FAULTS, DISK_FAULTS, NEMESIS, PARAMETERS, WORLD] {
         for (index, line) in example.lines().enumerate() {
             let Some((key, _)) = line.split_once('=') else { continue };
-            for token in TOKENS {
-                let mut lines: Vec<&str> = example.lines().collect();
-                let changed = format!("{key}= {token}");
-                lines[index] = &changed;
-                accepted += u32::from(parse_scenario(lines.join("\n"), &[]).is_ok());
-            }
+            cases.extend(TOKENS.iter().map(|token| (example, index, key, token)));
         }
     }
-    assert!(accepted > 20, "only {accepted} mutated files were accepted, too few for useful coverage");
+    let mut accepted = 0;
+    for (example, index, key, token) in sample(301, cases) {
+        let mut lines: Vec<&str> = example.lines().collect();
+        let changed = format!("{key}= {token}");
+        lines[index] = &changed;
+        accepted += u32::from(parse_scenario(lines.join("\n"), &[]).is_ok());
+    }
+    assert!(accepted > effort(0, 20), "only {accepted} mutated files were accepted, too few for useful coverage");
 }

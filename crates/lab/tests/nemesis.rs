@@ -2,6 +2,7 @@
 //! random fault. A *dynamic target* is a node, such as the leader, that is looked up during the run.
 
 use crate::common::{Case, NEMESIS, assert_round_trips, check_error_cases, check_errors, parse_scenario, parse_valid};
+use quorate_effort::effort;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::nemesis::{Absence, FaultKind, PartitionShape, Pattern, TargetNodes};
 use quorate_engine::time::{SECOND, Time};
@@ -58,7 +59,7 @@ fn removing_a_pattern_does_not_change_the_faults_of_the_others() {
     let text_without_pause = text.lines().filter(|line| !line.starts_with("pause")).collect::<Vec<_>>().join("\n");
     let faults = |text: &str, name: &str| {
         let plan = parse_valid(text);
-        let faults = (1..20).flat_map(|seed| plan.setup(seed).faults);
+        let faults = (1..effort(5, 20)).flat_map(|seed| plan.setup(seed).faults);
         faults.filter(|scheduled| scheduled.fault.name() == name).collect::<Vec<_>>()
     };
     for name in ["partition", "degrade", "slow", "corrupt", "wipe", "clock-jump", "drift", "byzantine", "full-disk"] {
@@ -78,7 +79,7 @@ fn runs_with_a_nemesis_are_deterministic_and_converge() {
         [[workload.updates]]\nat = \"1s\"\nfrom = 0\ncount = 5\nevery = \"5s\"\n\
         [expect]\nconverges = \"converges\"\n";
     let plan = parse_valid(text);
-    for seed in 0..30 {
+    for seed in 0..effort(3, 30) {
         let [first, second] = [(); 2].map(|()| run_seed(&plan, seed, Verify::Always).unwrap());
         assert_eq!(first.outcome.digest, second.outcome.digest, "seed {seed}");
         assert_eq!(first.verdict, VerdictStatus::Held, "seed {seed}");

@@ -1,6 +1,7 @@
 //! Tests the metrics for recovery time, for time without a leader, and for read and write availability.
 
 use crate::common::parse_valid;
+use quorate_effort::{effort, sample};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
@@ -24,7 +25,7 @@ fn metric(report: &RunReport<'_>, name: &str) -> Option<f64> {
 
 #[test]
 fn recovery_does_not_depend_on_the_restart_of_the_leader() {
-    for seed in 1..=5 {
+    for seed in 1..=effort(1, 5) {
         let metrics = |lines: &str| {
             let plan = raft_plan(lines);
             let report = run_seed(&plan, seed, Verify::IfExpected).unwrap();
@@ -48,7 +49,9 @@ fn recovery_does_not_depend_on_the_restart_of_the_leader() {
 
 #[test]
 fn a_paused_or_isolated_leader_does_not_count_as_leader() {
-    for (faults, expected_gap, expected_recovery) in [
+    // Every run is leaderless until its first election. The run without faults measures that gap.
+    let initial_gap = metric(&run_seed(&raft_plan(""), 1, Verify::IfExpected).unwrap(), "leader.total_gap").unwrap();
+    let cases = [
         ("", 0.0, 0.0),
         ("[[faults]]\nat = \"4s\"\nfor = \"90ms\"\npause = \"leader\"\n", 0.09, 0.09),
         ("[[faults]]\nat = \"4s\"\nfor = \"80ms\"\npartition = { isolate = \"leader\" }\n", 0.08, 0.08),
@@ -57,11 +60,10 @@ fn a_paused_or_isolated_leader_does_not_count_as_leader() {
             0.16,
             0.07,
         ),
-    ] {
-        let (plan, plan_without_faults) = (raft_plan(faults), raft_plan(""));
+    ];
+    for (faults, expected_gap, expected_recovery) in sample(1, cases.into_iter().rev()) {
+        let plan = raft_plan(faults);
         let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
-        // Every run is leaderless until its first election. The run without faults measures that gap.
-        let initial_gap = metric(&run_seed(&plan_without_faults, 1, Verify::IfExpected).unwrap(), "leader.total_gap").unwrap();
         let [longest_gap, total_gap, recovery] =
             ["leader.longest_gap", "leader.total_gap", "leader.recovery"].map(|name| metric(&report, name).unwrap());
         assert!(

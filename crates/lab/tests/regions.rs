@@ -1,6 +1,7 @@
 //! Tests that regions, `[[network.links]]` and moves between regions assign the expected link to each pair of nodes.
 
 use crate::common::{parse_valid, parse_with_files, single_file};
+use quorate_effort::sample;
 use quorate_engine::id::NodeId;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::{Network, NetworkChange};
@@ -28,7 +29,7 @@ fn links_are_assigned_and_shared_among_hundreds_of_regions() {
     let slow = "[[network.links]]\nname = \"slow\"\nbetween = [0, 1]\nlatency = \"3s\"\n";
     let network = parse_network(&format!("nodes = 250\n[regions]\n{regions}{slow}"));
     assert!(network.links.len() <= 4, "equal links must be shared: {}", network.links.len());
-    for from in 0..250 {
+    for from in sample(5, 0..250) {
         for to in (0..250).filter(|to| *to != from) {
             // The sum is 1 only for the link between nodes 0 and 1.
             let expected = if from + to == 1 { (3_000, "slow") } else { (1, "between-regions") };

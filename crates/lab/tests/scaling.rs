@@ -39,6 +39,7 @@ fn scenario_with_partitions(count: u64) -> String {
 }
 
 #[test]
+#[ignore = "slow: quadratic time shows only with thousands of partitions"]
 fn reports_of_many_partitions_take_linear_time() {
     let plans = [4_000, 8_000].map(|count| parse_valid(scenario_with_partitions(count)));
     let [small_report, large_report] = plans.each_ref().map(|plan| run_seed(plan, 1, Verify::IfExpected).unwrap());

@@ -1,6 +1,7 @@
 //! Tests that a schedule (a scenario that lists every random decision of a run) reproduces that run, whatever the seed.
 
 use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_valid, scenario_paths, scenarios_folder};
+use quorate_effort::effort;
 use quorate_engine::outcome::Outcome;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{check_with_protocol, simulate};
@@ -8,16 +9,19 @@ use quorate_lab::schedule::{ScheduleScope, write_out};
 
 const SCHEDULE: &str = include_str!("data/schedule.toml");
 
-/// Loads every swarm scenario. These draw faults and options at random, so they cover the most faults and clients.
+/// Loads the swarm scenarios. These draw faults and options at random, so they cover the most faults and clients.
 fn swarm_plans() -> Vec<Plan> {
-    let paths = scenario_paths(&scenarios_folder()).into_iter().filter(|path| path.to_string_lossy().ends_with("swarm.toml"));
-    paths.map(|path| load_plan(&path, &[])).collect()
+    let suffix = effort("logical-swarm.toml", "swarm.toml");
+    let paths = scenario_paths(&scenarios_folder()).into_iter().filter(|path| path.to_string_lossy().ends_with(suffix));
+    let plans: Vec<Plan> = paths.map(|path| load_plan(&path, &[])).collect();
+    assert!(!plans.is_empty());
+    plans
 }
 
 #[test]
 fn a_schedule_reproduces_the_recorded_run() {
     for plan in swarm_plans() {
-        for seed in 1..3 {
+        for seed in 1..effort(2, 3) {
             let digest = simulate(&plan, seed).unwrap().digest;
             for scope in [ScheduleScope::Plan, ScheduleScope::Run] {
                 let schedule = write_out(&plan, seed, scope).unwrap();
@@ -37,7 +41,7 @@ fn random_faults_of_absent_nodes_can_be_written_out() {
     ];
     let plan = load_plan(&scenarios_folder().join("membership/discovery-swarm.toml"), &changes);
     let operations = |plan: &Plan, seed| fingerprint(&simulate(plan, seed).unwrap()).1;
-    for seed in 1..=10 {
+    for seed in 1..=effort(2, 10) {
         assert_eq!(
             operations(&write_out(&plan, seed, ScheduleScope::Plan).unwrap(), seed),
             operations(&plan, seed),
@@ -53,7 +57,10 @@ fn fingerprint(outcome: &Outcome) -> (u64, Vec<String>) {
 
 #[test]
 fn a_schedule_does_not_depend_on_the_seed() {
-    let plan = load_plan(&scenarios_folder().join("raft/steady.toml"), &[]);
+    let plan = load_plan(
+        &scenarios_folder().join("raft/steady.toml"),
+        effort(&["duration=2s", "workload.clients[0].until=2s"][..], &[]),
+    );
     let schedule = write_out(&plan, 1, ScheduleScope::Run).unwrap();
     let recorded = fingerprint(&simulate(&plan, 1).unwrap());
     assert_ne!(
@@ -61,7 +68,7 @@ fn a_schedule_does_not_depend_on_the_seed() {
         recorded,
         "without a schedule, a different seed must give a different run"
     );
-    for seed in 2..6 {
+    for seed in 2..effort(3, 6) {
         assert_eq!(fingerprint(&simulate(&schedule, seed).unwrap()), recorded, "seed {seed}");
     }
 }

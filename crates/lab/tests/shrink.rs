@@ -15,6 +15,7 @@ fn shrink_seed(name: &str, variant: &str, seed: u64, runs_max: u64) -> Shrunk {
 }
 
 #[test]
+#[ignore = "slow: only the whole search reaches the minimal schedule"]
 fn the_raft_figure_8_bug_shrinks_to_the_scenario_in_the_paper() {
     let shrunk = shrink_seed("museum/raft-fig8.toml", "commit-earlier-term", 1, RUNS_MAX);
     assert_eq!(shrunk.property, "leader-completeness");
@@ -26,6 +27,7 @@ fn the_raft_figure_8_bug_shrinks_to_the_scenario_in_the_paper() {
 }
 
 #[test]
+#[ignore = "slow: only the whole search reaches the minimal schedule"]
 fn the_paxos_promise_bug_shrinks_to_a_few_delayed_messages() {
     let shrunk = shrink_seed("paxos/swarm.toml", "accept-no-promise", 1, RUNS_MAX);
     // The bug needs two delayed messages and no crash (M. Brooker, "Getting Paxos wrong", 2021).
@@ -33,6 +35,7 @@ fn the_paxos_promise_bug_shrinks_to_a_few_delayed_messages() {
 }
 
 #[test]
+#[ignore = "slow: shrinking this failure takes seconds even with a budget of one run"]
 fn shrinking_respects_the_run_budget_and_the_chosen_property() {
     let plan = load_variant("museum/raft-fig8.toml", "commit-earlier-term");
     for runs_max in [1, 100, 1_000] {

@@ -2,6 +2,7 @@
 
 use crate::common::parse_valid;
 use quorate_check::Verdict;
+use quorate_effort::sample;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use quorate_lab::expect::StoppingRule;
@@ -114,11 +115,12 @@ impl Seek for FailingFile {
 fn the_report_does_not_depend_on_the_memory_budget() {
     let plan = parse_valid(SCENARIO);
     let runs = results(&plan);
-    for (memory_bytes, rule, uses_file) in [
+    let cases = [
         (0, StoppingRule::FixedSample, true),
         (100_000, StoppingRule::Sequential { budget: RUNS }, true),
         (8 << 20, StoppingRule::FixedSample, false),
-    ] {
+    ];
+    for (memory_bytes, rule, uses_file) in sample(1, cases) {
         let file = FailingFile::new(u64::MAX);
         let accesses = file.accesses.clone();
         let accumulator = accumulate(&plan, &runs, memory_bytes, file).unwrap();
@@ -143,7 +145,7 @@ fn a_failing_file_gives_an_error_instead_of_a_report() {
     let accesses = file.accesses.clone();
     report(file).unwrap();
     let access_count = accesses.load(Ordering::Relaxed);
-    for fails_from in (0..access_count).step_by(access_count as usize / 12).chain([access_count - 1]) {
+    for fails_from in sample(2, (0..access_count).step_by(access_count as usize / 12).chain([access_count - 1])) {
         let error = report(FailingFile::new(fails_from)).err().map(|error| error.to_string());
         assert_eq!(error.as_deref(), Some("the disk failed"), "access {fails_from} of {access_count}");
     }

@@ -2,6 +2,7 @@
 //! compares published values with measurements, and each of its cells runs a scenario.
 
 use crate::common::scenarios_folder;
+use quorate_effort::{effort, sample};
 use quorate_lab::plan::Plan;
 use quorate_lab::table::{self, TableScenarios};
 use quorate_lab::text::{Errors, Files, Override, Problem, Source, parse};
@@ -138,8 +139,8 @@ const REPLACEMENT_VALUES: &[&str] = &[
 
 #[test]
 fn mutated_tables_do_not_panic() {
-    assert!(count_valid_mutations(EVERYTHING) > 30);
-    assert!(count_valid_mutations(MUSEUM) > 10);
+    assert!(count_valid_mutations(EVERYTHING) > effort(1, 30));
+    assert!(count_valid_mutations(MUSEUM) > effort(0, 10));
     assert!(!is_valid(b"") && !is_valid(b"\xff") && !is_valid(SCENARIO.as_bytes()));
     for opener in ["[", "{ a = "] {
         assert!(!is_valid(format!("set = {}", opener.repeat(10_000)).as_bytes()));
@@ -155,19 +156,19 @@ fn count_valid_mutations(table: &str) -> usize {
         changed_lines[index] = changed_line;
         changed_lines.join("\n")
     };
-    let mut valid_count = 0;
+    let mut mutated = Vec::new();
     for (index, line) in lines.iter().enumerate() {
         let without_line = [&lines[..index], &lines[index + 1..]].concat().join("\n");
-        valid_count += usize::from(is_valid(without_line.as_bytes()));
+        mutated.push(without_line);
         for length in (0..line.len()).filter(|&length| line.is_char_boundary(length)) {
-            valid_count += usize::from(is_valid(with_line(index, &line[..length]).as_bytes()));
+            mutated.push(with_line(index, &line[..length]));
         }
         let Some((key, _)) = line.split_once(" = ") else { continue };
         for value in REPLACEMENT_VALUES {
-            valid_count += usize::from(is_valid(with_line(index, &format!("{key} = {value}")).as_bytes()));
+            mutated.push(with_line(index, &format!("{key} = {value}")));
         }
     }
-    valid_count
+    sample(100, mutated).iter().filter(|text| is_valid(text.as_bytes())).count()
 }
 
 #[test]

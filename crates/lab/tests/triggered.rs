@@ -1,6 +1,7 @@
 //! Tests the random faults that wait for a protocol's events, and the preset.
 
 use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_scenario, scenarios_folder};
+use quorate_effort::{effort, sample};
 use quorate_engine::fault::{Degradation, Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::latency::Distribution;
@@ -42,7 +43,7 @@ fn several_leaders_in_a_row_are_cut_off() {
     // The pattern must be armed before the first election, because a stable cluster has no second one.
     let plan = plan(&["nemesis.from=0s", "nemesis.triggered.every=1ms"]);
     let mut overlap_count = 0;
-    for seed in 0..20 {
+    for seed in 0..effort(7, 20) {
         let outcome = simulate(&plan, seed).unwrap();
         let cuts: Vec<(Time, NodeSet)> = (applied(&outcome).into_iter())
             .filter_map(|(at, fault)| match fault {
@@ -54,16 +55,16 @@ fn several_leaders_in_a_row_are_cut_off() {
         overlap_count +=
             cuts.windows(2).filter(|pair| pair[1].0.since(pair[0].0) < 600 * MILLISECOND && pair[0].1 != pair[1].1).count();
     }
-    assert!(overlap_count >= 3, "{overlap_count} successors were cut off while their predecessors still were");
+    assert!(overlap_count >= effort(1, 3), "{overlap_count} successors were cut off while their predecessors still were");
 }
 
 #[test]
 fn every_reaction_strikes_repeatedly_ends_in_time_and_can_be_written_out() {
-    for (name, _) in Reaction::NAMES {
+    for (name, _) in sample(3, Reaction::NAMES) {
         let pattern = format!(r#"nemesis.triggered={{ every = "50ms", lasts = "300ms", sync = true, reactions = ["{name}"] }}"#);
         let plan = plan(&[&pattern]);
         assert_round_trips(&plan);
-        for seed in 0..4 {
+        for seed in 0..effort(1, 4) {
             let report = run_seed(&plan, seed, Verify::Always).unwrap();
             let faults = applied(&report.outcome);
             assert_eq!(report.verdict, VerdictStatus::Held, "{name}, seed {seed}");
@@ -79,9 +80,10 @@ fn every_reaction_strikes_repeatedly_ends_in_time_and_can_be_written_out() {
 
 #[test]
 fn runs_under_the_preset_repeat_replay_and_can_be_written_out() {
-    for plan in [plan(&[PRESET]), plan(&[ANY_EVENT, "nemesis.preset=harsh"]), plan(&[PRESET, "protocol=pbft", "nodes=4"])] {
+    let plans = [plan(&[PRESET]), plan(&[ANY_EVENT, "nemesis.preset=harsh"]), plan(&[PRESET, "protocol=pbft", "nodes=4"])];
+    for plan in sample(1, plans) {
         assert_round_trips(&plan);
-        for seed in 0..25 {
+        for seed in 0..effort(1, 25) {
             let outcome = simulate(&plan, seed).unwrap();
             assert!(outcome.strikes.iter().flat_map(|record| &record.instants).all(|(at, _)| *at <= UNTIL), "seed {seed}");
             let schedule = write_out(&plan, seed, ScheduleScope::Plan).unwrap();
@@ -93,6 +95,7 @@ fn runs_under_the_preset_repeat_replay_and_can_be_written_out() {
 }
 
 #[test]
+#[ignore = "slow: the rarer faults appear only in dozens of runs"]
 fn the_preset_keeps_to_the_fault_model() {
     let all = fault_names(&plan(&[PRESET]));
     assert!(
@@ -112,7 +115,7 @@ fn the_preset_keeps_to_the_fault_model() {
 fn the_preset_delays_no_message_into_the_quiet_period() {
     let plan = plan(&[PRESET, "nemesis.timescale=300ms"]);
     let mut late_count = 0;
-    for seed in 0..60 {
+    for seed in 0..effort(8, 60) {
         let faults = applied(&simulate(&plan, seed).unwrap());
         for (_, fault) in &faults {
             let Fault::Degrade(id, Degradation { reordering: Some(late), .. }) = fault else { continue };
@@ -130,7 +133,7 @@ fn strikes_respect_the_limit_and_the_scenarios_own_faults() {
     let own_crash = r#"faults=[{ at = "1s", crash = 4 }]"#;
     let plan = plan(&[ANY_EVENT, "nemesis.preset=harsh", "nemesis.spare=2", own_crash]);
     let mut most = 0;
-    for seed in 0..100 {
+    for seed in 0..effort(5, 100) {
         let mut stopped = NodeSet::default();
         for (at, fault) in applied(&simulate(&plan, seed).unwrap()) {
             match &fault {
@@ -147,6 +150,7 @@ fn strikes_respect_the_limit_and_the_scenarios_own_faults() {
 }
 
 #[test]
+#[ignore = "slow: finding and shrinking the failure takes hundreds of runs"]
 fn a_failure_under_the_preset_shrinks() {
     let plan = plan(&[PRESET, "variant=local-read"]);
     let fails = |seed: &u64| run_seed(&plan, *seed, Verify::Always).unwrap().verdict == VerdictStatus::Failed;
@@ -159,7 +163,7 @@ fn a_failure_under_the_preset_shrinks() {
 #[test]
 fn a_linear_commit_is_atomic_although_voters_restart() {
     let plan = load_plan(&scenarios_folder().join("../crates/lab/tests/data/linear-restart.toml"), &[]);
-    for seed in 1..=100 {
+    for seed in 1..=effort(10, 100) {
         assert_eq!(run_seed(&plan, seed, Verify::Always).unwrap().verdict, VerdictStatus::Held, "seed {seed}");
     }
 }

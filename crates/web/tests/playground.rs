@@ -1,5 +1,6 @@
 //! Sends requests as the page does. `scripts/check-playground` tests the page and the WebAssembly build in a browser.
 
+use quorate_effort::sample;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -90,7 +91,7 @@ fn every_step_of_a_control_runs_and_is_then_the_chosen_one() {
     for key in ["nodes", "network.loss", "network.latency", "protocol.gossip.fanout", "protocol.gossip.mode", "variant"] {
         let before = control(&original, key).unwrap();
         assert_eq!(before["own"], before["chosen"]);
-        for (index, step) in before["steps"].as_array().unwrap().iter().enumerate() {
+        for (index, step) in sample(2, before["steps"].as_array().unwrap().iter().enumerate()) {
             let messages =
                 ask_edited(SMALL, json!({ "set": [format!("{key}={}", step["value"].as_str().unwrap())], "seeds": "1" }));
             assert_eq!(kinds(&messages), ["scenario", "seed", "seeds"], "{key}, {step}: {:?}", messages.last());
@@ -136,7 +137,7 @@ fn histograms_count_every_seed_and_name_the_extremes() {
     assert_eq!(summary["command"], "quorate run small.toml --seed 5 --seeds 30");
     let metrics = summary["metrics"].as_array().unwrap();
     assert!(metrics.iter().any(|metric| metric["histogram"]["bins"].as_array().unwrap().len() > 1));
-    for metric in metrics {
+    for metric in sample(2, metrics) {
         let histogram = &metric["histogram"];
         assert_eq!(histogram["bins"].as_array().unwrap().iter().map(|bin| bin["count"].as_u64().unwrap()).sum::<u64>(), 30);
         for extreme in [&histogram["lowest"], &histogram["highest"]] {

@@ -104,6 +104,7 @@ pub(crate) fn is_expression(text: &str, names: &dyn NameResolver, resembles_know
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::effort;
 
     fn parameters() -> Parameters {
         let mut parameters = Parameters::default();
@@ -193,7 +194,7 @@ mod tests {
             (state >> 33) % bound
         };
         let mut compared_count = 0;
-        for _ in 0..20_000 {
+        for _ in 0..effort(1_000, 20_000) {
             let (text, expected) = random_expression(&mut draw, 4);
             let Ok(quantity) = evaluate(&text, &Parameters::default()) else {
                 assert!(!expected.is_finite() || text.contains('/'), "{text} is {expected}");
@@ -203,7 +204,7 @@ mod tests {
             assert!((actual - expected).abs() <= 1e-9 * (1.0 + expected.abs()), "{text} is {expected}, not {actual}");
             compared_count += 1;
         }
-        assert!(compared_count > 15_000, "{compared_count}");
+        assert!(compared_count > effort(750, 15_000), "{compared_count}");
     }
 
     /// Generates a random expression and computes its expected value in floating point.

@@ -94,12 +94,13 @@ pub fn nearest(registry: &Registry, typed: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::sample;
     use quorate_protocols::registry::builtin;
 
     #[test]
     fn every_topic_has_a_summary_and_is_found_by_each_name() {
         let registry = &builtin();
-        for topic in TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(registry)) {
+        for topic in TopicKind::ALL.into_iter().flat_map(|kind| sample(2, kind.topics(registry))) {
             assert!(!topic.summary().is_empty(), "{}", topic.name());
             for name in topic.names() {
                 let matches = find(registry, &name);

@@ -109,6 +109,7 @@ mod tests {
     use super::*;
     use crate::expect::StoppingRule;
     use quorate_check::Verdict;
+    use quorate_effort::effort;
     use quorate_engine::random::{Draw, Purpose, RandomStreams};
 
     /// Creates a run that converges after `time` seconds. Its check fails if `time` is 9 or more.
@@ -162,7 +163,7 @@ mod tests {
     /// Unless a confidence level is stated, stopping early must give the same verdict as judging all runs.
     #[test]
     fn stopping_early_does_not_change_the_verdict() {
-        for seed in 0..300 {
+        for seed in 0..effort(10, 300) {
             let key = RandomStreams::from_seed(seed).stream(Purpose::Workload);
             let count = 1 + Draw(key.draw(1, 0)).below(60) as u32;
             let times: Vec<f64> = (0..count).map(|index| Draw(key.draw(0, index)).below(11) as f64).collect();
@@ -197,7 +198,7 @@ mod tests {
             "p90(convergence.time) > 2s with 99% confidence",
         ] {
             let (expectation, mut decided) = (expectation(text), 0);
-            for (count, late) in (2..=40).flat_map(|count| (0..=count).map(move |late| (count, late))) {
+            for (count, late) in (2..=effort(16, 40)).flat_map(|count| (0..=count).map(move |late| (count, late))) {
                 let runs: Vec<Run> = (0..count).map(|index| run(if index < late { 9.0 } else { 1.0 })).collect();
                 let verdict = expectation.judge_many(&runs, StoppingRule::Sequential { budget: 100 }).standing;
                 if verdict != VerdictStatus::Undecided {

@@ -333,6 +333,7 @@ impl Search<'_> {
 mod tests {
     use super::super::random::Random;
     use super::*;
+    use quorate_effort::sample;
 
     /// Searches a range with `steps` + 1 values. `batch` simulates runs at a position.
     fn search(seed: u64, steps: f64, budget: u64, batch: impl Fn(f64, u64, &mut Random) -> Batch) -> (Bracket, u64) {
@@ -376,7 +377,7 @@ mod tests {
     #[test]
     fn the_loss_that_ten_messages_tolerate_is_bracketed() {
         let truth = 1.0 - libm::pow(0.9, 0.1);
-        for high in [0.1, 1.0] {
+        for high in sample(1, [0.1, 1.0]) {
             let response = share(|position| 1.0 - libm::pow(1.0 - position * high, 10.0));
             let (covered, widest) = coverage(100, truth / high, |seed| search(seed, 1e4, 20_000, &response).0);
             assert!(covered >= 88 && widest * high < 0.005, "up to {high}: {covered} covered, widest {}", widest * high);

@@ -291,8 +291,10 @@ impl UniformDraws {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::effort;
 
     #[test]
+    #[ignore = "slow: only thousands of samples tell a coverage of 95 % from one of 93 %"]
     fn intervals_reach_their_nominal_coverage() {
         for coverage in measure_coverages(2_000) {
             // For skewed values, Student's t may cover less, but then most intervals must be flagged as unreliable.
@@ -303,6 +305,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: only thousands of samples tell a coverage of 95 % from one of 93 %"]
     fn reported_means_are_covered_or_marked_and_no_wider_than_needed() {
         for mean in measure_mean_coverages(2_000) {
             assert!(mean.missed_unmarked <= 140, "{mean:?}");
@@ -314,8 +317,10 @@ mod tests {
 
     #[test]
     fn stopping_early_saves_runs() {
-        let clear_case =
-            measure_coverages(50).into_iter().find(|coverage| coverage.question.starts_with("share 0.97 against")).unwrap();
+        let clear_case = measure_coverages(effort(10, 50))
+            .into_iter()
+            .find(|coverage| coverage.question.starts_with("share 0.97 against"))
+            .unwrap();
         assert!(clear_case.values < 1_000.0, "{clear_case:?}");
     }
 }

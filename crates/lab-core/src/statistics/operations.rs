@@ -253,6 +253,7 @@ fn exponential_search(steps: usize, holds: impl Fn(usize) -> bool) -> Option<usi
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_effort::effort;
     use quorate_engine::random::mix;
 
     const P99: Quantile = Quantile::P99;
@@ -296,14 +297,14 @@ mod tests {
         let exponential =
             |run: u64, index: u64| (-libm::log(((mix(run, index) >> 11) + 1) as f64 / (1u64 << 53) as f64) * 1e9) as Nanos;
         let mut covered = 0;
-        for batch in 0..1_000 {
+        for batch in 0..effort(20, 1_000) {
             let runs: Vec<Latencies> =
                 (0..5).map(|run| Latencies::of((0..2_000).map(|index| exponential(5 * batch + run, index)))).collect();
             let Interval { low, high } = PooledLatencies::of(&runs).interval(Quantile::P90, 0.95);
             assert!(high - low < 0.5, "batch {batch}: {low} to {high}");
             covered += u32::from((low..=high).contains(&libm::log(10.0)));
         }
-        assert!(covered >= 900, "{covered}");
+        assert!(covered >= effort(18, 900), "{covered}");
     }
 
     #[test]

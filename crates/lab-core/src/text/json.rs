@@ -218,6 +218,7 @@ fn parse_number(digits: &str) -> Content {
 #[cfg(test)]
 mod tests {
     use super::{BYTE_ORDER_MARK, Content, Entry, Position, SyntaxNode, is_json, parse_document, tree_of};
+    use quorate_effort::effort;
     use serde_json::Value;
 
     #[rustfmt::skip]
@@ -249,7 +250,7 @@ mod tests {
         let mut state = 1;
         let (mut accepted, mut rejected) = (0, 0);
         for base in ["{\"a\": \"x\", \"b\": [1, 2.5, -3e2], \"c\": {\"d\": true}}", "{\"a\":[0,\"\\u00e9\\n\"]}", "{}"] {
-            for _ in 0..30_000 {
+            for _ in 0..effort(1_500, 30_000) {
                 let text = mutate(base, &mut state);
                 if !is_json(&text) {
                     continue;
@@ -280,7 +281,7 @@ mod tests {
                 }
             }
         }
-        assert!(accepted > 2_000 && rejected > 10_000, "{accepted} accepted, {rejected} rejected");
+        assert!(accepted > effort(100, 2_000) && rejected > effort(500, 10_000), "{accepted} accepted, {rejected} rejected");
     }
 
     /// Compares the two trees. Floats may differ in the last digit, because `serde_json` rounds differently.

@@ -4,6 +4,7 @@
 
 use proptest::prelude::ProptestConfig;
 use proptest::test_runner::RngSeed;
+use quorate_effort::effort;
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Origin, Override, PathBase, RequiredFile, Source, parse, required_files};
 use std::path::{Path, PathBuf};
@@ -29,7 +30,7 @@ pub(crate) const NEMESIS: &str = include_str!("../data/nemesis.toml");
 /// Configures a property test to run the given percentage of the total case budget, which `QUORATE_MUTATIONS` overrides.
 pub(crate) fn case_budget_percent(percent: u32) -> ProptestConfig {
     let total_cases = std::env::var_os("QUORATE_MUTATIONS").and_then(|value| value.to_str()?.parse::<u32>().ok());
-    let cases = total_cases.unwrap_or(12_000) / 100 * percent;
+    let cases = total_cases.unwrap_or(effort(100, 12_000)) / 100 * percent;
     ProptestConfig { cases, failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() }
 }
 
@@ -161,5 +162,7 @@ pub(crate) fn scenario_paths(folder: &Path) -> Vec<PathBuf> {
             paths.push(path);
         }
     }
+    // A sample must not depend on the order of the file system.
+    paths.sort();
     paths
 }
