@@ -2,6 +2,7 @@
 
 use crate::{execute, json_of, output_of};
 use quorate::serde_json::{Value, json};
+use quorate_effort::effort;
 
 const SHORT: &str = "scenario.toml --set duration=300ms";
 const OPTION: &str = "--set protocol.load-balancer";
@@ -78,7 +79,7 @@ fn copies_and_recordings_give_the_same_run() {
     let copy = output_of(&format!("show {SHORT} {changes}"));
     assert!(!copy.contains("samples.csv"), "{copy}");
     write("copy.toml", &copy);
-    for seed in 1..=4 {
+    for seed in 1..=effort(1, 4) {
         let original = json_of(&format!("run {SHORT} {changes} --seed {seed} --record TMP/recorded.toml"));
         write("resolved.json", &original["scenario"].to_string());
         assert!(original["digest"].is_string());
@@ -96,8 +97,11 @@ fn copies_and_recordings_give_the_same_run() {
 #[test]
 fn each_seed_draws_one_of_the_listed_floats() {
     let digest = |share: &str, seed| json_of(&format!("run {SHORT} {OPTION}.two-choices={share} --seed {seed}"))["digest"].take();
-    let drawn_share = |seed| ["0.25", "0.75"].into_iter().find(|share| digest(share, seed) == digest("{any=[0.25,0.75]}", seed));
-    let drawn: std::collections::BTreeSet<_> = (1..=6).map(drawn_share).collect();
+    let drawn_share = |seed| {
+        let drawn = digest("{any=[0.25,0.75]}", seed);
+        ["0.25", "0.75"].into_iter().find(|share| digest(share, seed) == drawn)
+    };
+    let drawn: std::collections::BTreeSet<_> = (1..=effort(3, 6)).map(drawn_share).collect();
     assert_eq!(drawn, [Some("0.25"), Some("0.75")].into());
 }
 

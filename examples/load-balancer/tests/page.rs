@@ -9,16 +9,24 @@ fn code_blocks<'p>(text: &'p str, language: &str) -> Vec<&'p str> {
 }
 
 #[test]
-fn the_page_has_the_code_and_the_output_of_this_program() {
+fn the_page_has_the_code_of_this_program() {
     let page = read(PAGE);
     let (_, section) = page.split_once("## A load balancer").unwrap();
-    let (code, consoles) = (code_blocks(section, "rust"), code_blocks(section, "console"));
-    assert!(!code.is_empty() && !consoles.is_empty());
+    let code = code_blocks(section, "rust");
+    assert!(!code.is_empty());
     for block in code {
         assert!(read("src/protocol.rs").contains(block), "src/protocol.rs lacks this code:\n{block}");
     }
     assert_eq!(code_blocks(section, "toml"), [read("scenario.toml").trim_end()]);
+}
 
+#[test]
+#[ignore = "slow: the page shows the result of 20 whole runs"]
+fn the_page_has_the_output_of_this_program() {
+    let page = read(PAGE);
+    let (_, section) = page.split_once("## A load balancer").unwrap();
+    let consoles = code_blocks(section, "console");
+    assert!(!consoles.is_empty());
     let mut regenerated = page.clone();
     for block in consoles {
         let command = block.lines().next().unwrap();

@@ -3,25 +3,32 @@
 #![allow(clippy::disallowed_methods, reason = "expected values need not be the same on every platform")]
 
 use crate::json_of;
+use quorate_effort::{effort, sample};
 
 const SERVICE_S: f64 = 1e-3;
 
 /// The half-width of a confidence interval at the level 1e-6, as a multiple of that at 5 %: Student's t with 39 degrees of freedom.
 const WIDENING: f64 = 5.8 / 2.02;
 
+/// The factor by which all runs are shortened. Confidence intervals widen with its square root.
+fn shortening() -> f64 {
+    effort(10.0, 1.0)
+}
+
 /// Runs 40 seeds, and asserts that the mean of each metric agrees with its expected value. The interval must also be narrow
 /// enough for the agreement to mean something.
 #[track_caller]
-fn check(overrides: &[&str], expected: &[(&str, f64)]) {
+fn check(full_duration_s: f64, overrides: &[&str], expected: &[(&str, f64)]) {
     let overrides: String = overrides.iter().map(|set| format!(" --set {set}")).collect();
-    let report = json_of(&format!("run tests/queue.toml --seeds 40{overrides}"));
+    let duration_s = full_duration_s / shortening();
+    let report = json_of(&format!("run tests/queue.toml --seeds 40 --set duration={duration_s}s{overrides}"));
     for (name, expected) in expected {
         let metric = &report["metrics"][name];
         let [mean, low, high] = [&metric["mean"], &metric["ci95"][0], &metric["ci95"][1]].map(|value| value.as_f64().unwrap());
         let margin = WIDENING * (high - low) / 2.0;
         println!("{name}: {mean} ± {margin}, expected {expected}");
         assert!((mean - expected).abs() <= margin, "{name} is {mean} ± {margin}, but should be {expected}");
-        assert!(margin <= 0.15 * expected, "{name} is {mean} ± {margin}, which says too little");
+        assert!(margin <= 0.15 * shortening().sqrt() * expected, "{name} is {mean} ± {margin}, which says too little");
     }
 }
 
@@ -31,13 +38,14 @@ fn one_server_is_an_mm1_queue() {
     let mean = SERVICE_S / (1.0 - 0.5);
     let quantile = |q: f64| -mean * (1.0 - q).ln();
     check(
-        &["duration=10s"],
+        10.0,
+        &[],
         &[
             ("job.time", mean),
             ("job.time_p50", quantile(0.5)),
             ("job.time_p90", quantile(0.9)),
             ("job.time_p99", quantile(0.99)),
-            ("job.time_count", 5_000.0),
+            ("job.time_count", 5_000.0 / shortening()),
             ("server.queue", 1.0),
         ],
     );
@@ -47,7 +55,7 @@ fn one_server_is_an_mm1_queue() {
 #[test]
 fn a_constant_service_time_halves_the_wait() {
     let mean = SERVICE_S * (1.0 + 0.5 / (2.0 * (1.0 - 0.5)));
-    check(&["hosts.service-by-kind.job=1ms"], &[("job.time", mean), ("server.queue", 500.0 * mean)]);
+    check(4.0, &["hosts.service-by-kind.job=1ms"], &[("job.time", mean), ("server.queue", 500.0 * mean)]);
 }
 
 /// An M/M/1/K queue is full with the probability (1 - ρ) ρ^K / (1 - ρ^(K+1)).
@@ -55,15 +63,16 @@ fn a_constant_service_time_halves_the_wait() {
 fn a_limit_refuses_as_many_jobs_as_in_an_mm1k_queue() {
     let full = (1.0 - 0.8) * 0.512 / (1.0 - 0.4096);
     check(
-        &["parameters.load=0.8", "protocol.load-balancer.limit=3", "duration=2s"],
-        &[("job.refused", full), ("ops.refused", 1_600.0 * full)],
+        2.0,
+        &["parameters.load=0.8", "protocol.load-balancer.limit=3"],
+        &[("job.refused", full), ("ops.refused", 1_600.0 / shortening() * full)],
     );
 }
 
 /// Random splitting keeps arrivals Poisson, so each server is an M/M/1 queue.
 #[test]
 fn random_choice_gives_independent_queues() {
-    check(&["parameters.servers=4", "duration=1s"], &[("job.time", SERVICE_S / (1.0 - 0.5))]);
+    check(1.0, &["parameters.servers=4"], &[("job.time", SERVICE_S / (1.0 - 0.5))]);
 }
 
 /// The mean time of a job at two servers, from the stationary distribution of the Markov chain of their queue lengths, and
@@ -93,9 +102,9 @@ fn exact_time_at_two_servers(load: f64, two_choices: f64) -> f64 {
 #[test]
 fn two_choices_shorten_the_queues_as_their_markov_chain_says() {
     assert!((exact_time_at_two_servers(0.5, 0.0) - 2.0 * SERVICE_S).abs() < 1e-8, "without choices, the chain is M/M/1");
-    for share in [0.5, 1.0] {
+    for share in sample(1, [1.0, 0.5]) {
         let set = format!("protocol.load-balancer.two-choices={share}");
-        check(&["parameters.servers=2", "duration=2s", &set], &[("job.time", exact_time_at_two_servers(0.5, share))]);
+        check(2.0, &["parameters.servers=2", &set], &[("job.time", exact_time_at_two_servers(0.5, share))]);
     }
 }
 
@@ -106,6 +115,6 @@ fn reports_come_at_the_drawn_intervals() {
     for (intervals, variation_squared) in [("{exponential={mean='10ms'}}", 1.0), ("{uniform=['0s','20ms']}", 1.0 / 3.0)] {
         let set = format!("protocol.load-balancer.report-every={intervals}");
         // Without clients, all messages are reports.
-        check(&[&set, "workload.clients=[]"], &[("messages.total", 400.0 + (variation_squared - 1.0) / 2.0)]);
+        check(4.0, &[&set, "workload.clients=[]"], &[("messages.total", 400.0 / shortening() + (variation_squared - 1.0) / 2.0)]);
     }
 }

@@ -14,11 +14,15 @@ mod tests {
 
     #[test]
     fn reads_are_linearizable_despite_crashes_and_partitions() {
-        quorate::scenario("scenario.toml").with(&PROTOCOL).seeds(1_000).assert_holds();
+        quorate::scenario("scenario.toml").with(&PROTOCOL).seeds(quorate_effort::effort(5, 1_000)).assert_holds();
     }
 
     #[test]
     fn a_read_without_write_back_is_caught() {
-        quorate::scenario("scenario.toml").with(&PROTOCOL).set("variant=no-write-back").seeds(1_000).assert_finds("linearizable");
+        quorate::scenario("scenario.toml")
+            .with(&PROTOCOL)
+            .set("variant=no-write-back")
+            .seeds(quorate_effort::effort(5, 1_000))
+            .assert_finds("linearizable");
     }
 }

@@ -1,5 +1,6 @@
 //! Tests that every subcommand works with a user-defined protocol.
 
+use quorate_effort::effort;
 use std::path::Path;
 use std::process::Command;
 
@@ -32,12 +33,12 @@ fn every_subcommand_knows_the_protocol() {
         (&["validate", "."], "ok  majority-register"),
         (&["run", "scenario.toml", "--seeds", "3", "--out", &result_path("run")], "HELD"),
         (&["history", "check", &result_path("run")], "3 ok"),
-        (&["check", "scenario.toml", "--seeds", "30"], "2 passed"),
+        (&["check", "scenario.toml", "--seeds", effort("2", "30")], "2 passed"),
         (&["diff", &result_path("run"), &result_path("run")], "3 are identical"),
-        (&["table", "tests/costs.toml"], "2 agree"),
+        (&["table", "tests/costs.toml", "--seeds", effort("2", "20")], "2 agree"),
         (&["plot", "scenario.toml", "--seeds", "3"], "<svg"),
         (&["trace", "scenario.toml"], "<svg"),
-        (&["report", "scenario.toml", "--seeds", "3", "--out", &result_path("report.html")], ""),
+        (&["report", "scenario.toml", "--seeds", effort("1", "3"), "--out", &result_path("report.html")], ""),
         (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", "3", "--out", &result_path("sweep")], "6 held"),
         (&["merge", &result_path("sweep")], "6 held"),
         (&["plot", &result_path("sweep")], "<svg"),

@@ -26,7 +26,10 @@ fn the_page_has_the_code_and_the_output_of_this_program() {
     let (own_part, _) = page.split_once("## A load balancer").unwrap();
     let mut code = code_blocks(own_part, "rust");
     let tests = code.pop().unwrap().join("\n");
-    assert!(read("src/main.rs").contains(&tests), "the tests on the page differ from those in src/main.rs");
+    // The page shows the tests at their full size.
+    let main = read("src/main.rs").replace("quorate_effort::effort(5, 1_000)", "1_000");
+    let [main, tests] = [main, tests].map(|code| code.replace(char::is_whitespace, ""));
+    assert!(main.contains(&tests), "the tests on the page differ from those in src/main.rs");
     assert_eq!(without_blank_lines(&code.concat().join("\n")), without_blank_lines(&read("src/protocol.rs")));
     assert_eq!(code_blocks(&page, "toml")[0].join("\n"), read("scenario.toml").trim_end());
 
