@@ -12,6 +12,19 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex, OnceLock};
 use tempfile::TempDir;
 
+/// All `cases` at the full size. Otherwise only the cheap ones.
+#[track_caller]
+pub(crate) fn select<T>(cases: impl IntoIterator<Item = T>, is_cheap: impl Fn(&T) -> bool) -> Vec<T> {
+    let selected: Vec<T> = cases.into_iter().filter(|case| is_thorough() || is_cheap(case)).collect();
+    assert!(!selected.is_empty(), "a test without cases asserts nothing");
+    selected
+}
+
+/// The small size may skip golden files when it compares them, but not when it updates them.
+pub(crate) fn covers_all_golden_files() -> bool {
+    is_thorough() || quorate_testkit::golden::is_blessing()
+}
+
 /// The exit status and the output of a finished process.
 pub(crate) struct Output {
     pub(crate) status: i32,
@@ -177,6 +190,12 @@ pub(crate) fn scenario(name: &str) -> String {
     with_slashes(&root().join("scenarios").join(name))
 }
 
+/// The arguments that run `raft/steady`, followed by `flags`. The small size shortens the run, and drops its expectations.
+pub(crate) fn steady_raft(flags: &str) -> Vec<&str> {
+    let shorter = effort("--set duration=2s --set workload.clients[0].until=1200ms --set expect={}", "");
+    ["run raft/steady", shorter, flags].map(words).concat()
+}
+
 /// The command under test. `QUORATE_TESTED` names another build by its absolute path, so that .ci/run can run slow tests without
 /// optimising the test programs.
 pub(crate) fn executable() -> &'static str {
@@ -275,8 +294,13 @@ fn toml_files() -> Vec<String> {
     names
 }
 
+/// The entries of `list protocols`. The tests share one call.
+pub(crate) fn listed_protocols() -> &'static [Value] {
+    static PROTOCOLS: OnceLock<Value> = OnceLock::new();
+    items(PROTOCOLS.get_or_init(|| json(&["list", "protocols", "--format", "json"])))
+}
+
 /// The entries of `list protocols`, without the one that needs a program to start. `tests/programs` covers that.
 pub(crate) fn simulated_protocols() -> Vec<serde_json::Value> {
-    let protocols = json(&["list", "protocols", "--format", "json"]);
-    items(&protocols).iter().filter(|protocol| protocol["name"] != "program").cloned().collect()
+    listed_protocols().iter().filter(|protocol| protocol["name"] != "program").cloned().collect()
 }
