@@ -1,7 +1,8 @@
 //! Tests the commands for scenario authors: `validate`, `show`, `describe` and `new`.
 
 use crate::common::{
-    self, TestFolder, assert_fits_80_columns, check, collapse_whitespace, items, json, root, run, scenario, scenarios, tables,
+    self, TestFolder, assert_fits_80_columns, check, collapse_whitespace, effort, is_thorough, items, json, root, run, sample,
+    scenario, scenarios, select, tables,
 };
 use quorate_lab::describe::{TopicKind, find};
 use quorate_lab::plan::Plan;
@@ -72,9 +73,11 @@ pub(crate) const VALIDATE_ALL: [&str; 2] = ["validate", "scenarios"];
 
 #[test]
 fn every_scenario_and_every_table_validates() {
-    let output = run(&VALIDATE_ALL);
+    let files: Vec<String> = [sample(4, scenarios()), sample(1, tables())].concat().iter().map(|name| scenario(name)).collect();
+    let validate_files: Vec<&str> = ["validate"].into_iter().chain(files.iter().map(String::as_str)).collect();
+    let output = run(effort(&validate_files[..], &VALIDATE_ALL));
     check(&output, 0, &[]);
-    assert_eq!(output.stdout.lines().count(), scenarios().len() + tables().len());
+    assert_eq!(output.stdout.lines().count(), files.len());
 }
 
 fn parse_plan(text: &str) -> Plan {
@@ -95,7 +98,7 @@ fn parse_plan_in(folder: &Path, text: &str) -> Plan {
 #[test]
 fn show_prints_a_scenario_that_parses_to_the_same_plan() {
     let everything = root().join("crates/lab/tests/data/everything.toml").to_str().unwrap().to_string();
-    for file in scenarios().iter().map(|name| scenario(name)).chain([everything]) {
+    for file in sample(2, scenarios()).iter().map(|name| scenario(name)).chain([everything]) {
         let expected = parse_plan_in(Path::new(&file).parent().unwrap(), &fs::read_to_string(&file).unwrap());
         assert_eq!(parse_plan(&common::shown(&file)), expected, "{file} as TOML");
         let as_json = run(&["show", &file, "--format", "json"]);
@@ -111,7 +114,7 @@ fn show_prints_a_scenario_that_parses_to_the_same_plan() {
 fn show_preserves_the_digest() {
     let folder = TestFolder::new();
     let digest = |args: &[&str]| folder.json(&[&["run"], args].concat())["digest"].clone();
-    for name in ["gossip/push.toml", "crdt/counter-partition.toml", "local/baseline.toml"] {
+    for name in sample(1, ["gossip/push.toml", "crdt/counter-partition.toml", "local/baseline.toml"]) {
         let file = scenario(name);
         for format in ["toml", "json"] {
             folder.write("shown", run(&["show", &file, "--seed", "9", "--format", format]).stdout);
@@ -122,6 +125,7 @@ fn show_preserves_the_digest() {
 
 /// `show` normally inlines a recorded text-editing session. A session too large for a scenario stays in its own file.
 #[test]
+#[ignore = "slow: the session must exceed the size that a scenario can hold"]
 fn show_refers_to_a_long_session_by_its_path() {
     let text = "x".repeat(8_600_000);
     let session = serde_json::json!({ "endContent": text, "txns": [{ "patches": [[0, 0, text]] }] });
@@ -172,6 +176,7 @@ fn every_listed_name_can_be_described() {
     assert!(expected.iter().all(|name| names.contains(name)), "{names:?}");
     names.sort_unstable();
     names.dedup();
+    let names = sample(20, names);
     let pages = run(&[&["describe"], &names[..]].concat()).success();
     assert_fits_80_columns(&pages);
     let mut headings = pages.lines().filter(|line| !line.starts_with(' ')).filter_map(|line| Some(line.split_once(": ")?.0));
@@ -181,7 +186,7 @@ fn every_listed_name_can_be_described() {
         assert!(headings.any(|heading| heading == name || Some(heading) == fault_name), "{name}");
     }
     let registry = quorate_protocols::registry::builtin();
-    for name in expected {
+    for name in sample(2, expected) {
         let topics: Value = find(&registry, name).iter().map(|topic| topic.to_json(&registry)).collect();
         let mut described = json(&["describe", name, "--format", "json"]);
         remove_program(&mut described);
@@ -189,14 +194,16 @@ fn every_listed_name_can_be_described() {
         described.as_array_mut().unwrap().retain(|entry| entry.get("rows").is_none());
         assert_eq!(described, topics);
     }
-    for topic in TopicKind::ALL.into_iter().flat_map(|kind| kind.topics(&registry)).map(|topic| topic.to_json(&registry)) {
+    for topic in
+        TopicKind::ALL.into_iter().flat_map(|kind| sample(2, kind.topics(&registry))).map(|topic| topic.to_json(&registry))
+    {
         assert!(["name", "summary", "kind"].iter().all(|key| topic[key].is_string()), "{topic}");
     }
 }
 
 #[test]
 fn descriptions_match_the_registry() {
-    for protocol in protocols() {
+    for protocol in sample(4, protocols()) {
         let text = run(&["describe", protocol.name]).stdout;
         let keys = protocol.options.iter().filter_map(|field| field.name.rsplit('.').next());
         let names = keys.chain(protocol.variants.iter().map(|variant| variant.name));
@@ -221,22 +228,25 @@ fn descriptions_match_the_registry() {
 fn crdt_laws_hold_for_every_data_type() {
     let data_types = protocols().iter().filter(|protocol| protocol.laws.is_some());
     // The family's own tests cover the laws of all types.
-    for protocol in data_types.take(common::effort(2, usize::MAX)) {
+    for protocol in data_types.take(effort(1, usize::MAX)) {
         let output = run(&["describe", protocol.name, "--laws"]);
         check(&output, 0, &[]);
         assert_fits_80_columns(&output.stdout);
         assert!(output.stdout.contains("May be used without coordination"), "{}", output.stdout);
     }
-    let document = json(&["describe", "pn-counter", "--laws", "--format", "json"]);
-    assert_eq!((&document["name"], &document["variant"]), (&"pn-counter".into(), &"right".into()));
-    assert_eq!(document["coordination_free"], true);
-    for law in items(&document["laws"]) {
-        assert!(law["histories"].as_u64().unwrap() > 1_000, "{law}");
-        assert_eq!(law["holds"].as_bool().unwrap(), law["counterexample"].is_null(), "{law}");
+    if is_thorough() {
+        let document = json(&["describe", "pn-counter", "--laws", "--format", "json"]);
+        assert_eq!((&document["name"], &document["variant"]), (&"pn-counter".into(), &"right".into()));
+        assert_eq!(document["coordination_free"], true);
+        for law in items(&document["laws"]) {
+            assert!(law["histories"].as_u64().unwrap() > 1_000, "{law}");
+            assert_eq!(law["holds"].as_bool().unwrap(), law["counterexample"].is_null(), "{law}");
+        }
     }
 }
 
 #[test]
+#[ignore = "slow: the command tests the laws on a fixed number of histories"]
 fn planted_mistakes_break_the_expected_laws() {
     for (protocol, variant, broken_law) in [
         ("pn-counter", "sum-merge", "merge is idempotent"),
@@ -271,9 +281,9 @@ fn protocols_without_laws_are_rejected_with_alternatives() {
 
 #[test]
 fn unknown_names_get_suggestions() {
-    for (typed, meant) in
-        [("gosip", "gossip"), ("clock-jmp", "clock-jump"), ("messages.totl", "messages.total"), ("network.los", "network.loss")]
-    {
+    let cases =
+        [("gosip", "gossip"), ("clock-jmp", "clock-jump"), ("messages.totl", "messages.total"), ("network.los", "network.loss")];
+    for (typed, meant) in sample(1, cases) {
         let output = run(&["describe", typed]);
         check(&output, 2, &[typed, "did you mean", meant]);
         assert_eq!(output.stdout, "");
@@ -284,14 +294,14 @@ fn unknown_names_get_suggestions() {
 #[test]
 fn new_scenarios_are_valid_and_hold_for_every_protocol() {
     let folder = TestFolder::new();
-    for protocol in protocols() {
+    for protocol in select(protocols(), |protocol| protocol.name == "gossip") {
         let (name, file) = (format!("my-{}", protocol.name), &*format!("{}.toml", protocol.name));
         check(&folder.run(&["new", &name, "--protocol", protocol.name, "--out", file]), 0, &["wrote", file]);
         let text = folder.read(file);
         assert_fits_80_columns(&text);
         assert_eq!(text, run(&["new", &name, "--protocol", protocol.name]).stdout);
         assert_eq!(folder.run(&["validate", file]).stdout, format!("ok  {name}  {file}\n"));
-        check(&folder.run(&["run", file, "--seeds", common::effort("4", "20")]), 0, &[]);
+        check(&folder.run(&["run", file, "--seeds", effort("2", "20")]), 0, &[]);
         for field in protocol.options.iter().filter(|field| field.table_key().is_none()) {
             let is_listed = |prefix| text.contains(&format!("\n{prefix}{} = ", field.name));
             assert!(is_listed("# ") || is_listed(""), "{}: {}", protocol.name, field.name);
@@ -309,11 +319,12 @@ fn new_scenarios_are_valid_and_hold_for_every_protocol() {
 
 #[test]
 fn a_starter_is_typical_of_its_protocol() {
-    for (protocol, parts) in [
+    let cases = [
         ("services", &["service.api]", "service.db]", "timeout = \"30ms\"", "attempts = "][..]),
         ("multi-region", &["regions = ["]),
         ("raft", &["partition = "]),
-    ] {
+    ];
+    for (protocol, parts) in sample(1, cases) {
         common::assert_contains(&run(&["new", "s", "--protocol", protocol]).success(), parts);
     }
 }
@@ -343,8 +354,8 @@ fn new_never_overwrites_files_and_links_the_schema() {
 fn new_writes_a_valid_starter_for_every_server() {
     let folder = TestFolder::new();
     let examples = root().join("examples/servers");
-    let servers = fs::read_dir(&examples).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    for server in servers.filter(|server| examples.join(server).join("scenario.toml").exists()) {
+    let servers = common::file_names(&examples).into_iter();
+    for server in sample(2, servers.filter(|server| examples.join(server).join("scenario.toml").exists())) {
         let name = format!("try-{server}");
         check(&folder.run(&["new", &name, "--server", &server]), 0, &["install", &format!("cd {name} && ")]);
         common::assert_contains(&folder.run(&["validate", &format!("{name}/scenario.toml")]).success(), &[&name]);

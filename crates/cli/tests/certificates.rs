@@ -1,6 +1,8 @@
 //! Tests `quorate certify` and `quorate verify`, against an implementation of RFC 6962 that shares no code with them.
 
-use crate::common::{Output, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, file_names, words};
+use crate::common::{
+    Output, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, file_names, sample, words,
+};
 use quorate_engine::trace::EVENTS_MAX;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -103,7 +105,7 @@ fn the_root_and_the_proofs_are_those_of_rfc_6962_over_the_lines_of_the_trace() {
     assert_eq!((&results["root"], &results["events"]), (&json!(hex(&tree_hash(&leaves))), &json!(leaves.len())));
     // If this root changes although the digests of runs do not, the form of the leaves has changed, and needs a new format.
     assert_eq!(results["root"], "6341a19166d87806ba3ed04eda5e7bae8c23261a3671d4aef03e45d33ea3fd96");
-    for id in [0, 1, leaves.len() / 2, leaves.len() - 1] {
+    for id in sample(2, [0, 1, leaves.len() / 2, leaves.len() - 1]) {
         folder.run(&words(&format!("verify run.json --prove {id} --out proof.json"))).success();
         let (proof, event) = (document(&folder, "proof.json"), events.lines().nth(id).unwrap());
         assert_eq!((&proof["path"], &proof["event"]), (&json!(audit_path(id, &leaves)), &json!(event)));
@@ -151,8 +153,9 @@ fn every_change_fails_and_is_named() {
     let (root, zeros) = (results["root"].as_str().unwrap(), "0".repeat(64));
     let count = format!("\"events\": {}", results["events"]);
     let total = format!("\"messages.total\": {}", results["metrics"]["messages.total"]);
+    let total_with_comma = format!("{total},");
     // The old text, the new text, the edited part, and the difference that remains if the checksums are forged too.
-    for (old, new, part, difference) in [
+    let cases = [
         ("\"seed\": 7", "\"seed\": 8", "seed", "root:"),
         ("loss = 0.1", "loss = 0.5", "scenario", "root:"),
         ("2,3", "1,3", "scenario", "root:"),
@@ -163,8 +166,9 @@ fn every_change_fails_and_is_named() {
         ("\"verdict\": \"held\"", "\"verdict\": \"failed\"", "results", "verdict: failed in the certificate, held in the replay"),
         ("\"converges\": \"ok\"", "\"converges\": \"unknown\"", "results", "check converges: unknown in the certificate"),
         (&total, "\"messages.total\": 3", "results", "metric messages.total: 3 in the certificate"),
-        (&format!("{total},"), "", "results", "metric messages.total: absent in the certificate"),
-    ] {
+        (&total_with_comma, "", "results", "metric messages.total: absent in the certificate"),
+    ];
+    for (old, new, part, difference) in sample(3, cases) {
         // A build that does not know its commit takes the metric for one that was added since.
         if new.is_empty() && document(&folder, "run.json")["version"]["commit"].is_null() {
             continue;
@@ -258,6 +262,7 @@ fn a_certificate_starts_no_program_and_reads_no_file() {
 }
 
 #[test]
+#[ignore = "slow: the run must have over 200,000 events"]
 fn the_root_covers_more_events_than_a_trace_keeps() {
     let folder = certified();
     let results = &folder.json(&words("certify mine.toml --set protocol.gossip.interval=250us --out run.json"))["results"];

@@ -1,6 +1,6 @@
 //! Tests `quorate check` as a CI job uses it: the exit status, the output files, and the command that replays a failure.
 
-use crate::common::{Output, TestFolder, assert_contains, capture, items};
+use crate::common::{Output, TestFolder, assert_contains, capture, effort, items};
 use serde_json::Value;
 
 const BASE_SCENARIO: &str = "schema = 1\nname = \"three\"\nseed = 7\nduration = \"2s\"\nnodes = 3\n\n[protocol.gossip]\nfanout = 1\n\
@@ -18,7 +18,7 @@ impl TestFolder {
 fn a_check_may_fail_within_its_expected_rate() {
     let folder = TestFolder::new();
     let verdict_for = |min_rate: &str| {
-        folder.write_scenario("lossy.toml", &format!("mostly = \"rate(converges) >= {min_rate}\""), 200);
+        folder.write_scenario("lossy.toml", &format!("mostly = \"rate(converges) >= {min_rate}\""), effort(50, 200));
         let report = folder.json(&["check", "lossy.toml", "--set", "network.loss=0.5", "--set", "duration=400ms"]);
         (report["files"][0]["cases"][0]["verdict"].as_str().unwrap().to_string(), report["failed"].as_u64().unwrap())
     };
@@ -29,7 +29,7 @@ fn a_check_may_fail_within_its_expected_rate() {
 /// Returns a convergence time, in seconds, that about one run in `one_in` exceeds.
 fn bound_exceeded_by_one_in(folder: &TestFolder, one_in: usize) -> f64 {
     folder.write_scenario("all.toml", "converges = \"converges\"", 1);
-    folder.run(&["run", "all.toml", "--seeds", "2000", "--out", "all"]);
+    folder.run(&["run", "all.toml", "--seeds", effort("30", "2000"), "--out", "all"]);
     let lines = folder.read("all/runs.jsonl");
     let time = |line: &str| serde_json::from_str::<Value>(line).unwrap()["metrics"]["convergence.time"].as_f64().unwrap();
     let mut times: Vec<f64> = lines.lines().map(time).collect();
@@ -40,12 +40,20 @@ fn bound_exceeded_by_one_in(folder: &TestFolder, one_in: usize) -> f64 {
 #[test]
 fn check_sets_the_exit_status() {
     let folder = TestFolder::new();
-    let rarely_exceeded = bound_exceeded_by_one_in(&folder, 1_000);
+    let rarely_exceeded = bound_exceeded_by_one_in(&folder, effort(15, 1_000));
     let often_exceeded = bound_exceeded_by_one_in(&folder, 10);
-    folder.write_scenario("holds.toml", "agree = \"converges\"\nsoon = \"p90(convergence.time) <= 2s with 99% confidence\"", 300);
-    folder.write_scenario("rare.toml", &format!("soon = \"convergence.time <= {}ns\"", (rarely_exceeded * 1e9).round()), 2_000);
+    folder.write_scenario(
+        "holds.toml",
+        "agree = \"converges\"\nsoon = \"p90(convergence.time) <= 2s with 99% confidence\"",
+        effort(60, 300),
+    );
+    folder.write_scenario(
+        "rare.toml",
+        &format!("soon = \"convergence.time <= {}ns\"", (rarely_exceeded * 1e9).round()),
+        effort(30, 2_000),
+    );
     let often_exceeded = format!("{}ns with 99% confidence", (often_exceeded * 1e9).round());
-    folder.write_scenario("open.toml", &format!("soon = \"p90(convergence.time) <= {often_exceeded}\""), 300);
+    folder.write_scenario("open.toml", &format!("soon = \"p90(convergence.time) <= {often_exceeded}\""), effort(20, 300));
     for (file, status, last_line_suffix) in [
         ("holds.toml", 0, "4 passed, 0 failed\n"),
         ("rare.toml", 1, ", 1 failed\n"),
@@ -74,18 +82,19 @@ fn check_sets_the_exit_status() {
 #[test]
 fn results_do_not_depend_on_threads_and_the_all_flag_runs_every_seed() {
     let folder = TestFolder::new();
+    let (mean_seeds, rate_seeds) = effort((20, 100), (200, 400));
     let expect = "soon = \"p50(convergence.time) <= 1s with 95% confidence\"\nmean = \"mean(messages.total) <= 1000\"";
-    folder.write_scenario("a.toml", expect, 200);
-    folder.write_scenario("b.toml", "soon = \"rate(convergence.time <= 2s) >= 80% with 95% confidence\"", 400);
+    folder.write_scenario("a.toml", expect, mean_seeds);
+    folder.write_scenario("b.toml", "soon = \"rate(convergence.time <= 2s) >= 80% with 95% confidence\"", rate_seeds);
     let check = |extra_args: &[&str]| folder.run(&[&["check", ".", "--format", "json"], extra_args].concat());
     let single_threaded = check(&["--threads", "1"]);
     assert_eq!(single_threaded.status, 0, "{}", single_threaded.stderr);
     assert_eq!(single_threaded.stdout, check(&["--threads", "2"]).stdout);
     let seeds_run = |output: &Output, file: usize| output.json()["files"][file]["seeds"].as_u64().unwrap();
     // A mean is evaluated only after the last seed, but a rate far from its bound is decided early.
-    assert_eq!(seeds_run(&single_threaded, 0), 200);
+    assert_eq!(seeds_run(&single_threaded, 0), u64::from(mean_seeds));
     assert!(seeds_run(&single_threaded, 1) < 100, "{}", single_threaded.stdout);
-    assert_eq!(seeds_run(&check(&["--all"]), 1), 400);
+    assert_eq!(seeds_run(&check(&["--all"]), 1), u64::from(rate_seeds));
     assert_eq!(seeds_run(&check(&["--seeds", "30"]), 0), 30);
 }
 
@@ -184,18 +193,19 @@ fn expectations_can_filter_messages_by_kind_and_role() {
 fn diff_compares_runs_with_equal_seeds() {
     let folder = TestFolder::new();
     folder.write_scenario("w.toml", "agree = \"converges\"", 20);
+    let seeds = effort("30", "100");
     let run =
-        |out: &str, extra_args: &[&str]| folder.run(&[&["run", "w.toml", "--seeds", "100", "--out", out], extra_args].concat());
+        |out: &str, extra_args: &[&str]| folder.run(&[&["run", "w.toml", "--seeds", seeds, "--out", out], extra_args].concat());
     run("a", &[]);
     run("same", &[]);
     run("slow", &["--set", "protocol.gossip.interval=150ms"]);
     run("fast", &["--set", "protocol.gossip.fanout=2"]);
-    run("short", &["--set", "duration=150ms"]);
+    run("short", &["--set", effort("duration=50ms", "duration=150ms")]);
     run("other", &["--seed", "5000"]);
     let diff = |before: &str, after: &str, extra_args: &[&str]| folder.run(&[&["diff", before, after], extra_args].concat());
     let same = diff("a", "same", &[]);
     assert_eq!(same.status, 0, "{}", same.stdout);
-    assert!(same.stdout.contains("of which 100 are identical"), "{}", same.stdout);
+    assert!(same.stdout.contains(&format!("of which {seeds} are identical")), "{}", same.stdout);
     let slow = diff("a", "slow", &["--metric", "convergence.time"]);
     assert_eq!(slow.status, 1, "{}", slow.stdout);
     assert!(slow.stdout.contains("REGRESSION convergence.time: "), "{}", slow.stdout);

@@ -1,8 +1,8 @@
 //! Tests the behaviour that scripts rely on: exit statuses, output streams, output files, and the keys of JSON documents.
 
 use crate::common::{
-    self, Output, TestFolder, assert_fits_80_columns, assert_has_values, capture, file_names, items, json, keys, quorate, run,
-    scenario, words,
+    self, Output, TestFolder, assert_fits_80_columns, assert_has_values, capture, effort, file_names, items, json, keys, quorate,
+    run, sample, scenario, select, words,
 };
 use serde_json::Value;
 use std::fs::File;
@@ -55,7 +55,7 @@ fn invalid_flags_exit_with_2_and_help_with_0() {
         "validate", "describe cheese", "schema x", "completions", "completions csh", "man run",
     ];
     let unusual_args = [vec![], vec!["describe", ""], vec!["new", "My First", "--protocol", "gossip"]];
-    for flags in invalid_commands.into_iter().map(words).chain(unusual_args) {
+    for flags in sample(5, invalid_commands).into_iter().map(words).chain(unusual_args) {
         let output = run(&flags);
         check(&output, 2, &[]);
         assert!(!output.stderr.is_empty(), "{flags:?}");
@@ -133,7 +133,7 @@ fn unreadable_paths_exit_with_4() {
 /// Commands that write to standard output. Some of them read the scenario `file`.
 fn printing_commands(file: &str) -> Vec<Vec<&str>> {
     let without_file = ["list metrics", "--help", "describe", "describe gossip", "schema", "man"].map(words);
-    without_file.into_iter().chain(["run", "show", "validate"].map(|command| vec![command, file])).collect()
+    sample(2, without_file).into_iter().chain(["run", "show", "validate"].map(|command| vec![command, file])).collect()
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn a_scenario_can_be_read_from_standard_input() {
 fn a_closed_pipe_is_not_an_error() {
     let push = scenario("gossip/push.toml");
     let more_commands = ["table", "table split-votes --seeds 1", "new x --protocol gossip", "completions zsh"].map(words);
-    for args in printing_commands(&push).into_iter().chain(more_commands) {
+    for args in printing_commands(&push).into_iter().chain(select(more_commands, |args| args[0] == "completions")) {
         let mut child = quorate(&args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         drop(child.stdout.take());
         let output = child.wait_with_output().unwrap();
@@ -199,9 +199,10 @@ fn the_json_report_of_one_run_has_all_keys() {
 #[test]
 fn the_json_report_of_many_runs_has_all_keys() {
     let skew = scenario("gossip/clock-skew.toml");
-    let report = json(&["run", &skew, "--seeds", "30", "--set", "variant=wall-clock", "--format", "json"]);
+    let seeds: u64 = effort(5, 30);
+    let report = json(&["run", &skew, "--seeds", &seeds.to_string(), "--set", "variant=wall-clock", "--format", "json"]);
     assert_has_values(&report, "seeds first_seed digest verdict metrics checks expectations");
-    assert_eq!((&report["seeds"], &report["first_seed"], &report["verdict"]), (&30.into(), &4.into(), &"failed".into()));
+    assert_eq!((&report["seeds"], &report["first_seed"], &report["verdict"]), (&seeds.into(), &4.into(), &"failed".into()));
     assert_has_values(&report["metrics"]["messages.total"], "mean p50 p90 p99 min max ci95");
     for entry in items(&report["checks"]).iter().chain(items(&report["expectations"])) {
         for key in ["failed", "undecided", "first_failed_seed"] {
@@ -209,7 +210,7 @@ fn the_json_report_of_many_runs_has_all_keys() {
         }
     }
     let operations = &report["operations"];
-    assert!(operations["answered"].as_u64().unwrap() >= 30 && operations["latency"]["p99"].is_number(), "{operations}");
+    assert!(operations["answered"].as_u64().unwrap() >= seeds && operations["latency"]["p99"].is_number(), "{operations}");
     let lost_update_check = items(&report["checks"]).iter().find(|check| check["name"] == "no-lost-update").unwrap();
     assert_eq!(lost_update_check["first_failed_seed"], 4);
 }
@@ -218,7 +219,8 @@ fn the_json_report_of_many_runs_has_all_keys() {
 fn the_first_failing_seed_fails_when_replayed() {
     // An absolute path may have spaces.
     let file = "scenarios/gossip/clock-skew.toml";
-    let output = run(&["run", file, "--seeds", "20", "--set", "variant=wall-clock"]);
+    let seeds = effort("3", "20");
+    let output = run(&["run", file, "--seeds", seeds, "--set", "variant=wall-clock"]);
     check(&output, 1, &[]);
     let (_, after_replay_label) = output.stdout.split_once("\n  Replay ").unwrap();
     let (replay, _) = after_replay_label.split_once("\n  Details ").unwrap();
@@ -227,7 +229,7 @@ fn the_first_failing_seed_fails_when_replayed() {
     let replayed = run(&words[1..]);
     check(&replayed, 1, &[]);
     assert!(replayed.stdout.starts_with("FAILED"), "{}", replayed.stdout);
-    let full = run(&["run", file, "--seeds", "20", "--set", "variant=wall-clock", "--full"]);
+    let full = run(&["run", file, "--seeds", seeds, "--set", "variant=wall-clock", "--full"]);
     assert!(full.stdout.ends_with(&format!("replay: {}\n", words.join(" "))), "{}", full.stdout);
 }
 
@@ -247,9 +249,11 @@ fn output_does_not_depend_on_the_environment() {
 #[test]
 fn output_does_not_depend_on_the_number_of_threads() {
     let file = scenario("gossip/push-pull-100.toml");
+    let seed_count = effort(3_u64, 40);
+    let count = seed_count.to_string();
     let folder = TestFolder::new();
     let run_with_threads = |threads: &str| {
-        let output = folder.run(&["run", &file, "--seeds", "40", "--threads", threads, "--format", "json", "--out", threads]);
+        let output = folder.run(&["run", &file, "--seeds", &count, "--threads", threads, "--format", "json", "--out", threads]);
         check(&output, 0, &[]);
         assert_eq!(output.stdout, folder.read(&format!("{threads}/report.json")));
         (output.stdout, folder.read(&format!("{threads}/runs.jsonl")))
@@ -259,8 +263,8 @@ fn output_does_not_depend_on_the_number_of_threads() {
     assert_eq!(single_threaded, run_with_threads("5"));
     let seeds: Vec<u64> =
         single_threaded.1.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["seed"].as_u64().unwrap()).collect();
-    assert_eq!(seeds, (42..82).collect::<Vec<_>>());
-    assert_eq!(run(&["run", &file, "--seeds", "40", "--twice", "--format", "json"]).stdout, single_threaded.0);
+    assert_eq!(seeds, (42..42 + seed_count).collect::<Vec<_>>());
+    assert_eq!(run(&["run", &file, "--seeds", &count, "--twice", "--format", "json"]).stdout, single_threaded.0);
 }
 
 #[test]
@@ -278,7 +282,8 @@ fn writing_a_result_leaves_no_temporary_files() {
 
 #[test]
 fn reports_fit_one_screen_and_have_colors_only_on_demand() {
-    for name in common::fast_scenarios().into_iter().chain(common::effort(None, Some("gossip/million.toml".into()))) {
+    let names = common::fast_scenarios().into_iter().chain(["gossip/million.toml".into()]);
+    for name in select(names, |name| ["commit/coordinator-crash.toml", "course/booking.toml"].contains(&name.as_str())) {
         if name == "gossip/bench.toml" {
             continue;
         }
@@ -322,7 +327,8 @@ fn the_verify_flag_judges_only_honest_nodes() {
 
 #[test]
 fn lists_match_the_registries() {
-    for kind in ["protocols", "faults", "nemeses", "topologies", "latencies", "checks", "metrics", "keys", "tables"] {
+    let kinds = ["protocols", "faults", "nemeses", "topologies", "latencies", "checks", "metrics", "keys", "tables"];
+    for kind in select(kinds, |kind| ["faults", "checks"].contains(kind)) {
         let entries = json(&["list", kind, "--format", "json"]);
         let entries = entries.as_array().unwrap();
         assert!(!entries.is_empty(), "{kind}");
@@ -337,12 +343,13 @@ fn lists_match_the_registries() {
         check(&text, 0, &[]);
         assert_fits_80_columns(&text.stdout);
     }
-    for protocol in json(&["list", "protocols", "--format", "json"]).as_array().unwrap() {
+    for protocol in common::listed_protocols() {
         assert_has_values(protocol, "family source variants catalogue scenarios");
     }
 }
 
 #[test]
+#[ignore = "slow: --quick is the smallest size, and runs every swarm"]
 fn quick_benchmarks_run_and_have_all_keys() {
     let report = json(&["bench", "--quick", "--format", "json"]);
     for workload in items(&report["workloads"]) {

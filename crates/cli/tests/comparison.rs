@@ -1,6 +1,9 @@
 //! Tests `quorate advise` and comparisons: tables with one row per mechanism, which is a protocol with certain options.
 
-use crate::common::{self, TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, items, json, root, run};
+use crate::common::{
+    self, TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, effort, is_thorough, items, json, root, run,
+    sample, select,
+};
 use quorate_lab::table;
 use quorate_lab::text::Source;
 use quorate_lab::text::schema::{COMPARISON, Key, ValueShape};
@@ -48,7 +51,7 @@ fn every_protocol_is_in_the_table_of_guarantees() {
 
 #[test]
 fn costs_match_their_closed_forms_at_several_sizes() {
-    for nodes in ["nodes=4", "nodes=7"] {
+    for nodes in sample(1, ["nodes=4", "nodes=7"]) {
         let document = json(&["table", "costs", "--set", nodes, "--seeds", "1", "--format", "json"]);
         let cells = items(&document["rows"]).iter().flat_map(|row| items(&row["cells"]));
         let with_closed_form: Vec<&Value> = cells.filter(|cell| !cell["closed_form"].is_null()).collect();
@@ -65,9 +68,11 @@ fn availability_and_guarantees_are_derived_from_the_runs() {
     assert_eq!(cell(&correct, "Raft", "promise")["word"], "linearizable");
     assert_ne!(cell(&correct, "Raft", "minority")["word"], "works");
 
-    // A failover loses acknowledged writes, so clients do not even read their own.
-    let asynchronous = run_small(&SMALL.replace("no coordination", "leader, asynchronous"), &[]);
-    assert_eq!(labels(&asynchronous, "leader, asynchronous"), ["works", "eventual"]);
+    if is_thorough() {
+        // A failover loses acknowledged writes, so clients do not even read their own.
+        let asynchronous = run_small(&SMALL.replace("no coordination", "leader, asynchronous"), &[]);
+        assert_eq!(labels(&asynchronous, "leader, asynchronous"), ["works", "eventual"]);
+    }
 
     // A planted mistake must lose the guarantee: a primary that is not fenced serves the minority.
     let planted = "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"primary-backup\"\nnodes-after = 1\n\
@@ -78,6 +83,7 @@ fn availability_and_guarantees_are_derived_from_the_runs() {
 }
 
 #[test]
+#[ignore = "slow: a table derives each guarantee from a fixed set of runs"]
 fn too_small_quorums_lose_only_byzantine_fault_tolerance() {
     let table = SMALL.replace("\"no coordination\", \"Raft\"]", "\"PBFT\"]");
     let correct = run_small(&table, &["--set", "nodes=4"]);
@@ -92,7 +98,7 @@ fn too_small_quorums_lose_only_byzantine_fault_tolerance() {
 
 #[test]
 fn claims_are_judged_by_the_measurements() {
-    for (test, verdict) in [
+    let cases = [
         ("values = { Raft = \"2 * (n - 1)\" }", "right"),
         ("values = { Raft = \"n * n\" }", "wrong"),
         ("values = { Raft = \"n * n\" }\nfactor = 4", "right"),
@@ -100,7 +106,8 @@ fn claims_are_judged_by_the_measurements() {
         ("ascending = [\"Raft\", \"PBFT\"]", "right"),
         ("ascending = [\"PBFT\", \"Raft\"]", "wrong"),
         ("ascending = [\"Raft\", \"PBFT\"]\nfactor = 10", "wrong"),
-    ] {
+    ];
+    for (test, verdict) in select(cases, |(_, verdict)| *verdict == "partly right") {
         let document = run_small(&SMALL.replace("values = { Raft = \"2 * (n - 1)\" }", test), &[]);
         assert_eq!(document["claims"][0]["verdict"], verdict, "{test}");
     }
@@ -134,7 +141,7 @@ fn quorate_run_repeats_the_runs_of_a_cell() {
 #[test]
 fn every_format_shows_the_cells_regardless_of_the_thread_count() {
     let folder = TestFolder::with("small.toml", SMALL);
-    for format in ["text", "md", "csv", "json"] {
+    for format in sample(1, ["text", "md", "csv", "json"]) {
         let print = |threads| folder.run(&["table", "small.toml", "--format", format, "--threads", threads]).stdout;
         let output = print("1");
         assert!(output.contains("own writes only") && output.contains("linearizable"), "{output}");
@@ -148,7 +155,7 @@ fn every_format_shows_the_cells_regardless_of_the_thread_count() {
 
 #[test]
 fn errors_quote_the_invalid_part_of_the_file() {
-    for (from, to, message) in [
+    let cases = [
         ("\"Raft\"]", "\"Rafft\"]", "unknown mechanism \"Rafft\"; did you mean \"Raft\"?"),
         ("\"messages\"", "\"mesages\"", "did you mean \"messages\"?"),
         ("\"five-regions\"", "\"moon\"", "unknown network \"moon\""),
@@ -159,7 +166,8 @@ fn errors_quote_the_invalid_part_of_the_file() {
         ("\"guarantee\" }", "\"beaten-by\" }", "needs the columns to compare"),
         ("values =", "ascending = [\"Raft\"]\nvalues =", "write either values"),
         ("[[claims]]", "[[mechanisms]]\nname = \"Raft\"\nprotocol = \"raft\"\noptions = { bach = 1 }\n[[claims]]", "\"batch\""),
-    ] {
+    ];
+    for (from, to, message) in sample(4, cases) {
         let output = TestFolder::with("small.toml", SMALL.replacen(from, to, 1)).run(&["validate", "small.toml"]);
         let text = collapse_whitespace(&output.stderr);
         assert!(output.status == 2 && text.contains(message) && text.contains("small.toml:"), "{to}: {}", output.stderr);
@@ -172,22 +180,27 @@ fn errors_quote_the_invalid_part_of_the_file() {
 
 #[test]
 fn advice_depends_on_the_requirements() {
-    for (flags, advice) in [
+    let cases = [
         ("--commutes yes --fresh-reads no --offline-writes yes", Some("CRDT counter")),
         ("--commutes no --fresh-reads yes --network five-regions", Some("Raft")),
         ("--commutes no --fresh-reads yes --natural-key yes --nodes 7", Some("Raft, shard of 3")),
         ("--commutes no --fresh-reads yes --liars yes --nodes 4", Some("PBFT")),
         ("--commutes no --fresh-reads yes --offline-writes yes", None),
-    ] {
-        let args: Vec<&str> = ["advise", "--format", "json"].into_iter().chain(flags.split(' ')).collect();
+    ];
+    for (flags, advice) in sample(1, cases) {
+        let args: Vec<&str> =
+            ["advise", "--format", "json"].into_iter().chain(flags.split(' ')).chain(effort(Some("--nodes=3"), None)).collect();
         assert_eq!(json(&args)["advice"].as_str(), advice, "{flags}");
     }
-    let output = run(&["advise", "--commutes", "no", "--fresh-reads", "no", "--network", "20ms"]);
-    assert_contains(&output.stdout, &["Advice: "]);
-    assert_fits_80_columns(&output.stdout);
+    if is_thorough() {
+        let output = run(&["advise", "--commutes", "no", "--fresh-reads", "no", "--network", "20ms"]);
+        assert_contains(&output.stdout, &["Advice: "]);
+        assert_fits_80_columns(&output.stdout);
+    }
 }
 
 #[test]
+#[ignore = "slow: each advice simulates all mechanisms, and these results depend on the number of nodes"]
 fn advice_reports_ties_and_prefers_a_mechanism_without_a_view_server() {
     let document = json(&["advise", "--format", "json", "--commutes", "no", "--fresh-reads", "yes"]);
     assert_eq!(document["advice"], "Raft");
@@ -197,6 +210,7 @@ fn advice_reports_ties_and_prefers_a_mechanism_without_a_view_server() {
 }
 
 #[test]
+#[ignore = "slow: each advice simulates all mechanisms, and these results depend on the number of nodes"]
 fn advice_names_the_trade_off_that_its_table_shows() {
     let advice = |flags: &str| {
         let output = run(&common::words(&format!("advise --liars yes --nodes 7 {flags}"))).success();

@@ -2,11 +2,13 @@
 //! the picture. `QUORATE_BLESS=1 cargo test -p quorate --test cli course::` rewrites reports and pictures. It never changes a verdict,
 //! because the text of a lesson depends on it: to quote a new report, write a `text` block with only `HELD` or `FAILED`.
 
-use crate::common::{self, TestFolder, file_names};
+use crate::common::{self, TestFolder, covers_all_golden_files, file_names};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
+/// The only lesson that runs at the small size.
+const CHEAP_LESSON: &str = "4-clocks.md";
 const STEPS: [&str; 4] = ["Predict", "Run", "Change", "Explain"];
 /// The start of a collapsed section, which may precede a report or picture to hide the answer to a question.
 const COLLAPSED_SECTION: &str = "\n<details>\n<summary>Answer</summary>\n";
@@ -56,7 +58,7 @@ fn check_picture(args: &[&str], file: &str, following: &str) {
 #[test]
 fn lessons_show_the_actual_reports_and_pictures() {
     let mut pictures = BTreeSet::new();
-    for (name, text) in lessons() {
+    for (name, text) in lessons().into_iter().filter(|(name, _)| covers_all_golden_files() || name == CHEAP_LESSON) {
         let mut parts = text.split("```sh\n");
         let mut actual = parts.next().unwrap().to_string();
         for part in parts {
@@ -80,7 +82,14 @@ fn lessons_show_the_actual_reports_and_pictures() {
         }
         common::assert_golden(&course_folder().join(name), &actual);
     }
-    assert_eq!(file_names(&course_folder().join("pictures")), Vec::from_iter(pictures), "every picture must come from a command");
+    assert!(!pictures.is_empty(), "{CHEAP_LESSON} is missing, or has no picture");
+    if covers_all_golden_files() {
+        assert_eq!(
+            file_names(&course_folder().join("pictures")),
+            Vec::from_iter(pictures),
+            "every picture must come from a command"
+        );
+    }
 }
 
 #[test]

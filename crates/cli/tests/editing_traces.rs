@@ -1,7 +1,7 @@
 //! Replays recorded text-editing sessions. The repository contains one small session. `scripts/test-external` replays sessions
 //! of real documents.
 
-use crate::common::{self, TestFolder, json, run, scenario};
+use crate::common::{self, TestFolder, effort, json, run, sample, scenario};
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -68,16 +68,16 @@ fn replay(session: &str, scenario: &str) -> (i32, String) {
     let folder = TestFolder::with("session.json", session);
     let header = "schema = 1\nname = 'replay'\nuntil = 'converged'\nworkload.trace = 'session.json'\n";
     folder.write("replay.toml", format!("{header}{scenario}"));
-    let output = folder.run(&["run", "replay.toml", "--seeds", "3"]);
+    let output = folder.run(&["run", "replay.toml", "--seeds", effort("1", "3")]);
     (output.status, output.stdout + &output.stderr)
 }
 
 #[test]
 fn replayed_sessions_end_with_the_recorded_text_for_every_protocol_and_fault() {
-    for authors in 2..=5 {
-        let session = SessionGenerator::generate(authors, 60, authors as u64);
+    for authors in sample(1, 2..=5) {
+        let session = SessionGenerator::generate(authors, effort(15, 60), authors as u64);
         let cases = REPLICATION_MODES.iter().flat_map(|mode| ["rga", "fugue"].map(|order| (mode, order)));
-        for ((mode, order), case_index) in cases.zip(authors..) {
+        for ((mode, order), case_index) in sample(5, cases.zip(authors..)) {
             // Rotate the faults, starting at an offset that depends on the author count, to vary the combinations.
             let faults = FAULTS[case_index % FAULTS.len()];
             let protocol = format!("protocol.text = {{ {mode}, order = '{order}', interval = '200ms' }}");

@@ -2,7 +2,7 @@
 
 #![cfg(all(unix, feature = "parquet"))]
 
-use crate::common::{TestFolder, assert_contains, capture, collapse_whitespace, effort, root};
+use crate::common::{TestFolder, assert_contains, capture, collapse_whitespace, effort, is_thorough, root};
 use std::path::Path;
 use std::process::Command;
 
@@ -26,7 +26,7 @@ fn run_section(folder: &TestFolder, heading: &str, smaller: &[(&str, &str)]) -> 
 #[test]
 fn two_commands_give_the_figure_and_the_table_of_latency_against_throughput() {
     let folder = TestFolder::new();
-    let smaller = [("--seeds 3", "--seeds 1"), ("..4500/s step", "..1000/s step")];
+    let smaller = [("--seeds 3", "--seeds 1"), ("100/s,500/s..4500/s step 500/s", "2/s,4/s")];
     run_section(&folder, "How does latency grow with throughput?", &smaller);
     assert_contains(&folder.read("latency.svg"), &["Raft", "Multi-Paxos", "PBFT", "HotStuff", "ops/s"]);
     assert_contains(&folder.read("compared.tex"), &["\\toprule", "chained-hotstuff"]);
@@ -34,15 +34,19 @@ fn two_commands_give_the_figure_and_the_table_of_latency_against_throughput() {
 
 #[test]
 fn one_command_finds_the_best_timeout() {
-    let text = run_section(&TestFolder::new(), "Which election timeout is best?", &[("--runs 4000", "--runs 300")]);
+    let smaller = [("--runs 4000", "--runs 100 --set duration=15s --set 'faults[0].at=7s' --set nodes=3")];
+    let text = run_section(&TestFolder::new(), "Which election timeout is best?", &smaller);
     assert_contains(&text, &["HELD", "Best parameters.timeout=", "fresh seeds"]);
 }
 
 #[test]
 fn one_command_brackets_the_tolerable_loss() {
-    let text = run_section(&TestFolder::new(), "How much loss is tolerable?", &[]);
+    let text = run_section(&TestFolder::new(), "How much loss is tolerable?", &[("--runs 20000", "--runs 500")]);
     let (_, bracket) = text.split_once("is between ").unwrap();
     let [low, "and", high, ..] = bracket.split(' ').collect::<Vec<_>>()[..] else { panic!("{text}") };
     assert!((low.parse::<f64>().unwrap()..high.parse().unwrap()).contains(&0.01048), "{text}");
-    assert_contains(&std::fs::read_to_string(root().join("docs/experiments.md")).unwrap(), &[&format!("{low} to {high}")]);
+    // The page quotes the bracket of the full budget.
+    if is_thorough() {
+        assert_contains(&std::fs::read_to_string(root().join("docs/experiments.md")).unwrap(), &[&format!("{low} to {high}")]);
+    }
 }

@@ -1,6 +1,8 @@
 //! Tests `quorate explore`: its verdicts, what it says it has covered, and that a counterexample is a scenario like any other.
 
-use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, root};
+use crate::common::{
+    TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, items, root, sample, select,
+};
 
 /// One transaction between the nodes 0 and 1.
 const COMMIT: &str = r#"
@@ -45,6 +47,8 @@ ask = "home"
 timeout = "1s"
 "#;
 
+const SWIM: &str = "schema = 1\nname = \"large\"\nduration = \"6s\"\nnodes = 100\nprotocol = \"swim\"";
+
 fn explore(folder: &TestFolder, flags: &[&str]) -> crate::common::Output {
     folder.run(&[&["explore", "in.toml"], flags].concat())
 }
@@ -67,7 +71,7 @@ fn a_complete_search_says_what_it_covered() {
 #[test]
 fn paxos_disagrees_exactly_if_its_quorums_need_not_intersect() {
     let folder = TestFolder::with("in.toml", PAXOS);
-    for (phase_1, phase_2) in [(1, 1), (2, 1), (1, 2), (3, 1)] {
+    for (phase_1, phase_2) in sample(1, [(1, 1), (2, 1), (1, 2), (3, 1)]) {
         let [first, second] =
             [(1, phase_1), (2, phase_2)].map(|(phase, size)| format!("protocol.paxos.phase-{phase}-quorum={size}"));
         let (output, is_unsafe) = (explore(&folder, &["--set", &first, "--set", &second]), phase_1 + phase_2 <= 3);
@@ -94,12 +98,18 @@ fn a_search_that_is_cut_short_is_undecided() {
 
 #[test]
 fn limits_hold_in_large_systems() {
-    let folder = TestFolder::with("in.toml", "schema = 1\nname = \"large\"\nduration = \"6s\"\nnodes = 100\nprotocol = \"swim\"");
-    for (nodes, states) in [("nodes=3", 1), ("nodes=100", 100), ("nodes=300", 1_000)] {
+    let folder = TestFolder::with("in.toml", SWIM);
+    for (nodes, states) in select([("nodes=3", 1), ("nodes=100", 100), ("nodes=300", 1_000)], |(_, states)| *states <= 100) {
         let output = explore(&folder, &["--set", nodes, "--states", &states.to_string(), "--format", "json"]);
         check(&output, 3, &[]);
         assert_eq!(output.json()["states"], states);
     }
+}
+
+#[test]
+#[ignore = "slow: the successors of one state must exceed the limits"]
+fn limits_hold_within_the_successors_of_one_state() {
+    let folder = TestFolder::with("in.toml", SWIM);
     // The successors of the first state alone need several gigabytes, and many seconds.
     for (flag, value, reason) in [("--time-limit", "100ms", "The time is up"), ("--memory-limit", "300MB", "Half of the memory")]
     {
@@ -186,7 +196,7 @@ fn two_phase_commit_blocks_and_paxos_commit_does_not() {
         check(&output, status, &[]);
         assert!(output.stdout.starts_with(quoted.trim_end_matches("  …\n")), "{}", output.stdout);
     }
-    check(&folder.run(&["shrink", "blocked.toml", "--out", "small.toml", "--runs", "40"]), 0, &[]);
+    check(&folder.run(&["shrink", "blocked.toml", "--out", "small.toml", "--runs", effort("10", "40")]), 0, &[]);
     assert!(!folder.read("small.toml").contains("digest = "));
     for (protocol, status) in [("protocol=two-phase-commit", 1), ("protocol=paxos-commit", 0)] {
         assert_eq!(folder.run(&["run", "small.toml", "--set", protocol]).status, status, "{protocol}");
@@ -221,7 +231,9 @@ fn paxos_blocks_only_without_a_majority() {
 
 #[test]
 fn a_counterexample_is_a_scenario_that_fails() {
-    for (scenario, variant) in [(COMMIT, "coordinator-forgets"), (RAFT, "read-before-own-term"), (PAXOS, "ballot-reuse")] {
+    for (scenario, variant) in
+        sample(1, [(COMMIT, "coordinator-forgets"), (RAFT, "read-before-own-term"), (PAXOS, "ballot-reuse")])
+    {
         let folder = TestFolder::with("in.toml", scenario);
         let output = explore(&folder, &["--set", &format!("variant={variant}"), "--out", "found.toml", "--format", "json"]);
         check(&output, 1, &[]);
@@ -234,7 +246,11 @@ fn a_counterexample_is_a_scenario_that_fails() {
         // The run ends with the path, which may be too early to decide `converges`.
         let without_mistake = folder.run(&["run", "found.toml", "--set", "variant=right"]);
         assert!([0, 3].contains(&without_mistake.status), "{}", without_mistake.stdout);
-        check(&folder.run(&["shrink", "found.toml", "--property", property, "--runs", "50", "--out", "small.toml"]), 0, &[]);
+        check(
+            &folder.run(&["shrink", "found.toml", "--property", property, "--runs", effort("10", "50"), "--out", "small.toml"]),
+            0,
+            &[],
+        );
         check(&folder.run(&["run", "small.toml"]), 1, &[]);
         check(&folder.run(&["trace", "found.toml", "--out", "found.svg"]), 0, &[]);
     }
@@ -243,7 +259,10 @@ fn a_counterexample_is_a_scenario_that_fails() {
 #[test]
 fn the_hints_of_paxos_and_raft_are_right() {
     for scenario in [PAXOS, RAFT] {
-        let output = explore(&TestFolder::with("in.toml", scenario), &["--verify-hints", "--timers", "1", "--states", "20000"]);
+        let output = explore(
+            &TestFolder::with("in.toml", scenario),
+            &["--verify-hints", "--timers", "1", "--states", effort("200", "20000")],
+        );
         assert!([0, 3].contains(&output.status), "{}{}", output.stdout, output.stderr);
     }
 }

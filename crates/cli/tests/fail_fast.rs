@@ -1,6 +1,6 @@
 //! Tests `--fail-fast` of `run` and `check`.
 
-use crate::common::{TestFolder, check, file_names, items, words};
+use crate::common::{TestFolder, check, effort, file_names, items, words};
 
 /// Few seeds take this long to converge.
 const RARE: &str = "schema = 1\nname = \"rare\"\nduration = \"5s\"\nnodes = 4\n[protocol.gossip]\nfanout = 1\ninterval = \"100ms\"\n\
@@ -24,11 +24,13 @@ fn a_run_equals_that_of_the_seeds_up_to_the_first_failure() {
 fn a_check_omits_the_files_after_the_first_that_fails() {
     let folder = TestFolder::with("b.toml", RARE);
     ["a.toml", "c.toml"].iter().for_each(|name| folder.write(name, RARE.replace("0.6", "0")));
-    let run =
-        |threads: u32| folder.run(&words(&format!("check . --all --seeds 2000 --fail-fast --format json --threads {threads}")));
+    let seeds: u32 = effort(60, 2000);
+    let run = |threads: u32| {
+        folder.run(&words(&format!("check . --all --seeds {seeds} --fail-fast --format json --threads {threads}")))
+    };
     let stopped = run(1);
     check(&stopped, 1, &["stopped after 2 of 3 files"]);
     let (report, files) = (stopped.json(), run(5).json()["files"].clone());
-    assert_eq!((items(&files).len(), &report["files"], &files[0]["seeds"]), (2, &files, &2000.into()));
+    assert_eq!((items(&files).len(), &report["files"], &files[0]["seeds"]), (2, &files, &seeds.into()));
     assert_eq!(files[1]["seeds"], files[1]["cases"][0]["worst"]["seed"]);
 }

@@ -1,7 +1,7 @@
 //! Golden tests of the README, the schema files, and the digests of the scenarios that belong to no family.
 //! `QUORATE_BLESS=1 cargo test -p quorate --test cli golden::` updates the files. Say in the commit message why digests changed.
 
-use crate::common::{self, TestFolder};
+use crate::common::{self, TestFolder, covers_all_golden_files};
 use regex_lite::Regex;
 use std::fmt::Write as _;
 use std::path::Path;
@@ -81,6 +81,10 @@ fn the_readme_shows_the_actual_output() {
             _ => panic!("the test cannot check a block of the kind {language:?} in the README"),
         };
         updated = updated.replace(&block[0], &format!("```{language}\n{actual}```"));
+        // The small size ends with the report of the first command.
+        if language == "text" && !covers_all_golden_files() {
+            break;
+        }
     }
     let protocols = quorate_protocols::PROTOCOLS;
     let mistake_count: usize = protocols.iter().map(|protocol| protocol.variants.len()).sum();
@@ -91,7 +95,9 @@ fn the_readme_shows_the_actual_output() {
     let (pictures, first_scenario) = (common::root().join("docs/pictures"), "scenarios/course/booking.toml");
     common::assert_contains(&readme, &[&format!("cargo run -- run {first_scenario}\n")]);
     common::assert_golden(&pictures.join("booking.svg"), &common::run(&["trace", first_scenario]).stdout);
-    common::assert_golden(&pictures.join("gossip.svg"), &folder.read("gossip.svg"));
+    if covers_all_golden_files() {
+        common::assert_golden(&pictures.join("gossip.svg"), &folder.read("gossip.svg"));
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Tests `run --guided`, `why --when`, and the report on marks.
 
-use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, words};
+use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, items, words};
 
 /// With the planted mistake, a participant must be cut off between its vote and the decision.
 const TRANSFERS: &str = r#"
@@ -23,6 +23,7 @@ fn suggestion(report: &str, label: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: it repeats whole searches until one fails on a branch"]
 fn every_command_takes_a_guided_failure() {
     let folder = TestFolder::with("s.toml", TRANSFERS);
     let run = |line: &str| folder.run(&words(line));
@@ -52,23 +53,28 @@ fn every_command_takes_a_guided_failure() {
 #[test]
 fn a_search_without_a_failure_does_not_depend_on_threads_and_judges_no_statistics() {
     let folder = TestFolder::with("s.toml", format!("{TRANSFERS}\n[expect]\nfree = \"mean(messages.total) < 1\""));
-    let run = |flags: &str| folder.run(&words(&format!("run s.toml --guided --seeds 150 {flags}")));
+    let (runs, seeds): (u32, u32) = effort((40, 24), (150, 79));
+    let run = |flags: &str| folder.run(&words(&format!("run s.toml --guided --seeds {runs} {flags}")));
     let report = run("--format json --threads 1");
     assert_eq!(run("--format json --threads 5").success(), report.stdout);
     let guided = &report.json()["guided"];
-    assert_eq!((&guided["runs"], &guided["seeds"], &guided["not_judged"][0]), (&150.into(), &79.into(), &"free".into()));
-    assert_contains(&collapse_whitespace(&run("").success()), &["HELD transfers, 150 guided runs", "Not judged free"]);
+    assert_eq!((&guided["runs"], &guided["seeds"], &guided["not_judged"][0]), (&runs.into(), &seeds.into(), &"free".into()));
+    assert_contains(
+        &collapse_whitespace(&run("").success()),
+        &[&format!("HELD transfers, {runs} guided runs"), "Not judged free"],
+    );
 }
 
 #[test]
 fn a_swarm_reports_the_marks_that_it_never_reached() {
     const MARK: &str = "a participant restarts in doubt";
     let folder = TestFolder::with("s.toml", TRANSFERS);
+    let seeds = effort(4, 20);
     let runs = |flags: &str| {
-        let report = folder.json(&words(&format!("run s.toml --seeds 20 {flags}")));
+        let report = folder.json(&words(&format!("run s.toml --seeds {seeds} {flags}")));
         items(&report["marks"]).iter().find(|mark| mark["name"] == MARK).unwrap()["runs"].as_u64().unwrap()
     };
-    assert!(runs("--set nemesis.crash={every='20ms',lasts='5ms'}") > 10 && runs("") == 0);
+    assert!(runs("--set nemesis.crash={every='20ms',lasts='5ms'}") > seeds / 2 && runs("") == 0);
     folder.write("calm.toml", TRANSFERS.replace("mean = \"4s\"", "mean = \"1h\""));
     let text = |flags: &str| folder.run(&words(&format!("run calm.toml --seeds 2 {flags}"))).stdout;
     assert_contains(&collapse_whitespace(&text("")), &[&format!("Not reached \"{MARK}\" and 3 other marks")]);
@@ -91,15 +97,16 @@ expect.answered = "availability == 1"
 fn the_failure_becomes_inevitable_with_the_crash_that_causes_it() {
     let folder = TestFolder::with("s.toml", ONE_CRASH);
     let seed = &folder.json(&words("run s.toml --seeds 200 --fail-fast"))["first_failed_seed"];
-    let why = |flags: &str| folder.run(&words(&format!("why s.toml --seed {seed} --when --seeds 40 {flags}")));
+    // A tenth of all seeds fail, so `too_many` failures have a probability below 1e-6.
+    let (seeds, too_many) = effort((8, 7), (40, 17));
+    let why = |flags: &str| folder.run(&words(&format!("why s.toml --seed {seed} --when --seeds {seeds} {flags}")));
     let result = why("--format json --threads 1").json();
     assert_eq!(why("--format json --threads 3").json(), result);
     let crash = folder.json(&words(&format!("run s.toml --seed {seed}")))["faults"][0]["at"].as_f64().unwrap() * 1e9;
     let [before, after] = [0, 1].map(|end| result["largest_rise_ns"][end].as_f64().unwrap());
     assert!(before < crash && crash <= after && after - before <= 1e6, "the crash is at {crash}: {result}");
     assert_eq!(result["inevitable_from_ns"], result["largest_rise_ns"][1]);
-    // A tenth of all seeds fail.
-    assert!(result["moments"][0]["failed"].as_u64() < Some(17), "{result}");
+    assert!(result["moments"][0]["failed"].as_u64() < Some(too_many), "{result}");
 
     let text = why("--plot when.svg").success();
     assert_fits_80_columns(&text);

@@ -1,6 +1,6 @@
 //! Tests the help, the completions and the manual page.
 
-use crate::common::{assert_contains, assert_fits_80_columns, check, run, words};
+use crate::common::{assert_contains, assert_fits_80_columns, check, run, sample, words};
 
 /// The lines of `quorate --help` that name a command, in their order.
 fn command_lines() -> Vec<String> {
@@ -44,7 +44,7 @@ fn the_help_gives_every_command_one_short_line() {
 #[test]
 fn every_example_parses() {
     let registry = quorate::builtin();
-    for command in subcommand_names().into_iter().chain(["history check", "history convert"].map(str::to_string)) {
+    for command in sample(6, subcommand_names().into_iter().chain(["history check", "history convert"].map(str::to_string))) {
         let examples = examples(&command);
         assert!(examples.len() >= 2, "{command} has {examples:?}");
         for example in examples {
@@ -65,8 +65,14 @@ fn the_first_example_of_every_command_works() {
     for out in ["baselines/push", "results/push"] {
         check(&folder.run(&["run", "scenarios/gossip/push.toml", "--seeds", "3", "--out", out]), 0, &[]);
     }
-    check(&folder.run(&words("run raft/swarm --seed 3 --record run.toml")), 0, &[]);
-    for command in subcommand_names() {
+    check(
+        &folder.run(&["run", crate::common::effort("course/booking", "raft/swarm"), "--seed", "3", "--record", "run.toml"]),
+        0,
+        &[],
+    );
+    // Other tests run these commands on smaller inputs.
+    let slow = words("run new check table plot report shrink why explore search advise schema");
+    for command in crate::common::select(subcommand_names(), |command| !slow.contains(&command.as_str())) {
         let example = examples(&command).remove(0);
         let arguments: Vec<&str> = example[1..].iter().map(String::as_str).collect();
         if arguments != crate::authoring::VALIDATE_ALL {
@@ -77,11 +83,12 @@ fn the_first_example_of_every_command_works() {
 
 #[test]
 fn completions_and_the_manual_page_list_every_subcommand() {
+    let commands = subcommand_names();
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
         let script = run(&["completions", shell]);
         check(&script, 0, &[]);
-        for command in subcommand_names() {
-            assert!(script.stdout.contains(&command), "{shell}: {command}");
+        for command in &commands {
+            assert!(script.stdout.contains(command), "{shell}: {command}");
         }
         // The scripts for the other shells do not list the possible values of arguments.
         if ["bash", "zsh"].contains(&shell) {
@@ -91,7 +98,7 @@ fn completions_and_the_manual_page_list_every_subcommand() {
     let page = run(&["man"]);
     check(&page, 0, &[]);
     assert!(page.stdout.contains(".TH quorate 1"), "{}", page.stdout);
-    for command in subcommand_names() {
+    for command in &commands {
         assert!(page.stdout.contains(&format!(".SH \"{}\"\n", command.to_uppercase())), "{command}");
     }
 }

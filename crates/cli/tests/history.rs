@@ -1,7 +1,8 @@
 //! Tests `quorate history`, which checks recorded client histories: verdicts, limits, error messages, and file formats.
 
 use crate::common::{
-    Output, TestFolder, assert_contains, assert_fits_80_columns, capture, items, json, keys, quorate, root, run, scenario,
+    Output, TestFolder, assert_contains, assert_fits_80_columns, capture, effort, items, json, keys, quorate, root, run,
+    scenario, words,
 };
 use std::fs;
 use std::io::Write;
@@ -176,6 +177,7 @@ fn an_endless_pipe_gives_the_verdict_unknown() {
 }
 
 #[test]
+#[ignore = "slow: the line must exceed the limit on its length"]
 fn endless_lines_are_rejected() {
     let output = check_endless_input(&[], |_| " ".repeat(1 << 16));
     assert_eq!(output.status.code(), Some(2));
@@ -186,17 +188,19 @@ fn endless_lines_are_rejected() {
 fn runs_with_clients_write_histories() {
     let folder = TestFolder::new();
     let file = scenario("replication/register.toml");
-    check(&folder.run(&["run", &file, "--out", "one"]), 0, &[]);
+    let shorter = words(effort("--set workload.clients[0].until=3s", ""));
+    let run_register = |flags: &[&str]| folder.run(&[&["run", &file], &shorter[..], flags].concat());
+    check(&run_register(&["--out", "one"]), 0, &[]);
     let check_history = || folder.run(&["history", "check", "one/history.jsonl"]);
     check(&check_history(), 0, &["ok", "linearizable", "multi-register"]);
     let header = "{\"history\":\"quorate/1\",\"model\":\"multi-register\",\"init\":null,\"source\":\"quorate, ";
     assert!(folder.read("one/history.jsonl").starts_with(header));
-    check(&folder.run(&["run", &file, "--seeds", "2", "--out", "many"]), 0, &[]);
+    check(&run_register(&["--seeds", "2", "--out", "many"]), 0, &[]);
     let results = folder.json(&["history", "check", "many/histories"]);
     let verdicts: Vec<&str> = items(&results).iter().map(|result| result["verdict"].as_str().unwrap()).collect();
     assert_eq!(verdicts, ["ok", "ok"], "{results}");
     // A failing run also writes a history that can be checked.
-    let stale = folder.run(&["run", &file, "--set", "variant=recover-without-replay", "--seed", "1", "--out", "one"]);
+    let stale = run_register(&["--set", "variant=recover-without-replay", "--seed", "1", "--out", "one"]);
     let check_status = check_history().status;
     assert!(stale.status == 1 && check_status <= 1, "{} {check_status}", stale.status);
 }

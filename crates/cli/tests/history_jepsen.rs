@@ -1,6 +1,6 @@
 //! Tests that `quorate history` judges the files of Jepsen, Maelstrom and Elle as their authors mean them, and says what it skips.
 
-use crate::common::{Output, TestFolder, assert_contains, collapse_whitespace};
+use crate::common::{Output, TestFolder, assert_contains, collapse_whitespace, sample};
 
 /// Expands operations to EDN. `0 read nil ok 5` is an invocation of process 0 with its completion, and a trailing ` final` marks
 /// both. Fields are separated by single spaces; an underscore stands for a space within a value.
@@ -62,14 +62,15 @@ fn a_test_without_answers_is_undecided() {
     check(&["0 add 1 info 1", "1 add 1 fail 1", "2 read nil info nil"], &[], 3, &["counter", "0 of 3 operations completed"]);
     check(&["0 write 1 ok 1", "1 read nil info nil"], &[], 3, &["0 of 1 read completed"]);
     check(&["0 write 1 ok 1", "0 cas [1_2] fail [1_2]", "0 read nil ok 1"], &[], 0, &["note: 0 of 1 cas operation succeeded"]);
-    for (name, text) in [
+    let files = [
         ("history.edn", ""),
         ("history.edn", "; nothing\n"),
         ("history.txt", "\n"),
         ("history.json", "[]"),
         ("history.edn", "{:type :info, :process :nemesis, :f :start}"),
         ("jepsen.log", "INFO\t[jepsen test runner] jepsen.core: Running test\n"),
-    ] {
+    ];
+    for (name, text) in sample(2, files) {
         check_file(name, text, &[], 3, &["the test recorded no operations"]);
         check_file(name, text, &["--check", "serializable"], 3, &["the test recorded no operations"]);
     }
@@ -82,7 +83,7 @@ fn a_test_without_answers_is_undecided() {
 
 #[test]
 fn a_missing_initial_value_is_suggested() {
-    for (operations, flag) in [
+    let cases = [
         (&["0 read nil ok 0", "0 write 2 ok 2"][..], "--init 0"),
         (&["0 cas [0_1] ok [0_1]", "0 write 0 ok 0"], "--init 0"),
         (&["0 read [1_nil] ok [1_-1]", "0 read [2_nil] ok [2_-1]"], "--init='-1'"),
@@ -90,7 +91,8 @@ fn a_missing_initial_value_is_suggested() {
         (&["0 txn [[:r_1_nil]_[:r_2_nil]] ok [[:r_1_5]_[:r_2_nil]]"], r#"--init='{"1":5}'"#),
         (&["0 read nil ok 10", "0 add 1 ok 1", "0 read nil ok 11"], "--init 10"),
         (&["0 read nil ok [9]", "0 add 1 ok 1", "0 read nil ok [1_9]"], "--init='[9]'"),
-    ] {
+    ];
+    for (operations, flag) in sample(3, cases) {
         check(operations, &[], 1, &[&format!("hint: {flag} would explain")]);
         check(operations, &flag.replace('\'', "").split(' ').collect::<Vec<_>>(), 0, &[]);
     }
@@ -174,6 +176,11 @@ fn an_add_wins_set_can_be_judged() {
 fn values_that_would_exhaust_the_memory_are_refused() {
     let nested_keys = format!("{}\"a\"{}", "{".repeat(60), "_1}".repeat(60));
     check(&[&format!("0 write {nested_keys} ok 1")], &[], 2, &["the keys of maps are nested more than 3 deep"]);
+}
+
+#[test]
+#[ignore = "slow: the value must exceed 16 MiB"]
+fn a_value_past_the_limit_on_length_is_refused() {
     let long_list = format!("[\"{}\"]", "a".repeat(16 << 20));
     check(&[&format!("0 write {long_list} ok 1")], &[], 2, &["is longer than 16777216 bytes"]);
 }
@@ -188,7 +195,7 @@ fn names_and_values_stay_text() {
         edn(&[&format!("{text} read nil ok 1")]),
         edn(&["0 paint\u{1b} 1 ok 1"]),
     ];
-    for history in histories {
+    for history in sample(2, histories) {
         let folder = TestFolder::with(name, history);
         for command in [&["check"][..], &["check", "--check", "unique"], &["convert"], &["convert", "--to", "text"]] {
             let output = folder.run(&[&["history"], command, &[name]].concat());

@@ -1,6 +1,7 @@
 //! Sets every option that has a condition without that condition, and expects the warning. `scripts/check-options` tests the
 //! converse: that an option with a warning changes no run.
 
+use crate::common::is_thorough;
 use quorate::harness::options::conditions::Condition;
 use quorate::harness::options::{Field, OptionType};
 use quorate::harness::registry::{Protocol, Registry};
@@ -111,6 +112,9 @@ fn every_option_with_a_condition_gets_a_warning_without_it() {
                 continue;
             }
             count += 1;
+            if !is_thorough() && count % 20 != 1 {
+                continue;
+            }
             if !cases.chain(in_contexts).any(|(scene, settings)| is_warned(&registry, protocol, field, scene, settings)) {
                 missed.push(format!("{}.{} needs {condition}", protocol.name, field.name));
             }

@@ -1,13 +1,13 @@
 //! Tests the command outside its repository: built-in scenarios and tables, output folders, and closed pipes.
 
-use crate::common::{self, TestFolder, file_names, json, scenario};
+use crate::common::{self, TestFolder, file_names, json, sample, scenario, steady_raft};
 use std::fs;
 use std::process::Stdio;
 
 #[test]
 fn built_in_scenarios_and_tables_run_in_an_empty_folder() {
     let folder = TestFolder::new();
-    for (name, file) in [("gossip/push", "gossip/push.toml"), ("scenarios/raft/regions.toml", "raft/regions.toml")] {
+    for (name, file) in sample(1, [("gossip/push", "gossip/push.toml"), ("scenarios/raft/regions.toml", "raft/regions.toml")]) {
         let report = folder.json(&["run", name]);
         assert_eq!(report["digest"], json(&["run", &scenario(file), "--format", "json"])["digest"]);
     }
@@ -33,7 +33,7 @@ fn a_new_result_replaces_the_previous_one_and_keeps_other_files() {
     let out = folder.path("out");
     // Returns the names in the output folder, and the command's standard error.
     let run_into_folder = |args: &[&str]| {
-        let output = folder.run(&[&["run", "raft/steady", "--out", "out"], args].concat());
+        let output = folder.run(&[&steady_raft("--out out")[..], args].concat());
         assert_eq!(output.status, 0, "{}", output.stderr);
         (file_names(&out).join(" "), output.stderr)
     };
@@ -53,7 +53,7 @@ fn a_new_result_replaces_the_previous_one_and_keeps_other_files() {
 #[test]
 fn history_check_accepts_the_folder_of_a_result() {
     let folder = TestFolder::new();
-    assert_eq!(folder.run(&["run", "raft/steady", "--seeds", "2", "--out", "out"]).status, 0);
+    assert_eq!(folder.run(&steady_raft("--seeds 2 --out out")).status, 0);
     let checked = folder.run(&["history", "check", "out"]);
     assert_eq!((checked.status, checked.stdout.lines().last()), (0, Some("2 ok")), "{}", checked.stderr);
 }

@@ -1,6 +1,6 @@
 //! Tests the rules by which every protocol is judged: in idle runs, under lasting faults, and in runs that are too short.
 
-use crate::common::{TestFolder, assert_contains, collapse_whitespace, root, words};
+use crate::common::{TestFolder, assert_contains, collapse_whitespace, effort, is_thorough, root, sample, select, words};
 use quorate::checkers::Verdict;
 use quorate::harness::judge::{Finding, Status};
 use quorate::harness::options::OptionType;
@@ -29,7 +29,7 @@ fn check_all_protocols(keys: &str, may_be_undecided: fn(&Finding) -> bool) {
         Status::Undecided | Status::TooShort => !may_be_undecided(finding),
         status => status == Status::Violated,
     };
-    for protocol in protocols() {
+    for protocol in sample(4, protocols()) {
         let wrong = run(protocol, keys, |report| report.findings().filter(is_wrong).collect::<Vec<_>>());
         assert_eq!(wrong, Some(Vec::new()), "{} with\n{keys}", protocol.name);
     }
@@ -77,8 +77,8 @@ fn no_protocol_is_accused_in_a_run_that_is_shorter_than_its_timers() {
             |_| true,
         );
     }
-    let mut run_count = 0;
-    for protocol in protocols() {
+    let (mut run_count, sampled) = (0, sample(4, protocols()));
+    for protocol in &sampled {
         let own = protocol.options.iter().filter(|field| field.table_key().is_none());
         for field in own.filter(|field| matches!(field.option_type(), OptionType::Duration(..) | OptionType::Distribution)) {
             let keys = format!("duration = \"10s\"\nnodes = 5\n{UPDATES}\nprotocol.{}.{} = \"5m\"", protocol.name, field.name);
@@ -87,12 +87,12 @@ fn no_protocol_is_accused_in_a_run_that_is_shorter_than_its_timers() {
             run_count += 1;
         }
     }
-    assert!(run_count > 200, "{run_count}");
+    assert!(run_count > 200 * sampled.len() / protocols().len(), "{run_count}");
 }
 
 #[test]
 fn a_pause_that_a_crash_ends_is_judged_like_one_that_ends_with_it() {
-    for protocol in protocols() {
+    for protocol in sample(6, protocols()) {
         let [until_crash, with_crash] = ["", ", for = \"99ms\""].map(|end| {
             let faults = format!("[{{ at = \"2s\", pause = 0{end} }}, {{ at = \"2100ms\", for = \"10ms\", crash = 0 }}]");
             run(protocol, &format!("duration = \"30s\"\nnodes = 4\nfaults = {faults}\n{UPDATES}"), |report| {
@@ -134,6 +134,7 @@ fn command(arguments: &str) -> (i32, String, String) {
 #[test]
 fn reports_say_what_a_verdict_rests_on() {
     let converges = "lasting-partition --set protocol=gossip";
+    let slow = ["pause-ended-by-crash", "recovers-false --seeds 100"];
     for (arguments, status, phrases) in [
         ("pause-ended-by-crash", 1, &["FAILED", "recovers is violated"][..]),
         ("answered-crash", 1, &["answered is violated"]),
@@ -162,6 +163,9 @@ fn reports_say_what_a_verdict_rests_on() {
         ("recovers-false --seeds 100", 0, &[]),
         ("work-fork", 0, &["common-prefix (with confirmations = 1, a natural fork"]),
     ] {
+        if !is_thorough() && slow.contains(&arguments) {
+            continue;
+        }
         let (code, report, _) = command(arguments);
         assert_eq!(code, status, "{arguments}: {report}");
         assert_contains(&report, phrases);
@@ -195,14 +199,16 @@ fn json_has_the_findings_as_data() {
     let unanswered = json("answered-crash");
     let answered = unanswered["checks"].as_array().unwrap().iter().find(|check| check["name"] == "answered").unwrap();
     assert_eq!((&answered["operations"][0], &answered["nodes"][0]), (&14.into(), &0.into()));
-    let availability = json("budget")["metrics"]["availability"].as_f64().unwrap();
-    assert!((availability - 0.993).abs() < 0.001, "{availability}");
+    if is_thorough() {
+        let availability = json("budget")["metrics"]["availability"].as_f64().unwrap();
+        assert!((availability - 0.993).abs() < 0.001, "{availability}");
+    }
 }
 
 #[test]
 fn options_without_effect_get_a_warning_and_keep_the_status() {
     let call = "pool --set protocol.services.service.lb.call.app";
-    for (arguments, warnings) in [
+    let cases = [
         (
             "idle-options",
             &["threshold: this has no effect without breaker = true", "open-duration: ", "backoff: ", "jitter: ", "budget: "][..],
@@ -219,7 +225,9 @@ fn options_without_effect_get_a_warning_and_keep_the_status() {
         (&format!("{call}.attempts=2 --set protocol.services.service.lb.call.app.jitter=full"), &["without backoff above 0"]),
         ("pool", &[]),
         ("budget", &[]),
-    ] {
+    ];
+    let cheap = ["idle-options", "max-min --set protocol.allocator.reserve-price=5", "pool"];
+    for (arguments, warnings) in select(cases, |(arguments, _)| cheap.contains(arguments)) {
         let (code, _, stderr) = command(arguments);
         assert_eq!((code, stderr.lines().count()), (0, warnings.len()), "{arguments}: {stderr}");
         assert_contains(&stderr, warnings);
@@ -228,11 +236,18 @@ fn options_without_effect_get_a_warning_and_keep_the_status() {
 
 #[test]
 fn show_and_the_full_report_give_the_values_of_a_preset() {
-    assert_contains(&command("weights --full").1, &["The preset of service.proxy.call.app sets deadline 15s, backoff 25ms"]);
+    let shorter = effort("--set workload.clients[0].until=1s", "");
+    assert_contains(
+        &command(&format!("weights --full {shorter}")).1,
+        &["The preset of service.proxy.call.app sets deadline 15s, backoff 25ms"],
+    );
     let folder = TestFolder::with("s.toml", std::fs::read(root().join("crates/cli/tests/judged/budget.toml")).unwrap());
-    let shown = folder.run(&words("show s.toml")).success();
+    let shown = folder.run(&words(&format!("show s.toml {shorter}"))).success();
     assert_contains(&shown, &["max-requests = 1024"]);
     let copy = TestFolder::with("s.toml", shown).run(&words("run s.toml --format json"));
     let digest = |text: &str| serde_json::from_str::<Value>(text).unwrap()["digest"].clone();
-    assert_eq!((digest(&copy.stdout), copy.stderr.as_str()), (digest(&command("budget --format json").1), ""));
+    assert_eq!(
+        (digest(&copy.stdout), copy.stderr.as_str()),
+        (digest(&command(&format!("budget --format json {shorter}")).1), "")
+    );
 }

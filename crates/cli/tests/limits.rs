@@ -2,7 +2,7 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::common::{Output, TestFolder, assert_contains, capture, check, root, run, words};
+use crate::common::{Output, TestFolder, assert_contains, capture, check, root, run, sample, words};
 use std::process::Command;
 
 /// Runs `quorate` in an empty folder under `ulimit -v`.
@@ -34,7 +34,7 @@ fn input_past_a_limit_is_refused() {
 #[test]
 fn the_documentation_states_the_limit_on_nodes_of_every_protocol() {
     let page = std::fs::read_to_string(root().join("docs/catalogue.md")).unwrap().replace(',', "");
-    for protocol in crate::common::simulated_protocols() {
+    for protocol in sample(4, crate::common::simulated_protocols()) {
         let name = protocol["name"].as_str().unwrap();
         let scenario = format!("schema = 1\nname = \"x\"\nduration = \"1s\"\nnodes = 50000000\nprotocol = \"{name}\"\n");
         let output = TestFolder::with("x.toml", scenario).run(&["validate", "x.toml"]);

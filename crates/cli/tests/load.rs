@@ -1,7 +1,7 @@
 //! Tests what quorate says about runs that end while clients are active or hosts are overloaded: liveness checks, the check
 //! `answered`, `ops.goodput`, and the unanswered operations behind a latency.
 
-use crate::common::{self, TestFolder, assert_contains, collapse_whitespace, items};
+use crate::common::{self, TestFolder, assert_contains, collapse_whitespace, effort, is_thorough, items, sample, select};
 use serde_json::Value;
 
 /// Clients write until the last instant.
@@ -76,7 +76,9 @@ fn check_too_short(scenario: &str, settings: &[&str], name: &str) {
 #[test]
 fn no_protocol_is_accused_because_clients_ran_until_the_end() {
     let mut undecided_count = 0;
-    for protocol in common::simulated_protocols() {
+    let protocols = common::simulated_protocols();
+    let sampled = sample(4, &protocols);
+    for protocol in &sampled {
         let name = protocol["name"].as_str().unwrap();
         // This type loses concurrent additions by design.
         if name == "read-add-write" {
@@ -86,7 +88,7 @@ fn no_protocol_is_accused_because_clients_ran_until_the_end() {
         assert_ne!(report["verdict"], "failed", "{name}: {}", report["checks"]);
         undecided_count += usize::from(report["verdict"] == "undecided");
     }
-    assert!(undecided_count >= 30, "only {undecided_count} protocols were still at work");
+    assert!(undecided_count >= 30 * sampled.len() / protocols.len(), "only {undecided_count} protocols were still at work");
 }
 
 #[test]
@@ -94,7 +96,7 @@ fn a_run_that_is_too_short_names_the_settings_that_decide_it() {
     let nemesis = r#"nemesis={ quiet = "1ms", crash = { every = "300ms", lasts = "100ms" } }"#;
     let backlog =
         ["protocol={hotstuff={batch=1}}", "duration=15s", "workload.clients[0].until=2s", "workload.clients[0].timeout=1s"];
-    for (settings, name) in [
+    let cases = [
         (&[][..], "converges"),
         (&[nemesis], "converges"),
         (&["protocol=or-set"], "nothing-lost"),
@@ -104,18 +106,21 @@ fn a_run_that_is_too_short_names_the_settings_that_decide_it() {
         (&backlog, "termination"),
         (&["expect.all=answered"], "answered"),
         (&["expect.all=answered", "workload.clients[0].timeout=3s"], "answered"),
-    ] {
+    ];
+    for (settings, name) in sample(1, cases) {
         check_too_short(BUSY, settings, name);
     }
-    // Retransmissions arrive faster than the hosts handle them, so the queues never drain.
-    let collapsed = run(BUSY, &["protocol=reliable-broadcast", "hosts.service=20ms"]);
-    assert_eq!(collapsed["verdict"], "undecided");
-    assert_contains(check(&collapsed, "agreement").1, &["a backlog remains", "lower the load"]);
+    if is_thorough() {
+        // Retransmissions arrive faster than the hosts handle them, so the queues never drain.
+        let collapsed = run(BUSY, &["protocol=reliable-broadcast", "hosts.service=20ms"]);
+        assert_eq!(collapsed["verdict"], "undecided");
+        assert_contains(check(&collapsed, "agreement").1, &["a backlog remains", "lower the load"]);
+    }
 }
 
 #[test]
 fn a_bound_on_convergence_is_undecided_only_while_clients_send() {
-    for bound in ["convergence.time <= 1ms", "p50(convergence.time) <= 1ms", "updates.lost == 0"] {
+    for bound in sample(1, ["convergence.time <= 1ms", "p50(convergence.time) <= 1ms", "updates.lost == 0"]) {
         for (until, status) in [("2s", 3), ("1990ms", 1)] {
             let settings = [&format!("expect.soon={bound}"), &format!("workload.clients[0].until={until}"), "protocol=gossip"];
             for seeds in ["1", "3"] {
@@ -129,20 +134,24 @@ fn a_bound_on_convergence_is_undecided_only_while_clients_send() {
 #[test]
 fn a_violation_that_time_does_not_mend_still_fails() {
     let partition = r#"faults=[{ at = "1500ms", partition = { isolate = 0 } }]"#;
-    for settings in [["protocol=gossip", partition], ["protocol=raft", partition], ["protocol=lww-register", partition]] {
+    for settings in
+        sample(1, [["protocol=gossip", partition], ["protocol=raft", partition], ["protocol=lww-register", partition]])
+    {
         assert_eq!(check(&run(BUSY, &settings), "converges").0, "not-judged", "{settings:?}");
         let expected = [&settings[..], &["expect.it=converges"]].concat();
         assert_eq!(check(&run(BUSY, &expected), "converges").0, "violation", "{settings:?}");
     }
-    let livelock = ["protocol.paxos.backoff-max=10ms", "expect.all=answered"];
-    let report = common::json(&args(&["run", "course/duel", "--format", "json"], &livelock));
-    assert_eq!(check(&report, "answered").0, "violation");
+    if is_thorough() {
+        let livelock = ["protocol.paxos.backoff-max=10ms", "expect.all=answered"];
+        let report = common::json(&args(&["run", "course/duel", "--format", "json"], &livelock));
+        assert_eq!(check(&report, "answered").0, "violation");
+    }
 }
 
 #[test]
 fn answered_covers_the_operations_after_the_last_fault() {
     let stopping = ["expect.all=answered", "duration=6s", "workload.clients[0].until=4s", "workload.clients[0].timeout=1s"];
-    for (setting, verdict, evidence) in [
+    let cases = [
         ("seed=1", "ok", ""),
         (r#"faults=[{ at = "1s", for = "2s", crash = "all" }]"#, "ok", ""),
         (
@@ -153,7 +162,8 @@ fn answered_covers_the_operations_after_the_last_fault() {
         (r#"faults=[{ at = "2s", pause = "all" }]"#, "unknown", "the fault \"pause\" of n0 at 2s lasts until the end"),
         (r#"faults=[{ at = "2s", crash = "all" }]"#, "unknown", "was refused"),
         ("hosts.service=100ms", "violation", "with a timeout of 1s"),
-    ] {
+    ];
+    for (setting, verdict, evidence) in sample(3, cases) {
         let report = run(BUSY, &[&stopping[..], &["protocol=gossip", setting]].concat());
         let found = check(&report, "answered");
         assert!(found.0 == verdict && found.1.contains(evidence), "{setting}: {found:?}");
@@ -207,7 +217,7 @@ fn goodput_is_the_offered_rate_up_to_the_capacity() {
     let far =
         ["hosts.service=1us", r#"network.client-latency={ uniform = ["50ms", "250ms"] }"#, "workload.clients[0].every=200us"];
     let read_at_the_end = r#"workload.reads=[{ at = "39s", from = 0 }]"#;
-    for (settings, low, high) in [
+    let cases = [
         (vec![patient[0], patient[1], "workload.clients[0].every=2ms"], 499.0, 501.0),
         (vec![patient[0], patient[1], "workload.clients[0].every=2ms", read_at_the_end], 499.0, 501.0),
         // The latency is 15 % of the time for which the clients send.
@@ -219,7 +229,8 @@ fn goodput_is_the_offered_rate_up_to_the_capacity() {
         (vec![patient[0], "workload.clients[0].until=6s", "hosts.inbox=1000"], 990.0, 1_000.0),
         // Only the first 200 operations are answered before their timeout.
         (vec![], 98.0, 101.0),
-    ] {
+    ];
+    for (settings, low, high) in select(cases, |(settings, ..)| settings.is_empty()) {
         let goodput = run(SERVER, &settings)["metrics"]["ops.goodput"].as_f64().unwrap();
         assert!((low..=high).contains(&goodput), "{settings:?}: {goodput}");
     }
@@ -227,12 +238,17 @@ fn goodput_is_the_offered_rate_up_to_the_capacity() {
 
 #[test]
 fn a_latency_comes_with_a_large_share_of_unanswered_operations() {
-    let folder = TestFolder::with("s.toml", SERVER);
+    // About a tenth of the time and of the timeout leaves the same share unanswered.
+    let shorter = SERVER.replace("\"3s\"", "\"1200.5ms\"").replace("100.25ms", "10.75ms");
+    let folder = TestFolder::with("s.toml", effort(shorter.as_str(), SERVER));
     let table = "schema = 1\nname = \"t\"\nsummary = \"Latency\"\nsource = \"none\"\nscenario = \"s.toml\"\nseeds = 1\n\
         [[columns]]\nname = \"one\"\n[[rows]]\nname = \"tail\"\nmeasure = \"op.latency_p99\"\n";
     folder.write("t.toml", table);
     let (light, loads) = ("workload.clients[0].every=2ms", "workload.clients[0].every=2ms,500us");
-    let (one_run, two_runs) = ("excludes 3,800 of 3,999 operations (95 %)", "excludes 7,600 of 7,998 operations (95 %)");
+    let (one_run, two_runs) = effort(
+        ("excludes 380 of 400 operations (95 %)", "excludes 760 of 800 operations (95 %)"),
+        ("excludes 3,800 of 3,999 operations (95 %)", "excludes 7,600 of 7,998 operations (95 %)"),
+    );
     // Each case has a command, the file that it writes (or none for standard output), a phrase, and the number of its occurrences.
     for (command, file, phrase, count) in [
         ("run s.toml --out after", None, one_run, 1),

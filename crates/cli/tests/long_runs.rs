@@ -21,6 +21,7 @@ fn verdict<'a>(report: &'a Value, name: &str) -> &'a Value {
 }
 
 #[test]
+#[ignore = "slow: it tests what happens only in a long run"]
 fn a_view_change_after_100_000_checkpoints_is_counted() {
     let scenario = r#"
         duration = "33s"
@@ -35,6 +36,7 @@ fn a_view_change_after_100_000_checkpoints_is_counted() {
 }
 
 #[test]
+#[ignore = "slow: it tests what happens only in a long run"]
 fn the_mean_latency_covers_all_of_120_000_deliveries() {
     // The last 100 of 1,200 broadcasts take 13 ms instead of 1 ms.
     let scenario = r#"
@@ -50,6 +52,7 @@ fn the_mean_latency_covers_all_of_120_000_deliveries() {
 }
 
 #[test]
+#[ignore = "slow: it tests what happens only in a long run"]
 fn checks_that_read_facts_judge_long_runs() {
     let scenario = r#"
         duration = "40s"
@@ -70,6 +73,7 @@ fn checks_that_read_facts_judge_long_runs() {
 }
 
 #[test]
+#[ignore = "slow: it tests what happens only in a long run"]
 fn every_application_of_a_fault_is_recorded() {
     // Each leader crashes 10 ms after it was elected.
     let scenario = r#"
@@ -84,6 +88,7 @@ fn every_application_of_a_fault_is_recorded() {
 }
 
 #[test]
+#[ignore = "slow: it tests what happens only in a long run"]
 fn all_reads_of_a_data_type_are_checked() {
     let scenario = r#"
         duration = "40s"
@@ -95,6 +100,7 @@ fn all_reads_of_a_data_type_are_checked() {
 }
 
 #[test]
+#[ignore = "slow: it tests what happens only in a long run"]
 fn pbft_writes_in_proportion_to_the_operations() {
     // With one key only the cached responses could grow; with many keys the state does.
     for keys in [1, 1_000_000] {
@@ -116,6 +122,7 @@ fn pbft_writes_in_proportion_to_the_operations() {
 
 /// The state is too large to be logged at most checkpoints, and retries arrive after their responses were discarded.
 #[test]
+#[ignore = "slow: at a low rate, no response is discarded before its retry"]
 fn pbft_recovers_with_a_large_state_and_executes_late_retries_once() {
     let scenario = r#"
         duration = "20s"

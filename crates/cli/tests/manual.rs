@@ -1,7 +1,7 @@
 //! Tests the manual as a whole: the catalogue, the pages of the families, the table of contents, links, and the commits of results.
 //! `QUORATE_BLESS=1 cargo test -p quorate --test cli manual::` updates `docs/catalogue.md`, `docs/SUMMARY.md` and the pictures.
 
-use crate::common::{TestFolder, assert_golden, check, file_names, root, run, tables, words};
+use crate::common::{TestFolder, assert_golden, check, covers_all_golden_files, file_names, root, run, sample, tables, words};
 use quorate_lab::report::escape::markdown;
 use quorate_protocols::FAMILIES;
 use regex_lite::Regex;
@@ -107,8 +107,10 @@ fn the_pictures_of_the_families_are_current() {
             let (command, file) = (&found[1], &found[2]);
             assert_eq!(file, &found[3], "{page} must show the file that its command writes");
             assert!(drawn.insert(file.to_string()), "two commands write {file}");
-            check(&folder.run(&arguments(command)), 0, &[]);
-            assert_golden(&pictures_folder.join(file), &folder.read(file));
+            if covers_all_golden_files() || ["commit.svg", "election.svg", "ledgers.svg"].contains(&file) {
+                check(&folder.run(&arguments(command)), 0, &[]);
+                assert_golden(&pictures_folder.join(file), &folder.read(file));
+            }
         }
     }
     assert_eq!(file_names(&pictures_folder), Vec::from_iter(drawn), "every picture must come from a command");
@@ -117,7 +119,7 @@ fn the_pictures_of_the_families_are_current() {
 #[test]
 fn the_commands_of_the_families_name_valid_scenarios_and_tables() {
     let tables = tables();
-    for page in FAMILIES.iter().map(|family| family_page(family.name)) {
+    for page in sample(2, FAMILIES.iter().map(|family| family_page(family.name))) {
         let text = read(&page);
         for table in matches(r"quorate table ([a-z][a-z0-9-]*)", &text) {
             assert!(tables.contains(&format!("tables/{table}.toml")), "{page}: there is no table {table}");

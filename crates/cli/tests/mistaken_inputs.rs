@@ -1,16 +1,17 @@
 //! Tests that an error names what a wrong file or name is.
 
-use crate::common::{TestFolder, check, words};
+use crate::common::{TestFolder, check, effort, sample, words};
 
 #[test]
 fn another_kind_of_file_is_named_as_such() {
     let folder = TestFolder::with("list.json", "[1, 2, 3]");
     folder.write("s.yaml", "name: x\n");
     folder.write("d.csv", "a,b\n1,2\n");
-    folder.write("result.json", folder.run(&words("run gossip/push --format json")).success());
-    folder.write("t.jsonl", folder.run(&words("trace gossip/push --to jsonl")).success());
-    check(&folder.run(&words("certify gossip/push --out c.json")), 0, &[]);
-    for command in ["run", "validate", "replay", "show"] {
+    let scenario = effort("course/booking", "gossip/push");
+    folder.write("result.json", folder.run(&words(&format!("run {scenario} --format json"))).success());
+    folder.write("t.jsonl", folder.run(&words(&format!("trace {scenario} --to jsonl"))).success());
+    check(&folder.run(&words(&format!("certify {scenario} --out c.json"))), 0, &[]);
+    for command in sample(1, ["run", "validate", "replay", "show"]) {
         for (file, kind) in [
             ("list.json", "a scenario in JSON is an object"),
             ("s.yaml", "this is YAML"),

@@ -1,6 +1,6 @@
 //! Tests that protocols, hosts and links behave as real ones do under slow links, crashes, pauses and long work.
 
-use crate::common::{TestFolder, check, items, words};
+use crate::common::{TestFolder, check, effort, items, sample, select, words};
 use serde_json::{Value, json};
 
 /// A folder with the scenario `s.toml`, which consists of a fixed header and `body`.
@@ -8,10 +8,12 @@ fn folder_with(body: &str) -> TestFolder {
     TestFolder::with("s.toml", format!("schema = 1\nname = \"s\"\n{body}"))
 }
 
-/// Runs `s.toml` with the space-separated overrides, and asserts that its expectations and checks hold.
+/// Runs `s.toml` with the space-separated overrides, and asserts that its expectations and checks hold. The small size
+/// runs only the first seed.
 #[track_caller]
 fn assert_holds(folder: &TestFolder, overrides: &str, seed_count: u32) {
     let overrides: String = words(overrides).iter().map(|setting| format!(" --set {setting}")).collect();
+    let seed_count = effort(1, seed_count);
     let output = folder.run(&words(&format!("run s.toml --seeds {seed_count}{overrides}")));
     assert_eq!(output.status, 0, "{overrides}\n{}{}", output.stdout, output.stderr);
 }
@@ -51,19 +53,20 @@ fn duplicates_do_not_multiply_the_chunks_of_a_snapshot() {
 
 #[test]
 fn a_catch_up_over_a_slow_link_ends_without_a_storm() {
-    for (protocol, bound) in [
+    let cases = [
         ("raft = { snapshots = false }", "messages(kind = append-again) <= 100"),
         // One snapshot from the leader, and up to two from the other server, which the follower asks as a candidate.
         ("multi-paxos = { snapshot-tail = 0 }", "messages(kind = install-snapshot) <= 3"),
         ("primary-backup = { mode = \"asynchronous\" }", "messages(kind = transfer) <= 2"),
-    ] {
+    ];
+    for (protocol, bound) in sample(1, cases) {
         assert_holds(&slow_catch_up(protocol, &format!("few = \"{bound}\"")), "", 3);
     }
 }
 
 #[test]
 fn byzantine_protocols_back_off_with_large_state_transfers() {
-    for (protocol, kind) in [("hotstuff", "chain"), ("pbft", "state")] {
+    for (protocol, kind) in sample(1, [("hotstuff", "chain"), ("pbft", "state")]) {
         let folder = folder_with(&format!(
             r#"duration = "12s"
             nodes = 4
@@ -79,6 +82,7 @@ fn byzantine_protocols_back_off_with_large_state_transfers() {
 }
 
 #[test]
+#[ignore = "slow: the snapshot must be large enough for its transfer to span several newer ones"]
 fn a_snapshot_transfer_ends_although_the_leader_takes_newer_snapshots() {
     let folder = folder_with(
         r#"duration = "12s"
@@ -110,7 +114,7 @@ fn a_distant_follower_gets_the_tail_of_the_log_instead_of_snapshots() {
 
 #[test]
 fn the_tail_decides_whether_a_restarted_follower_needs_a_snapshot() {
-    for protocol in ["raft", "multi-paxos"] {
+    for protocol in sample(1, ["raft", "multi-paxos"]) {
         // The follower misses about 300 writes.
         for (tail, snapshots) in [(500, "== 0"), (100, ">= 1")] {
             let folder = folder_with(&format!(
@@ -200,7 +204,7 @@ fn long_work(protocol: &str, renew: &str, rest: &str) -> TestFolder {
 
 #[test]
 fn work_that_outlasts_its_lease_loses_an_update_unless_the_lease_is_renewed() {
-    for protocol in ["lease-lock", "replicated-lock", "raft-lock", "redlock"] {
+    for protocol in sample(1, ["lease-lock", "replicated-lock", "raft-lock", "redlock"]) {
         for (renew, lost_count) in [("0s", 1), ("400ms", 0), ("1500ms", 1)] {
             assert_holds(&long_work(protocol, renew, &format!("expect.lost = \"lock.lost_updates == {lost_count}\"")), "", 3);
         }
@@ -233,13 +237,14 @@ const JITTER: &str = r#"duration = "3s"
 
 #[test]
 fn ordered_links_keep_their_order_under_jitter() {
-    for (keys, status) in [
+    let cases = [
         ("", 1),
         ("ordered = true", 0),
         ("links = [{ name = \"tcp\", within = \"all\", ordered = true }]", 0),
         ("ordered = true\nlinks = [{ name = \"slow\", within = \"all\", latency = { uniform = [\"2ms\", \"20ms\"] } }]", 0),
         ("ordered = true\nlinks = [{ name = \"udp\", within = \"all\", ordered = false }]", 1),
-    ] {
+    ];
+    for (keys, status) in select(cases, |(keys, _)| *keys == "ordered = true") {
         let folder = folder_with(&format!("{JITTER}{keys}"));
         let report = folder.run(&words("run s.toml --format json --record recorded.toml"));
         assert_eq!(report.status, status, "{keys}: {}", report.stderr);
@@ -285,7 +290,7 @@ fn commit_when_calm_accuses_no_protocol_of_late_or_duplicated_messages() {
         );
         TestFolder::new().json(&words(&line))
     };
-    for seed in 1..=10 {
+    for seed in 1..=effort(1, 10) {
         assert_eq!(find_check(&run("100ms", seed), "commit-when-calm")["verdict"], "ok", "seed {seed}");
         assert_eq!(find_check(&run("3s", seed), "commit-when-calm")["verdict"], "not-judged", "seed {seed}");
     }

@@ -1,6 +1,9 @@
 //! Tests metrics over time and alerts.
 
-use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, json, words};
+use crate::common::{
+    TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, items, json, sample, select,
+    steady_raft, words,
+};
 use serde_json::{Value, json};
 
 /// Ten writes a second, at 50 ms, 150 ms and so on. Those from 4 s to 7 s time out.
@@ -64,7 +67,7 @@ fn alerts_are_compared_with_the_faults() {
         (&[permanent, "workload.updates.count=5", "alerts[0].when=down > 0", "alerts[0].for=3s"], "1 0 0 4 2"),
         (&["alerts[0].window=20s"], "- - - - -"),
     ];
-    for (sets, expected) in cases {
+    for (sets, expected) in sample(4, cases) {
         let report = run_outage(sets);
         let value =
             |name| metric(&report, &format!("alerts.many-errors.{name}")).map_or("-".to_string(), |value| value.to_string());
@@ -79,7 +82,7 @@ fn alerts_are_compared_with_the_faults() {
 #[test]
 fn a_window_sums_its_intervals() {
     let counts = numbers(&run_outage(&[])["monitoring"]["metrics"]["served"]["values"]);
-    for width in 1..=10 {
+    for width in sample(3, 1..=10) {
         let report = run_outage(&["alerts[0].when=ops.ok < 1", &format!("alerts[0].window={width}s")]);
         let expected: Vec<f64> = counts.windows(width).map(|window| window.iter().sum()).collect();
         assert_eq!(numbers(&report["monitoring"]["alerts"]["many-errors"]["values"]), expected, "{width}");
@@ -91,7 +94,8 @@ fn sampling_changes_no_run_and_loses_no_event() {
     let names = words("messages.total messages.dropped bytes.total disk.forced_writes ops.ok ops.refused ops.retries");
     let sets: Vec<String> = names.iter().zip('a'..).map(|(name, own)| format!("monitoring.metrics.{own}={name}")).collect();
     let sets: Vec<&str> = sets.iter().map(String::as_str).chain(["monitoring.interval=70ms"]).collect();
-    for scenario in words("gossip/push-pull-100 raft/minority-partition stores/quorum-store-swarm commit/coordinator-crash") {
+    let scenarios = words("gossip/push-pull-100 raft/minority-partition stores/quorum-store-swarm commit/coordinator-crash");
+    for scenario in select(scenarios, |name| name.starts_with("commit/")) {
         let command = format!("run {scenario} --format json");
         let (plain, sampled) = (json(&words(&command)), json(&with_sets(&command, &sets)));
         assert_eq!(
@@ -173,7 +177,9 @@ fn the_figure_has_values_thresholds_faults_and_firings() {
         &folder.read("all.csv"),
         &["served (1/s) by time (s),all,5,0,", "many-errors,1,0.5,", "crash,4,,4,7,", "firing,5,,5,8,"],
     );
-    folder.run(&words("run raft/minority-partition --seeds 2 --out result")).success();
+    folder
+        .run(&effort(steady_raft("--seeds 2 --out result"), words("run raft/minority-partition --seeds 2 --out result")))
+        .success();
     assert_contains(&folder.run(&words("plot result --kind metrics --y ops.pending")).success(), &["ops pending", "median"]);
     check(&folder.run(&words("plot outage.toml --kind metrics --y serve")), 2, &["did you mean \"served\""]);
 }
@@ -200,6 +206,7 @@ fn mistakes_are_explained() {
 }
 
 #[test]
+#[ignore = "slow: the scenario must span several hourly reconciliations"]
 fn hourly_reconciliation_sets_off_the_alert_on_lag() {
     let false_alarms =
         |set| metric(&json(&with_sets("run operations/alerts --format json", &[set])), "alerts.sync_lag.false_alarms");

@@ -2,7 +2,7 @@
 
 #![cfg(unix)]
 
-use crate::common::{TestFolder, assert_contains, capture, check, file_names, words};
+use crate::common::{TestFolder, assert_contains, capture, check, effort, file_names, sample, steady_raft, words};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt, symlink};
@@ -185,7 +185,7 @@ fn files_of_the_user_are_not_taken_for_a_result() {
             ["scenario.toml", "scenario.json", "summary.csv", "summary.md", "part-00000.parquet"].map(|name| (sweep, name)),
         );
     }
-    for (line, name) in cases {
+    for (line, name) in sample(3, cases) {
         let folder = project();
         let refusal = [(line, &*format!("out/{name} is in the way"))];
         folder.write(&format!("out/{name}"), "{\"recorded\": \"in production\"}\n");
@@ -219,19 +219,19 @@ fn the_report_of_a_sweep_shows_only_the_scenario_that_ran() {
 #[test]
 fn a_killed_command_leaves_the_earlier_result_or_the_new_one() {
     let folder = TestFolder::with("out/notes.txt", "mine");
-    let lines = ["run raft/steady --out out --seeds 3", "run raft/steady --out out --seed 9"];
+    let lines = ["--out out --seeds 3", "--out out --seed 9"];
     let results = lines.map(|line| {
-        assert_eq!(folder.run(&words(line)).status, 0);
+        assert_eq!(folder.run(&steady_raft(line)).status, 0);
         contents(&folder.path("out"))
     });
-    for attempt in 0..30 {
-        let mut command = folder.command(&words(lines[attempt % 2]));
+    for attempt in 0..effort(8, 30) {
+        let mut command = folder.command(&steady_raft(lines[attempt % 2]));
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         std::thread::sleep(Duration::from_millis(attempt as u64 * 7));
         child.kill().unwrap();
         child.wait().unwrap();
         assert!(results.contains(&contents(&folder.path("out"))), "attempt {attempt}");
     }
-    assert_eq!(folder.run(&words(lines[0])).status, 0);
+    assert_eq!(folder.run(&steady_raft(lines[0])).status, 0);
     assert_eq!(file_names(&folder.path("out")), ["histories", "notes.txt", "report.json", "runs.jsonl"]);
 }
