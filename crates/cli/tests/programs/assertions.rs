@@ -1,6 +1,6 @@
 //! Tests of the assertions and metrics that programs write.
 
-use crate::common::{Output, TestFolder, assert_contains};
+use crate::common::{Output, TestFolder, assert_contains, sample};
 use crate::{RunsLines, assert_says, metric};
 use serde_json::Value;
 use std::process::Command;
@@ -96,13 +96,14 @@ pub(crate) fn only_programs_that_want_records_get_the_variable() {
 }
 
 pub(crate) fn malformed_records_are_refused() {
-    for (record, problem) in [
+    let cases = [
         ("{\"a\":", "is not valid JSON"),
         (r#"{"antithesis_assert": {"message": "m", "condition": true}}"#, "needs \"assert_type\""),
         (r#"{"antithesis_assert": {"message": "m", "assert_type": "always", "condition": 0}}"#, "needs \"condition\""),
         (r#"{"quorate_metric": {"queue": "7"}}"#, "gives the metric queue the value \"7\"; write a number"),
         (r#"{"quorate_metric": {"a b": 7}}"#, "names a metric \"a b\""),
-    ] {
+    ];
+    for (record, problem) in sample(1, cases) {
         let folder = scenario(&format!("command = ['python3', '-S', 'node.py', 'raw', '{record}']"), "");
         assert_says(&run(&folder, ""), 1, &["well-formed is violated", problem]);
     }

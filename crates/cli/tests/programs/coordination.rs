@@ -1,6 +1,6 @@
 //! Tests the workloads for queues, locks, leases and watches.
 
-use crate::common::{TestFolder, assert_contains, check};
+use crate::common::{TestFolder, assert_contains, check, effort, sample};
 use crate::{RunsLines, assert_says, folder};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -104,10 +104,10 @@ fn scenario(workload: &str, mistake: &str) -> TestFolder {
 
 fn right_services_hold_under_faults() {
     let checks = ["total-queue", "mutual-exclusion", "fencing", "lease-kept", "reliable-watch"];
-    for (workload, name) in WORKLOADS.into_iter().zip(checks) {
+    for (workload, name) in sample(1, WORKLOADS.into_iter().zip(checks)) {
         // With tokens, a lock may expire.
         let folder = scenario(workload, if workload == "fenced-lock" { "expire" } else { "" });
-        check(&folder.line("run x.toml --allow-programs --seeds 5"), 0, &[]);
+        check(&folder.line(&format!("run x.toml --allow-programs --seeds {}", effort(1, 5))), 0, &[]);
         let report = folder.line("run x.toml --allow-programs --format json").json();
         let found = report["checks"].as_array().unwrap().iter().find(|found| found["name"] == name);
         assert_eq!(found.unwrap()["status"], "held", "{workload}");
@@ -127,7 +127,7 @@ fn mistakes_are_named() {
         ("watch", "shift", "acknowledged 0 as revision 2"),
         ("watch", "stall", "lacked it in its final read at 1.5s"),
     ];
-    for (workload, mistake, evidence) in cases {
+    for (workload, mistake, evidence) in sample(2, cases) {
         assert_says(&scenario(workload, mistake).line("run x.toml --allow-programs"), 1, &[evidence]);
     }
 }

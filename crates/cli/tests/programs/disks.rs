@@ -1,6 +1,6 @@
 //! Tests of a machine's own paths, and of the faults of its disk.
 
-use crate::common::{Output, TestFolder};
+use crate::common::{Output, TestFolder, effort, sample};
 use crate::{RunsLines, assert_says, folder};
 use std::collections::BTreeSet;
 
@@ -103,13 +103,14 @@ fn a_change_outside_the_disk_is_named() {
 }
 
 fn unfit_paths_are_refused() {
-    for (path, message) in [
+    let cases = [
         ("/", "belongs to the system"),
         ("run.toml", "is a file; name its folder"),
         (".", "is the scenario's folder"),
         ("missing/../db", "does not exist"),
         ("~/db", "is no path"),
-    ] {
+    ];
+    for (path, message) in sample(1, cases) {
         assert_says(&run(&scenario("end", &format!("paths = [\"{path}\"]"), ""), ""), 2, &[message]);
     }
 }
@@ -118,14 +119,15 @@ fn a_kill_keeps_changes_unsynced() {
     let steps = "put:#:a sync:# append:#:b at:3 sleep:0 at:6 read:# end at:50 read:# end";
     let kill = "{ at = \"2s\", for = \"1s\", crash = 0 }";
     let power_failure = |at| format!("{{ at = \"{at}\", for = \"1s\", crash = {{ nodes = 0, tail = \"torn\" }} }}");
-    for (second, expected) in [(CRASH.to_string(), "[ab]"), (power_failure("5s"), "[a]|[ab]"), (power_failure("49s"), "[ab]")] {
+    let cases = [(CRASH.to_string(), "[ab]"), (power_failure("5s"), "[a]|[ab]"), (power_failure("49s"), "[ab]")];
+    for (second, expected) in sample(1, cases) {
         check(&scenario(steps, "crash = \"by-tail\"", &format!("{kill}, {second}")), expected);
     }
 }
 
 fn lost_changes_are_counted() {
     let folder = scenario("put:#:a sync:# append:#:b append:#:c at:6 read:# end", "", CRASH);
-    for seed in 1..=4 {
+    for seed in 1..=effort(1, 4) {
         let kept = report(&folder, &format!("--seed {seed}"));
         let lost = run(&folder, &format!("--seed {seed} --format json")).json()["metrics"]["disk.records_lost"].as_f64();
         assert_eq!(lost > Some(0.0), kept != "[abc]", "{kept}");
@@ -144,7 +146,7 @@ fn a_killed_machine_closes_and_refuses_connections() {
 fn a_failed_sync_has_three_kinds() {
     let faults = format!("{{ at = \"1s\", for = \"2s\", full-disk = 0 }}, {CRASH}");
     let start = "put:#:a sync:# sleep:2 page:#:0:b page:#:1:cc sync:#";
-    for (kind, rest, expected) in [
+    let cases = [
         ("no-space", "read:# end", "E28 [bcc]"),
         ("no-space", "sleep:2 sync:# at:6 read:# end", "[bcc]"),
         ("io-error", "sleep:2 sync:# read:# end", "E5 [bcc]"),
@@ -152,7 +154,8 @@ fn a_failed_sync_has_three_kinds() {
         ("io-error", "sleep:2 page:#:1:d sync:# at:6 read:# end", "[adc]"),
         ("lie", "read:# end", "[bcc]"),
         ("lie", "at:6 read:# end", "[a]|[b]|[bcc]"),
-    ] {
+    ];
+    for (kind, rest, expected) in sample(2, cases) {
         check(&scenario(&format!("{start} {rest}"), &format!("failed-sync = \"{kind}\""), &faults), expected);
     }
 }
@@ -218,7 +221,7 @@ fn unix_sockets_work_in_own_paths() {
 fn a_crash_undoes_the_names_of_sockets() {
     let steps = "put:a:x sync:a unlink:a listen:a rename:a:b unlink:b at:6 call:a call:b end";
     let folder = scenario(steps, "", CRASH);
-    let reports: BTreeSet<String> = (1..=12).map(|seed| report(&folder, &format!("--seed {seed}"))).collect();
+    let reports: BTreeSet<String> = (1..=effort(3, 12)).map(|seed| report(&folder, &format!("--seed {seed}"))).collect();
     assert!(
         reports.len() > 1 && reports.iter().all(|report| ["E111 E2", "E2 E111", "E2 E2"].contains(&&**report)),
         "{reports:?}"

@@ -1,6 +1,6 @@
 //! Tests of plain commands as clients.
 
-use crate::common::{Output, TestFolder};
+use crate::common::{Output, TestFolder, sample};
 use crate::{RunsLines, assert_says, folder};
 
 /// Four echo servers for 10 s, and the test `test.sh`. `rest` continues its table.
@@ -56,7 +56,7 @@ pub(crate) fn the_exit_status_of_a_test_is_a_check() {
         ("true", "files = [\"../data\"]", 2, &["no path within"]),
         ("true", "files = [\"missing\"]", 2, &["cannot read ./missing"]),
     ];
-    for (script, rest, status, parts) in cases {
+    for (script, rest, status, parts) in sample(3, cases) {
         assert_says(&run(&scenario(script, rest), ""), *status, parts);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of nodes with a simulated network and disk.
 
-use crate::common::{Output, TestFolder};
+use crate::common::{Output, TestFolder, effort, sample};
 use crate::{RunsLines, assert_says, folder, metric};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -72,16 +72,25 @@ fn outcomes(server: &str, at: &str, seeds: u32) -> BTreeSet<String> {
     (1..=seeds).map(|seed| report(&run(&folder, &format!("--seed {seed}")))).collect()
 }
 
+/// The last of the `possible` outcomes has lost nothing. A few seeds must show a loss, and all seeds every outcome.
+#[track_caller]
+fn assert_outcomes(found: BTreeSet<&str>, possible: &[&str]) {
+    assert!(found.iter().all(|outcome| possible.contains(outcome)), "{found:?}");
+    assert!(found.iter().any(|outcome| Some(outcome) != possible.last()), "{found:?}");
+    assert!(found.len() >= effort(1, possible.len()), "{found:?}");
+}
+
 pub(crate) fn a_crash_loses_mapped_writes_that_were_not_synced() {
-    assert_eq!(outcomes("map", "1s", 30), ["a--", "ab-", "abc"].map(String::from).into());
-    assert_eq!(outcomes("map", "41s", 5), ["abc".to_string()].into());
+    assert_outcomes(outcomes("map", "1s", effort(2, 30)).iter().map(String::as_str).collect(), &["a--", "ab-", "abc"]);
+    assert_eq!(outcomes("map", "41s", effort(1, 5)), ["abc".to_string()].into());
 }
 
 pub(crate) fn a_crash_loses_only_what_was_not_synced() {
-    let early = outcomes("store", "1s", 30);
+    let early = outcomes("store", "1s", effort(2, 30));
     let (logs, states): (BTreeSet<&str>, BTreeSet<&str>) = early.iter().filter_map(|outcome| outcome.split_once(',')).unzip();
-    assert_eq!((logs, states), (["a", "ab", "abc"].into(), ["new", "old"].into()));
-    assert_eq!(outcomes("store", "40s", 3), ["abc,new".to_string()].into());
+    assert_outcomes(logs, &["a", "ab", "abc"]);
+    assert_outcomes(states, &["old", "new"]);
+    assert_eq!(outcomes("store", "40s", effort(1, 3)), ["abc,new".to_string()].into());
 }
 
 pub(crate) fn a_forced_write_takes_the_disks_time_or_fails() {
@@ -98,7 +107,7 @@ pub(crate) fn a_missing_call_is_named() {
 }
 
 pub(crate) fn wrong_roles_and_files_are_refused() {
-    for (rest, flags, message) in [
+    let cases = [
         ("", "--set protocol.program.role.second.server=x", "no node has the role \"second\""),
         ("", "--set protocol.program.files=missing", "cannot read"),
         ("", "--set protocol.program.files=../note", "no path within"),
@@ -106,7 +115,8 @@ pub(crate) fn wrong_roles_and_files_are_refused() {
         ("", "--set protocol.program.real-time=true", "need simulated time"),
         ("disks.capacity = \"1MB\"", "", "has no size"),
         ("workload.updates = { at = \"1s\", from = 0 }", "", "has no command to answer it"),
-    ] {
+    ];
+    for (rest, flags, message) in sample(2, cases) {
         assert_says(&run(&scenario("echo", rest), flags), 2, &[message]);
     }
 }

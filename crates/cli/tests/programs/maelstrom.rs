@@ -1,6 +1,6 @@
 //! Tests that `quorate test` means what `maelstrom test` means.
 
-use crate::common::check;
+use crate::common::{check, sample};
 use crate::node::{apply, kind, receive, reply, send};
 use crate::{RunsLines, assert_says, folder, metric, test};
 use serde_json::{Value, json};
@@ -74,14 +74,14 @@ pub(crate) fn verdicts_are_those_of_maelstrom() {
         (KAFKA, "commit_offsets", 1, &["keeps-running is violated"]),
         (KAFKA, "list_committed_offsets", 1, &["keeps-running is violated"]),
     ];
-    for (flags, how, status, parts) in cases {
+    for (flags, how, status, parts) in sample(3, cases) {
         assert_says(&test(&folder(), flags, &format!("quirk {how}")), status, parts);
     }
     assert_eq!(metric(&test(&folder(), &format!("{ECHO} --format json"), "quirk argue").json(), "messages.total"), 3.0);
 }
 
 pub(crate) fn scenarios_keep_their_lenient_clients() {
-    for (flags, how) in [(ECHO, "once"), (ECHO, "null-id"), (KAFKA, "no-key"), (KAFKA, "commit_offsets")] {
+    for (flags, how) in sample(1, [(ECHO, "once"), (ECHO, "null-id"), (KAFKA, "no-key"), (KAFKA, "commit_offsets")]) {
         check(&test(&folder(), &format!("{flags} --set protocol.program.like-maelstrom=false"), &format!("quirk {how}")), 0, &[]);
     }
 }

@@ -24,7 +24,7 @@ use assertions::{
     only_programs_that_want_records_get_the_variable, records_survive_crashes_on_machines_and_in_real_time,
     some_seed_must_reach_an_assertion,
 };
-use common::{Output, TestFolder, assert_contains, check, collapse_whitespace};
+use common::{Output, TestFolder, assert_contains, check, collapse_whitespace, effort, sample};
 use integration::{a_failed_test_repeats_and_shrinks, a_test_gets_copies_of_its_files, the_exit_status_of_a_test_is_a_check};
 use libtest_mimic::{Arguments, Trial};
 use machines::{
@@ -57,6 +57,7 @@ fn main() {
         every_workload_holds_on_a_linearizable_store,
         every_workload_with_state_fails_on_separate_stores,
         a_seed_repeats_under_faults,
+        threads_and_recording_do_not_change_a_run_with_faults,
         a_lost_message_is_found_shrunk_and_explained,
         a_stale_read_of_seq_kv_is_found,
         the_folder_survives_a_crash_but_not_a_wipe,
@@ -130,13 +131,36 @@ fn main() {
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
 
+/// The tests that are ignored as slow. `scripts/test-thoroughly` runs them.
+const SLOW: &[&str] = &[
+    // The result depends on chance, and needs several seeds or hundreds of operations.
+    "threads_race_unless_they_lock",
+    "a_stale_read_of_seq_kv_is_found",
+    "convergence_can_be_bounded",
+    "some_seed_must_reach_an_assertion",
+    "clients_draw_own_operations_by_their_weights",
+    "only_its_own_check_finds_the_mistake_of_the_job_queue",
+    // These compare many runs of one scenario, which must be long enough for all of its faults.
+    "threads_and_recording_do_not_change_a_run_with_faults",
+    "a_story_has_faults_leaders_and_few_lines",
+    // These examine a shrunk run, and each attempt to shrink it starts the programs.
+    "a_failed_assertion_has_a_place_and_shrinks",
+    "coordination::a_queue_needs_a_drain_and_shrinks",
+    "operator::commands_are_counted_awaited_and_shrunk",
+    "a_lost_message_is_found_shrunk_and_explained",
+    "a_failed_test_repeats_and_shrinks",
+    "an_own_check_fails_shrinks_and_holds_once_mended",
+    "a_crash_is_one_failure_and_its_shrunk_run_has_final_reads",
+    "a_missed_bound_shrinks_to_one_update_and_a_few_reads",
+];
+
 /// The supervisor exists only for Linux on x86-64.
 fn trial(name: &str, test: fn()) -> Trial {
     let run = move || {
         test();
         Ok(())
     };
-    Trial::test(name, run).with_ignored_flag(!cfg!(all(target_os = "linux", target_arch = "x86_64")))
+    Trial::test(name, run).with_ignored_flag(SLOW.contains(&name) || !cfg!(all(target_os = "linux", target_arch = "x86_64")))
 }
 
 /// A folder in which `./node` is this program.
@@ -192,7 +216,7 @@ const SMALL: &str = "--node-count 2 --concurrency 2n --time-limit 2 --rate 60 --
 const BROADCAST: &str = "-w broadcast --node-count 3 --time-limit 3 --rate 10 --latency 10";
 
 fn every_workload_holds_on_a_linearizable_store() {
-    for (workload, _) in CHECKS {
+    for (workload, _) in sample(2, CHECKS) {
         let report = test_store(workload, &format!("{SMALL} --availability total --format json"), "lin-kv");
         check(&report, 0, &[]);
         // Each operation reads the state from the service, which takes two messages.
@@ -202,7 +226,7 @@ fn every_workload_holds_on_a_linearizable_store() {
 }
 
 fn every_workload_with_state_fails_on_separate_stores() {
-    for (workload, property) in &CHECKS[1..] {
+    for (workload, property) in sample(2, &CHECKS[1..]) {
         let output = test_store(workload, SMALL, "memory");
         assert_says(&output, 1, &[&format!("{property} is violated")]);
         if *workload == "lin-kv" {
@@ -212,14 +236,23 @@ fn every_workload_with_state_fails_on_separate_stores() {
     }
 }
 
-fn a_seed_repeats_under_faults() {
+fn with_faulty_scenario() -> TestFolder {
     let folder = folder();
     let faults = "--nemesis partition,kill,pause --nemesis-interval 0.5 --set network.loss=0.1 --set clocks.drift_ppm=500";
     folder.write("faulty.toml", test(&folder, &format!("{BROADCAST} {faults} --show"), "gossip retries").success());
+    folder
+}
+
+fn a_seed_repeats_under_faults() {
+    let folder = with_faulty_scenario();
     let trace = |seed| folder.line(&format!("trace faulty.toml --allow-programs --to jsonl --seed {seed}")).stdout;
     let first = trace(1);
     assert_contains(&first, &["values at 0x", "\"crash\"", "\"pause\"", "gossip"]);
-    assert!((0..5).all(|_| trace(1) == first) && trace(2) != first);
+    assert!((0..effort(1, 5)).all(|_| trace(1) == first) && trace(2) != first);
+}
+
+fn threads_and_recording_do_not_change_a_run_with_faults() {
+    let folder = with_faulty_scenario();
     let report =
         |threads| folder.line(&format!("run faulty.toml --allow-programs --seeds 4 --format json --threads {threads}")).stdout;
     assert_eq!(report(1), report(3));
@@ -299,7 +332,7 @@ fn misconduct_names_the_node_the_line_and_the_remedy() {
         ("flood", &["no-flood is violated", "n0 wrote more than 50000 lines", "The last line: waiting"]),
         ("silent", &["initialises is violated", "n0 did not answer init", "flush standard output"]),
     ];
-    for (how, parts) in cases {
+    for (how, parts) in sample(2, cases) {
         let flags = "-w unique-ids --node-count 1 --time-limit 10 --set protocol.program.compute-limit=200ms";
         let output = test(&folder(), flags, &format!("misbehave {how}"));
         assert_eq!((output.status, output.stderr.as_str()), (1, ""), "{how}: {}", output.stdout);
@@ -309,7 +342,8 @@ fn misconduct_names_the_node_the_line_and_the_remedy() {
 
 fn errors_are_definite_or_not() {
     let flags = "-w unique-ids --node-count 2 --time-limit 2 --rate 20 --format json";
-    for (how, counted, status) in [("refuse", "ops.refused", 1), ("crash-error", "ops.unknown", 1), ("huge", "ops.ok", 0)] {
+    let cases = [("refuse", "ops.refused", 1), ("crash-error", "ops.unknown", 1), ("huge", "ops.ok", 0)];
+    for (how, counted, status) in sample(1, cases) {
         let output = test(&folder(), flags, &format!("misbehave {how}"));
         check(&output, status, &[]);
         assert!(metric(&output.json(), counted) > 20.0, "{how}");
@@ -322,9 +356,14 @@ fn errors_are_definite_or_not() {
 fn a_node_that_evades_the_checks_does_not_hold() {
     let one_node =
         |workload, variable| test_store(workload, &format!("--node-count 1 --time-limit 3 --rate 50 --env {variable}"), "memory");
-    assert_says(&one_node("lin-kv", "NODE_REFUSES=cas"), 1, &["no cas succeeded", "the expected value"]);
-    assert_says(&one_node("kafka", "NODE_REFUSES=commit_offsets"), 1, &["no commit_offsets succeeded", "error 22"]);
-    assert_says(&one_node("kafka", "NODE_SKIPS=1"), 1, &["returned 999", "no client had committed"]);
+    let cases = [
+        ("lin-kv", "NODE_REFUSES=cas", ["no cas succeeded", "the expected value"]),
+        ("kafka", "NODE_REFUSES=commit_offsets", ["no commit_offsets succeeded", "error 22"]),
+        ("kafka", "NODE_SKIPS=1", ["returned 999", "no client had committed"]),
+    ];
+    for (workload, variable, parts) in sample(1, cases) {
+        assert_says(&one_node(workload, variable), 1, &parts);
+    }
     let flags = "-w echo --node-count 1 --time-limit 1 --rate 0 --set protocol.program.start-spread=0s";
     let never_ready = test(&folder(), flags, "misbehave silent");
     assert_says(&never_ready, 3, &["initialises is undecided", "reply with init_ok"]);
@@ -371,7 +410,7 @@ fn a_file_needs_permission_and_finds_its_program() {
     folder.write("marker", "");
     let scenario = test(&folder, "-w unique-ids --node-count 1 --time-limit 1 --show", "misbehave marker").success();
     folder.write("ids.toml", &scenario);
-    for command in [
+    let commands = [
         "run",
         "check",
         "shrink",
@@ -379,7 +418,8 @@ fn a_file_needs_permission_and_finds_its_program() {
         "trace",
         "sweep --vary parameters.n=1,2 --seeds 1 --out sweep",
         "report --out page.html",
-    ] {
+    ];
+    for command in sample(2, commands) {
         assert_says(&folder.line(&format!("{command} ids.toml")), 2, &["pass --allow-programs"]);
     }
     for command in ["validate", "show", "validate --allow-programs", "show --allow-programs"] {
@@ -459,7 +499,7 @@ fn real_time_runs_but_does_not_repeat() {
 
 fn every_challenge_and_starter_is_a_valid_scenario() {
     let folder = folder();
-    for name in "1 2 3a 3b 3c 3d 3e 4 5a 5b 5c 6a 6b 6c".split(' ') {
+    for name in sample(3, "1 2 3a 3b 3c 3d 3e 4 5a 5b 5c 6a 6b 6c".split(' ')) {
         for faults in ["", "--nemesis kill,pause --latency 5 --latency-dist uniform"] {
             folder.write("challenge.toml", test(&folder, &format!("--challenge {name} {faults} --show"), "any").success());
             folder.line("validate challenge.toml").success();
@@ -469,7 +509,7 @@ fn every_challenge_and_starter_is_a_valid_scenario() {
             );
         }
     }
-    for language in ["python", "go", "javascript", "rust"] {
+    for language in sample(1, ["python", "go", "javascript", "rust"]) {
         check(&folder.line(&format!("new my-{language} --language {language}")), 0, &["--allow-programs"]);
         folder.line(&format!("validate my-{language}/scenario.toml")).success();
         check(&folder.line(&format!("new my-{language} --language {language}")), 4, &["exists"]);

@@ -1,6 +1,6 @@
 //! Tests of an operator's steps, and of logs. The servers and the steps are shell scripts.
 
-use crate::common::{Output, TestFolder, assert_contains, capture, words};
+use crate::common::{Output, TestFolder, assert_contains, capture, sample, words};
 use crate::{RunsLines, assert_says, folder, metric};
 
 /// Each of `scripts` is an option with the text of its script. `rest` follows them in the table of the protocol.
@@ -131,7 +131,7 @@ pub(crate) fn a_clone_precedes_the_server_and_begins_again_after_a_crash() {
     let rest = "server = './node --server echo'\n[protocol.program.role.copy]\n\
                 clone = ['/bin/sh', '-c', '$0 --server reach n0:7 && echo begun >> data && sleep 1 && echo done >> data', './node']\n\
                 server = ['/bin/sh', '-c', 'echo has $(cat data); exec sleep 999']";
-    for crash in ["power-failure", "kill"] {
+    for crash in sample(1, ["power-failure", "kill"]) {
         let rest = format!("crash = '{crash}'\n{rest}");
         let logs = logs(&scenario(2, &format!("roles = {{ copy = 1 }}\n{faults}"), &[], &rest), "");
         assert_eq!((times(&logs, "| has"), times(&logs, "| has begun done")), (vec![0, 50, 70], vec![0, 50, 70]), "{logs}");
@@ -209,7 +209,7 @@ pub(crate) fn common_mistakes_get_their_remedy() {
         ("", vec![IDLE, ("fault.a.command", "sleep 99")], "fault.a.at = '1s'", 0, "a counts as failed, because it had not ended"),
         ("", vec![IDLE, ("fault.a.command", "kill 20000000")], "fault.a.at = '1s'", 0, "its signals cannot reach the server"),
     ];
-    for (top, scripts, rest, status, remedy) in cases {
+    for (top, scripts, rest, status, remedy) in sample(2, cases) {
         assert_says(&run(&scenario(1, top, &scripts, rest), ""), status, &[remedy]);
     }
     let scripts = [IDLE, ("bootstrap", "echo no script; sleep 0.5; exit 1"), ("ready", "false")];
@@ -249,7 +249,7 @@ pub(crate) fn the_report_says_why_a_server_ends_or_is_not_ready() {
 }
 
 pub(crate) fn wrong_steps_are_refused() {
-    for (top, rest, message) in [
+    let cases = [
         ("", "setup = ['/bin/sh', '-c', 'echo no locale >&2; exit 4']", "| no locale"),
         ("", "setup = ['/bin/sh', '-c', '$0 --server reach n1:7 2>/dev/null', './node']", "cannot reach n1, but clone can"),
         ("", "ready = './missing'", "there is no file missing"),
@@ -260,7 +260,8 @@ pub(crate) fn wrong_steps_are_refused() {
         ("", "fault.f = { command = 'x', at = '1s', on = 'db' }", "no node has the role \"db\""),
         ("", "fault.f = { command = 'x', at = '1s', on = 'leader' }", "no command says which node leads"),
         ("faults = [{ at = '1s', crash = 'leader' }]", "", "no command says which node leads"),
-    ] {
+    ];
+    for (top, rest, message) in sample(4, cases) {
         assert_says(&run(&scenario(2, top, &[IDLE], rest), ""), 2, &[message]);
     }
 }
@@ -269,7 +270,7 @@ pub(crate) fn what_is_missing_is_an_error_with_advice() {
     const INSTALL: &str = "install = ['Debian: apt install it']\n";
     let advice = "This scenario needs: Debian: apt install it";
     let import = "echo \"ModuleNotFoundError: No module named 'it'\" >&2; exit 1";
-    for option in ["server", "command", "setup", "ready", "leader"] {
+    for option in sample(1, ["server", "command", "setup", "ready", "leader"]) {
         let server = if option == "server" { vec![] } else { vec![IDLE] };
         let absent = scenario(1, "", &server, &format!("{INSTALL}{option} = ['no-such-program']"));
         assert_says(&run(&absent, ""), 2, &["no-such-program is not installed", advice]);

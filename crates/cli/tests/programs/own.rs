@@ -2,7 +2,7 @@
 
 use super::node::{kind, receive, reply, send};
 use super::{RunsLines, assert_says, folder, metric};
-use crate::common::{TestFolder, assert_contains, check};
+use crate::common::{TestFolder, assert_contains, check, sample};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
@@ -184,7 +184,7 @@ fn a_named_field_converges_or_not() {
         r#"workload.updates = { at = "1s", from = 0, body = { type = "reserve", seats = 2 } }"#,
     );
     // The next gossip leaves at 1.2 s, or at 3 s.
-    for (mistake, status, gossip) in [("right", 0, 0.2), ("slow", 1, 2.0)] {
+    for (mistake, status, gossip) in sample(1, [("right", 0, 0.2), ("slow", 1, 2.0)]) {
         let report = with(&one_update, mistake).line("run s.toml --allow-programs --format json");
         check(&report, status, &[]);
         assert!((gossip..gossip + 0.11).contains(&metric(&report.json(), "convergence.time")), "{}", report.stdout);
@@ -234,7 +234,7 @@ fn a_check_that_cannot_judge_does_not_hold() {
     assert_says(&misspelled.line("run s.toml --allow-programs"), 3, &["has no field seat"]);
     let idle = TICKETS.replace("sum(reserve.request.seats) <= 30", "all(r.start < 0 for r in reserve if r.node == 'node-0')");
     assert_says(&with(&idle, "right").line("run s.toml --allow-programs"), 3, &["never-oversold"]);
-    for (seats, status) in [(2, 3), (11, 0)] {
+    for (seats, status) in sample(1, [(2, 3), (11, 0)]) {
         let update = format!("workload.updates = {{ at = \"1s\", from = 0, body = {{ type = \"reserve\", seats = {seats} }} }}");
         let listed = idle.replace(r#"workload.clients = [{ count = 3, rate = "10/s", until = "3s", timeout = "1s" }]"#, &update);
         let listed = listed.replace("converges = \"sold\"", "read-only = true").replace("agreement =", "# agreement =");
@@ -245,7 +245,7 @@ fn a_check_that_cannot_judge_does_not_hold() {
 }
 
 fn mistaken_operations_and_checks_are_refused() {
-    for (right, wrong, message) in [
+    let cases = [
         ("range = [1, 10]", "range = [10, 1]", "seats: [10,1] is no range"),
         ("any = ", "choice = ", "choice draws nothing"),
         ("sum(reserve", "sum(reserv", "reserv is no type of request"),
@@ -256,7 +256,8 @@ fn mistaken_operations_and_checks_are_refused() {
         ("until = \"3s\"", "mix = { reads = 1 }", "no client sends it"),
         ("until = \"3s\"", "mix = { updates = 1, cas = 1 }", "has only reads and updates"),
         ("nodes = 3", "nodes = 3\nworkload.updates = { at = \"1s\", from = 0, body = { seats = 1 } }", "a body needs a type"),
-    ] {
+    ];
+    for (right, wrong, message) in sample(3, cases) {
         assert_says(&with(&TICKETS.replace(right, wrong), "right").line("run s.toml --allow-programs"), 2, &[message]);
     }
     let body = "schema = 1\nname = \"g\"\nduration = \"1s\"\nnodes = 2\nprotocol = \"gossip\"\n\

@@ -1,6 +1,6 @@
 //! Tests the stories, diagrams, pages and exports of real programs.
 
-use super::common::{TestFolder, assert_contains, items, words};
+use super::common::{TestFolder, assert_contains, items, sample, words};
 use super::{RunsLines, folder};
 use serde_json::Value;
 
@@ -94,7 +94,7 @@ pub(crate) fn a_story_tells_the_offsets_of_clocks() {
 
 pub(crate) fn a_service_is_a_node_of_its_own() {
     let folder = scenario("g-counter", &node("store lin-kv"), &[UPDATE, "count = 20\nevery = \"5ms\"\n", FINAL_READS]);
-    for flags in ["", "--nodes 1"] {
+    for flags in sample(1, ["", "--nodes 1"]) {
         let lines = json_lines(&folder, flags);
         let (header, events) = lines.split_first().unwrap();
         assert_eq!((&header["nodes"], items(&header["services"])), (&2.into(), &["lin-kv".into()][..]));
@@ -123,7 +123,8 @@ pub(crate) fn standard_error_is_exported_and_escaped() {
         events.iter().any(|event| event["event"] == "log" && event["line"] == "\u{1b}[31m</script><img src=x> Bad(1) \u{202e}")
     );
     let formats = ["svg", "html", "jsonl", "shiviz", "chrome"];
-    let mut outputs = formats.map(|format| (format, trace(&folder, &format!("--to {format}")))).to_vec();
+    let mut outputs =
+        Vec::from_iter(sample(1, formats).into_iter().map(|format| (format, trace(&folder, &format!("--to {format}")))));
     folder.line("report run.toml --allow-programs --out report.html");
     outputs.extend([("html", folder.read("report.html")), ("story", story(&folder).join("\n"))]);
     for (format, output) in outputs {
