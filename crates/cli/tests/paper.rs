@@ -1,6 +1,6 @@
 //! Tests what a paper needs: figures with a metric on each axis, bounds, the user's own texts, overloaded points, and LaTeX.
 
-use crate::common::{TestFolder, assert_contains, check, tables, words};
+use crate::common::{TestFolder, assert_contains, check, sample, tables, words};
 use quorate_engine::outcome::Digest;
 use quorate_lab::figures::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable};
 use quorate_lab::metrics::Unit;
@@ -124,7 +124,7 @@ fn users_choose_texts_units_ranges_and_bounds() {
 #[test]
 fn wrong_flags_are_rejected_before_anything_runs() {
     let folder = TestFolder::with("s.toml", SERVER);
-    for (flags, message) in [
+    let cases = [
         ("plot --x ops.godput", "did you mean \"ops.goodput\"?"),
         ("plot --x parameters.lod", "did you mean \"parameters.load\"?"),
         ("plot --y op.latency,op.latency", "appears twice"),
@@ -141,7 +141,8 @@ fn wrong_flags_are_rejected_before_anything_runs() {
         ("sweep --out o --format latex --columns op.latenci", "did you mean \"op.latency\"?"),
         ("sweep --out o --columns op.latency", "add --format latex"),
         ("sweep --out o --format latex --shard 1/2", "give it to quorate merge"),
-    ] {
+    ];
+    for (flags, message) in sample(4, cases) {
         check(&folder.run(&words(&format!("{flags} s.toml --vary parameters.load=1/s,2/s --seeds 90000000"))), 2, &[message]);
     }
     check(&folder.run(&words("plot s.toml --bound fast")), 2, &["--bound with a name instead of a value has no effect"]);
@@ -224,26 +225,28 @@ fn expressions_are_evaluated_for_each_run_with_their_units() {
         rows.iter().map(|row| row[column].parse().unwrap()).collect()
     };
     let (busy, goodput) = (values("hosts.busy_max", "y"), values("ops.goodput", "y"));
-    for (expression, column, expected) in [
+    let cases = [
         ("1 - hosts.busy_max", "y", busy.iter().map(|busy| 1.0 - busy).collect::<Vec<_>>()),
         ("1 - hosts.busy_max", "high", values("hosts.busy_max", "low").iter().map(|low| 1.0 - low).collect()),
         ("ops.goodput / load", "y", goodput.iter().zip([20.0, 100.0, 200.0]).map(|(goodput, load)| goodput / load).collect()),
         ("max(op.latency + 1s)", "y", values("max(op.latency)", "y").iter().map(|latency| latency + 1.0).collect()),
         ("max(op.latency, 10s)", "y", vec![10.0; 3]),
         ("(load * hosts.service) * (2)", "y", vec![0.16, 0.8, 1.6]),
-    ] {
+    ];
+    for (expression, column, expected) in sample(2, cases) {
         let found = values(expression, column);
         assert!(found.len() == 3 && found.iter().zip(&expected).all(|(a, b)| (a - b).abs() < 1e-9), "{expression}: {found:?}");
     }
     let (texts, rows) = draw(&folder, "out", &["--x", "ops.ok / 1s", "--y", "1 - availability"]);
     assert_has(&texts, &["1 − successful operations (%)"]);
     assert_eq!([&rows[0]["x_unit"], &rows[0]["y_unit"]], ["1/s", "ratio"]);
-    for (expression, message) in [
+    let errors = [
         ("1 - op.latency", "cannot add or subtract"),
         ("1 - availabilty", "did you mean \"availability\"?"),
         ("max(op.latency) * 2", "a statistic must enclose the whole expression"),
         ("1 + 1", "uses no metric"),
-    ] {
+    ];
+    for (expression, message) in sample(2, errors) {
         check(&folder.run(&["plot", "out", "--y", expression]), 2, &[message]);
     }
 }

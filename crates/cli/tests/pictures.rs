@@ -1,6 +1,6 @@
 //! Tests what stories and diagrams tell a reader: real values, no debug text, and never an empty picture.
 
-use crate::common::{self, TestFolder, assert_contains, check, run};
+use crate::common::{self, TestFolder, assert_contains, check, effort, run, sample};
 use regex_lite::Regex;
 use serde_json::Value;
 
@@ -22,7 +22,8 @@ fn shown_period(svg: &str) -> Option<(f64, f64)> {
 
 /// Checks every second scenario, so that two tests share the work.
 fn check_default_diagrams(first: usize) {
-    for name in common::fast_scenarios().iter().skip(first).step_by(2) {
+    let cheap = ["course/tab", "commit/partition", "local/baseline", "election/bully"].map(String::from);
+    for name in effort(cheap.into(), common::fast_scenarios()).iter().skip(first).step_by(2) {
         let svg = run(&["trace", name]).success();
         assert!(shown_period(&svg).is_none_or(|(from, until)| from < until), "{name}: {:?}", svg.lines().nth(2));
         if arrow_count(&svg) == 0 {
@@ -48,21 +49,23 @@ fn no_default_diagram_is_empty_or_reversed_in_odd_scenarios() {
 
 #[test]
 fn a_steady_run_shows_its_first_operations_in_the_report_too() {
-    let svg = run(&["trace", "raft/steady"]).success();
+    let shorter = effort(&["--set", "duration=3s"][..], &[]);
+    let svg = run(&[&["trace", "raft/steady"], shorter].concat()).success();
     let (from, until) = shown_period(&svg).unwrap();
     assert!((1.0..1.02).contains(&from) && from < until && until < 1.2, "{from} to {until}");
     assert!(arrow_count(&svg) >= 60 && svg.contains("around the first operations"), "{svg}");
     let folder = TestFolder::new();
-    folder.run(&["report", "raft/steady", "--seed", "1", "--seeds", "1", "--out", "report.html"]);
+    folder.run(&[&["report", "raft/steady", "--seed", "1", "--seeds", "1", "--out", "report.html"], shorter].concat());
     assert!(folder.read("report.html").contains(&svg));
 }
 
 #[test]
 fn diagrams_of_many_nodes_have_a_limit() {
-    let trace = |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", "nodes=12000"], flags].concat());
+    let nodes = effort(310, 12000);
+    let trace = |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", &format!("nodes={nodes}")], flags].concat());
     let (svg, page) = (trace(&[]).success(), trace(&["--to", "html"]).success());
     for text in [&svg, &page] {
-        assert_contains(text, &["at most 300 nodes, so it shows 300 of 12000", "--nodes"]);
+        assert_contains(text, &[&format!("at most 300 nodes, so it shows 300 of {nodes}"), "--nodes"]);
     }
     assert!(svg.len() < 400_000 && arrow_count(&svg) >= 30, "{} bytes, {} arrows", svg.len(), arrow_count(&svg));
     assert!(!trace(&["--nodes", "0..300"]).success().contains("at most 300 nodes"));
@@ -70,8 +73,10 @@ fn diagrams_of_many_nodes_have_a_limit() {
 
 #[test]
 fn logs_for_shiviz_have_a_limit() {
-    let trace = |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", "nodes=300", "--to", "shiviz"], flags].concat());
-    check(&trace(&[]), 2, &["at most 128 nodes, not 300", "--nodes"]);
+    let nodes = effort(130, 300);
+    let trace =
+        |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", &format!("nodes={nodes}"), "--to", "shiviz"], flags].concat());
+    check(&trace(&[]), 2, &[&format!("at most 128 nodes, not {nodes}"), "--nodes"]);
     check(&trace(&["--nodes", "0..129"]), 2, &["at most 128 nodes, not 129"]);
     let selected = trace(&["--nodes", "0..20"]);
     check(&selected, 0, &["only the selected nodes"]);
@@ -104,22 +109,24 @@ fn the_story_says_that_a_removed_element_came_back() {
     "#;
     let folder = TestFolder::with("returns.toml", scenario);
     // The first merge after the removal shows the mistake, and the seed decides at which replica it happens.
-    let stories = ["1", "2", "3", "4", "5", "6"].map(|seed| {
+    let tell = |seed| {
         let (story, svg) = shrink(&folder, &["returns.toml", "--seed", seed, "--runs", "1"]);
         assert_contains(&story, &["now has {7}.", "now has {}."]);
         assert_contains(&svg, &[">{7}<", ">{}<"]);
         story
-    });
+    };
+    let stories: Vec<String> = sample(1, ["1", "2", "3", "4", "5", "6"]).into_iter().map(tell).collect();
     let endings = ["n1 now has {7}: element 7 came back.", "Element 7, which n1 removed, survives at n0."];
     assert!(stories.iter().all(|story| endings.iter().any(|ending| story.contains(ending))), "{stories:#?}");
-    assert_contains(&stories.concat(), &endings);
+    let seen_count = endings.iter().filter(|ending| stories.concat().contains(**ending)).count();
+    assert!(seen_count >= effort(1, endings.len()), "{stories:#?}");
 }
 
 #[test]
 fn a_missed_bound_is_explained_in_a_sentence() {
     let duel = ["course/duel", "--set", "protocol.paxos.backoff-max=10ms"];
     let sentence = "there are no keys whose chosen value is known to a live node";
-    let (story, svg) = shrink(&TestFolder::new(), &[&duel[..], &["--runs", "20"]].concat());
+    let (story, svg) = shrink(&TestFolder::new(), &[&duel[..], &["--runs", effort("2", "20")]].concat());
     assert_contains(&story, &[sentence, "expected paxos.decided == 1"]);
     assert_contains(&svg, &[sentence]);
     let svg = run(&[&["trace"], &duel[..], &["--until", "1650ms"]].concat()).success();
@@ -136,7 +143,7 @@ fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
     // Names of types, fields, hashes, unfilled placeholders and letters for states.
     let debug_text = Regex::new(r"[a-z][A-Z]|[A-Z]\w*(\(| \{)|[a-z]_[a-z]|\d{12}|hash|[ (]…[ .,;)]|^[A-T]$").unwrap();
     let svg_text = Regex::new(r">([^<>]+)</(text|title)>").unwrap();
-    for (protocol, variant, words) in [
+    let cases = [
         ("gossip", "wall-clock", "now has {0: "),
         ("flooding-broadcast", "no-resend", "broadcast "),
         ("event-log", "actor-id-reuse", "now has balance "),
@@ -154,9 +161,18 @@ fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
         ("causal-broadcast", "causal-no-wait", "now has deliveries {n"),
         ("ricart-agrawala", "answers-always", "After reply (number "),
         ("coordination-pattern", "ack-early", "learned that [n"),
-    ] {
+    ];
+    for (protocol, variant, words) in sample(1, cases) {
         let run = quorate_protocols::FAMILIES.iter().find_map(|family| family.planted_run(protocol, variant)).unwrap();
-        let args = [run.scenario, "--set", &format!("variant={variant}"), "--seed", &run.seed.to_string(), "--runs", "100"];
+        let args = [
+            run.scenario,
+            "--set",
+            &format!("variant={variant}"),
+            "--seed",
+            &run.seed.to_string(),
+            "--runs",
+            effort("10", "100"),
+        ];
         let (story, svg) = shrink(&TestFolder::new(), &args);
         assert!(story.contains(words) && !debug_text.is_match(&story), "{protocol}: {story}");
         for text in svg_text.captures_iter(&svg) {

@@ -3,7 +3,7 @@
 
 #![cfg(unix)]
 
-use crate::common::{Output, TestFolder, assert_contains, capture, words};
+use crate::common::{Output, TestFolder, assert_contains, capture, effort, sample, words};
 use regex_lite::Regex;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -56,11 +56,13 @@ impl TestFolder {
     /// Runs the commands in `text`, which reports a failure, and then the commands that those print. Returns all of them.
     #[track_caller]
     fn follow_failure(&self, text: &str) -> BTreeSet<String> {
+        let runs = effort(3, 30);
         let all = commands(text);
         let mut followed = all.clone();
         for command in &all {
             let is_shrink = command.starts_with("quorate shrink");
-            let line = if is_shrink && !command.contains("--runs") { format!("{command} --runs 30") } else { command.clone() };
+            let line =
+                if is_shrink && !command.contains("--runs") { format!("{command} --runs {runs}") } else { command.clone() };
             let output = self.shell(&line);
             let status = i32::from(command.starts_with("quorate run") || command.starts_with("quorate report"));
             assert_eq!(output.status, status, "{command}\n{}{}", output.stdout, output.stderr);
@@ -88,7 +90,7 @@ fn commands(text: &str) -> BTreeSet<String> {
 
 #[test]
 fn the_commands_for_every_form_of_expectation_show_the_failure() {
-    for (expectation, fails_in_one_run) in FAILING {
+    for (expectation, fails_in_one_run) in sample(1, FAILING) {
         let folder = TestFolder::with("my file.toml", format!("{SCENARIO}\n[expect]\n{expectation}\n"));
         let scenario = r#"'my file.toml' --seeds 20 --set 'network.latency={ uniform = ["1ms", "9ms"] }'"#;
         let printed = [
@@ -106,7 +108,7 @@ fn the_commands_for_every_form_of_expectation_show_the_failure() {
             "lossy.toml",
             folder.run(&["show", "my file.toml", "--set", "network.latency={uniform=['1ms','9ms']}"]).stdout,
         );
-        for subject in [scenario, "result"] {
+        for subject in sample(1, [scenario, "result"]) {
             let page = commands(&folder.printed_by(&format!("quorate report {subject} --out page.html"), &["page.html"]));
             let failing: Vec<String> =
                 page.into_iter().filter(|command| fails_in_one_run || command.contains("--seeds")).collect();
@@ -118,7 +120,7 @@ fn the_commands_for_every_form_of_expectation_show_the_failure() {
 #[test]
 fn the_commands_for_built_in_scenarios_variants_and_odd_names_show_the_failure() {
     let folder = TestFolder::with("-a.toml", format!("{SCENARIO}\n[expect]\nsoon = 'convergence.time <= 1ms'\n"));
-    for line in [
+    let lines = [
         "quorate run course/committee --set parameters.crashes=2",
         "quorate run course/booking --set variant=local-read",
         "quorate check paxos/swarm --set variant=acceptor-amnesia --seeds 5",
@@ -129,7 +131,8 @@ fn the_commands_for_built_in_scenarios_variants_and_odd_names_show_the_failure()
         "quorate run paxos/swarm --set variant=acceptor-amnesia --seed 1 | tail -3",
         #[cfg(feature = "parquet")]
         "quorate sweep ./-a.toml --vary 'network.latency=1ms,2 * 1ms' --set 'summary=a b' --seeds 2 --out 'my sweep'",
-    ] {
+    ];
+    for line in sample(1, lines) {
         let printed = folder.printed_by(line, &[]);
         assert!(!folder.follow_failure(&printed).is_empty(), "{line}: {printed}");
     }
@@ -138,7 +141,7 @@ fn the_commands_for_built_in_scenarios_variants_and_odd_names_show_the_failure()
 #[test]
 fn the_commands_in_other_messages_work() {
     let folder = TestFolder::new();
-    for line in [
+    let lines = [
         "quorate run gossip/push --seeds 2",
         "quorate new mine --protocol gossip --out 'my file.toml'",
         "quorate list scenarios | tail -1 | sed 's/.*such as//; s/^/ /'",
@@ -148,7 +151,8 @@ fn the_commands_in_other_messages_work() {
         "quorate shrink course/dinner --set nodes=30 --set 'expect.few=messages.total < 1' --runs 0 --out 'a b.toml' >/dev/null",
         #[cfg(feature = "parquet")]
         "quorate sweep gossip/push --vary nodes=5,6 --seeds 2 --shard 1/1 --out 'my sweep'",
-    ] {
+    ];
+    for line in effort(&lines[..2], &lines[..]) {
         let printed = folder.printed_by(line, &[]);
         let commands = commands(&printed);
         assert!(!commands.is_empty(), "{line}: {printed}");

@@ -1,7 +1,7 @@
 //! Tests the ranges of `--vary`, and the numbers that a sweep stores for varied durations, sizes and rates.
 #![cfg(feature = "parquet")]
 
-use crate::common::{TestFolder, assert_contains, check, words};
+use crate::common::{TestFolder, assert_contains, check, sample, words};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
 use quorate_lab::sweep::Axis;
@@ -113,7 +113,8 @@ fn invalid_ranges_are_explained() {
 #[test]
 fn a_range_runs_as_the_list_of_its_values() {
     let folder = TestFolder::with("s.toml", SCENARIO);
-    for command in ["sweep s.toml --seeds 3 --out out", "plot s.toml --seeds 3", "plot s.toml --seeds 3 --kind latency"] {
+    let cases = ["sweep s.toml --seeds 3 --out out", "plot s.toml --seeds 3", "plot s.toml --seeds 3 --kind latency"];
+    for command in sample(1, cases) {
         let run = |vary: &str| {
             folder
                 .run(&[&words(command)[..], &["--vary", vary]].concat())
@@ -128,7 +129,7 @@ fn a_range_runs_as_the_list_of_its_values() {
 #[test]
 fn the_command_says_how_to_write_a_range() {
     let folder = TestFolder::with("s.toml", SCENARIO);
-    for command in ["sweep s.toml --seeds 3 --out out", "plot s.toml"] {
+    for command in sample(1, ["sweep s.toml --seeds 3 --out out", "plot s.toml"]) {
         for (vary, message) in [
             (words("--vary network.loss=0..0.4 step 0.1"), "needs quotes: --vary 'network.loss=0..0.4 step 0.1'"),
             (words("--vary=nodes=2..4 step 1,8..32 log 3"), "needs quotes: --vary 'nodes=2..4 step 1,8..32 log 3'"),

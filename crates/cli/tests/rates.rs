@@ -1,6 +1,6 @@
 //! Tests that `rate(CHECK)` judges the check in every run, also where the protocol does not promise it, in every command.
 
-use crate::common::{TestFolder, assert_contains, check, items, scenario, words};
+use crate::common::{TestFolder, assert_contains, check, items, sample, scenario, words};
 use serde_json::Value;
 
 /// In some runs, the partition cuts n0 off between its vote and the decision. It then guesses wrong, and money is lost, which the
@@ -57,8 +57,8 @@ fn a_table_counts_unpromised_violations_and_reports_no_failure() {
 fn a_rate_counts_checks_that_held_without_a_promise_or_run_only_on_request() {
     let folder = TestFolder::new();
     // Both participants guess wrong in the same way, so no money is lost.
-    for (file, name) in [("commit/heuristic", "money-conserved"), ("commit/cost", "answered"), ("gossip/two-writers", "verified")]
-    {
+    let cases = [("commit/heuristic", "money-conserved"), ("commit/cost", "answered"), ("gossip/two-writers", "verified")];
+    for (file, name) in sample(1, cases) {
         let file = scenario(&format!("{file}.toml"));
         assert_eq!(measure(&folder, &file, &format!("rate({name})"))["measured"], 1.0, "{name}");
         check(&folder.run(&["run", &file, "--seeds", "2", "--set", &format!("expect.always=rate({name}) >= 100%")]), 0, &[]);

@@ -1,6 +1,6 @@
 //! Tests that a number, sentence or picture says what happened, on small scenarios whose right answer can be worked out by hand.
 
-use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, words};
+use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, sample, words};
 use serde_json::Value;
 
 fn scenario(keys: &str) -> TestFolder {
@@ -72,9 +72,11 @@ protocol.services.service.front.call.back = { timeout = "1s", attempts = 1 }
 protocol.services.service.back = { workers = 5, service-time = "100ms" }
 workload.clients = [{ rate = "100/s" }]"#,
     );
+    let shorter = effort("--set duration=6s", "");
     let (queue, below_capacity) = ("--set protocol.services.service.back.queue-limit=3", "--set workload.clients[0].rate=40/s");
-    for (flags, expected) in [("", 1.0), (queue, 1.0), (below_capacity, 0.0), (&format!("{queue} {below_capacity}"), 0.0)] {
-        assert_eq!(metrics(&folder, flags)["ops.overloaded"].as_f64(), Some(expected), "{flags}");
+    let cases = [("", 1.0), (queue, 1.0), (below_capacity, 0.0), (&format!("{queue} {below_capacity}"), 0.0)];
+    for (flags, expected) in sample(2, cases) {
+        assert_eq!(metrics(&folder, &format!("{flags} {shorter}"))["ops.overloaded"].as_f64(), Some(expected), "{flags}");
     }
 }
 
@@ -213,7 +215,8 @@ fn a_sweep_draws_a_rate_beside_its_formula() {
 
 #[test]
 fn a_caption_does_not_put_all_nodes_into_the_critical_section() {
-    let diagram = text(&TestFolder::new(), "trace order/mutex-ricart-agrawala --to svg");
+    let shorter = effort("--set duration=5s", "");
+    let diagram = text(&TestFolder::new(), &format!("trace order/mutex-ricart-agrawala --to svg {shorter}"));
     assert_contains(&diagram, &["in the critical section for up to"]);
 }
 
@@ -282,7 +285,7 @@ network.latency = { uniform = ["1ms", "50ms"] }
 workload.transactions = [{ at = "100ms", from = 4, key = 1, updates = 4, amount = 1000 }]
 expect = { once = "commit.transactions == 1", refused = "ops.refused == 1" }"#,
     );
-    assert_contains(&text(&folder, "run s.toml --seeds 300"), &["HELD"]);
+    assert_contains(&text(&folder, &format!("run s.toml --seeds {}", effort(30, 300))), &["HELD"]);
 }
 
 #[test]

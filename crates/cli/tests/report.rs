@@ -1,6 +1,6 @@
 //! Tests `quorate report`: the HTML page of a scenario, result, sweep or table is self-contained and escapes all user text.
 
-use crate::common::{self, TestFolder, assert_contains, words};
+use crate::common::{self, TestFolder, assert_contains, effort, words};
 use std::fs;
 
 /// Runs `quorate report`, which must exit with `status`, and returns the page. Asserts that the page loads no external resource
@@ -44,17 +44,18 @@ fn the_page_of_a_scenario_shows_the_failing_seed() {
 
 #[test]
 fn a_result_and_its_scenario_give_the_same_page() {
+    let (seeds, last_seed) = effort(("2", 43), ("5", 46));
     let folder = TestFolder::new();
-    let scenario_page = write_page(&folder, 0, &["gossip/push-pull-100", "--seeds", "5"]);
+    let scenario_page = write_page(&folder, 0, &["gossip/push-pull-100", "--seeds", seeds]);
     let parts = [
-        "over 5 seeds, 42 to 46",
+        &format!("over {seeds} seeds, 42 to {last_seed}"),
         "<th>95 % of mean</th>",
         "replicas that hold the update",
         "describe the run with seed 42, the first one.",
     ];
     assert_contains(&scenario_page, &parts);
-    assert_contains(&scenario_page, &["quorate run gossip/push-pull-100 --seed 42 --seeds 5"]);
-    let report = folder.json(&["run", "gossip/push-pull-100", "--seeds", "5", "--out", "r"]);
+    assert_contains(&scenario_page, &[&format!("quorate run gossip/push-pull-100 --seed 42 --seeds {seeds}")]);
+    let report = folder.json(&["run", "gossip/push-pull-100", "--seeds", seeds, "--out", "r"]);
     let result_page = write_page(&folder, 0, &["r"]);
     assert_contains(&result_page, &parts);
     for page in [&scenario_page, &result_page] {
@@ -69,7 +70,7 @@ fn a_result_and_its_scenario_give_the_same_page() {
         text = text.replace(escaped, character);
     }
     folder.write("gossip-push-pull-100.toml", text);
-    let rerun_args = ["run", "gossip-push-pull-100.toml", "--seed", "42", "--seeds", "5", "--format", "json"];
+    let rerun_args = ["run", "gossip-push-pull-100.toml", "--seed", "42", "--seeds", seeds, "--format", "json"];
     assert_contains(&result_page, &[&format!("quorate {}", rerun_args[..6].join(" "))]);
     assert_eq!(folder.run(&rerun_args).json()["digest"], report["digest"]);
 }

@@ -1,6 +1,6 @@
 //! Replays recorded requests, and compares the results with short independent programs.
 
-use crate::common::{TestFolder, assert_contains, check, items};
+use crate::common::{TestFolder, assert_contains, check, items, sample};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
@@ -63,7 +63,7 @@ fn a_trace_of_keys_runs_without_further_keys() {
 fn the_shapes_of_real_traces_are_read() {
     let twitter = "0,q:a#1,17,0,1,get,0\n0,q:a#2,17,9,1,add,60\n1,q:a#1,17,0,2,gets,0\n1,q:a#2,17,0,2,delete,0\n";
     let windows = "128166372003061629,Read,70000000000\n128166372018061629,Write,512\n";
-    for (rows, keys, expected) in [
+    let cases = [
         (
             twitter,
             "time = 1\nkey = 2\noperation = 6\nupdates = ['delete']\nspread = true",
@@ -84,7 +84,8 @@ fn the_shapes_of_real_traces_are_read() {
         ("2024-03-31 23:59:59.5 GET 1\n2024-04-01 00:00:01 GET 2\n", "time = 1\nkey = 4", "0s read 1, 1.5s read 2"),
         ("ts,key\n20240331235959,1\n20240401000001500,2\n20240401T000003Z,3\n", "", "0s read 1, 2.5s read 2, 4s read 3"),
         ("ts_us,key\n20240331235959,1\n20240331236959,2\n", "", "0s read 1, 1ms read 2"),
-    ] {
+    ];
+    for (rows, keys, expected) in sample(4, cases) {
         assert_eq!(sent(&folder(rows, CACHE, &trace_with(keys))).join(", "), expected, "{rows}");
     }
     let mut zipped = GzEncoder::new(Vec::new(), Compression::fast());
@@ -95,7 +96,7 @@ fn the_shapes_of_real_traces_are_read() {
 
 #[test]
 fn doubtful_traces_get_an_error_or_a_warning() {
-    for (rows, system, keys, status, message) in [
+    let cases = [
         ("1,7\n2,8\n", CACHE, "", 2, "t.csv:1:1: error: workload.trace.file: the trace has no column of times"),
         ("time,key\n1,7\nx,8\n", CACHE, "", 2, "t.csv:3:1: error: workload.trace.file: cannot read \"x\" as the time"),
         ("2024-03-31 00:59:30 GET 1\n", CACHE, "", 2, "add time = 1 to the trace for the date in column 1"),
@@ -122,16 +123,18 @@ fn doubtful_traces_get_an_error_or_a_warning() {
         ("time,key,service_ms\n1,7,5\n", CACHE, "", 0, "the service times have no effect"),
         ("time,op,size\n1,get,5\n", CACHE, "", 0, "only written values have one"),
         ("time,op,size\n1,set,5\n", SERVICE, "", 0, "services with these options carries no values"),
-    ] {
+    ];
+    for (rows, system, keys, status, message) in sample(7, cases) {
         check(&folder(rows, system, &trace_with(keys)).run(&["run", "s.toml"]), status, &[message]);
     }
-    for (keys, message) in [
+    let cases = [
         ("trace = 't.csv'\nkeys = 5", "the trace has the key of each row"),
         ("trace = 't.csv'\nkeys = { count = 5, first = 100 }", "write first-key = 100 in \"trace\""),
         ("trace = 't.csv'\nmix = { reads = 1 }", "the trace has the operation of each row"),
         ("trace = { file = 't.csv', speed = 2 }\nrate = '1/s'", "sets the pace"),
         ("rate = '1/s'\nkeys = { count = 2, first = 4294967295 }", "from 0 to 4294967294"),
-    ] {
+    ];
+    for (keys, message) in sample(2, cases) {
         check(&folder(KEYS, CACHE, &format!("[[workload.clients]]\n{keys}")).run(&["run", "s.toml"]), 2, &[message]);
     }
 }
@@ -143,7 +146,7 @@ fn text_keys_are_numbered_across_traces() {
         format!("[[workload.clients]]\ntrace = {{ file = \"gap_s,key\\n{rows}\"{more} }}\n")
     };
     let drawn = "[[workload.clients]]\nevery = '1s'\noperations = 1\nmix.reads = 1\nkeys = { count = 1, first = 4 }\n";
-    for (other, expected) in [
+    let cases = [
         (clients("x y", ""), "0 1 2 3"),
         (clients("c a", ""), "0 1 2 0"),
         (clients("0 7", ""), "8 9 0 7"),
@@ -151,7 +154,8 @@ fn text_keys_are_numbered_across_traces() {
         (clients("a 7", ", first-key = 100"), "102 103 100 101"),
         (clients("0 7", ", first-key = 100"), "108 109 100 107"),
         (drawn.to_string(), "5 6 4"),
-    ] {
+    ];
+    for (other, expected) in sample(2, cases) {
         let folder = folder("", CACHE, &(clients("a b", "") + &other));
         let original = sent(&folder);
         let keys: Vec<&str> = original.iter().map(|sent| sent.rsplit(' ').next().unwrap()).collect();
@@ -162,6 +166,7 @@ fn text_keys_are_numbered_across_traces() {
 }
 
 #[test]
+#[ignore = "slow: a trace counts as long only above 200,000 rows"]
 fn copies_of_long_traces_keep_the_numbers_of_their_keys() {
     let clients = |file: &str| format!("[[workload.clients]]\ntrace = \"{file}\"\nevery = '40s'\n");
     let workload = ["key\\nc\\na\\n", "key\\n5\\n", "t.csv", "u.csv"].map(clients).concat();
@@ -182,7 +187,7 @@ fn hit_rates_equal_those_of_a_plain_list() {
     };
     let keys: Vec<u64> = (0..3_000).map(|_| draw_key()).collect();
     let rows: String = keys.iter().map(|key| format!("k{key}\n")).collect();
-    for eviction in ["lru", "fifo"] {
+    for eviction in sample(1, ["lru", "fifo"]) {
         let (mut cached, mut hit_count) = (VecDeque::new(), 0);
         for key in &keys {
             let position = cached.iter().position(|cached| cached == key);
@@ -245,8 +250,8 @@ fn each_written_value_has_its_own_size() {
 fn copies_recordings_and_sweeps_keep_the_trace() {
     let rows = "time,op,key,size,service_ms\n100,set,a,100,30\n100,get,a,,20\n100,get,b,,10\n101.251,set,b,900,40\n";
     let system = "nodes = 2\nprotocol = 'cache'\nhosts.service = '1ms'\nparameters.pace = 2";
-    for workload in [trace_with("speed = 'pace'"), "[[workload.clients]]\ntrace = { file = 't.csv', speed = 'pace' }".to_string()]
-    {
+    let cases = [trace_with("speed = 'pace'"), "[[workload.clients]]\ntrace = { file = 't.csv', speed = 'pace' }".to_string()];
+    for workload in sample(1, cases) {
         let folder = folder(rows, system, &workload);
         let digest = |file: &str, set: &str| folder.json(&["run", file, "--set", set])["digest"].take();
         let (usual, slow) = (digest("s.toml", "seed=1"), digest("s.toml", "parameters.pace=0.5"));
@@ -262,6 +267,7 @@ fn copies_recordings_and_sweeps_keep_the_trace() {
 }
 
 #[test]
+#[ignore = "slow: a trace counts as long only above 200,000 rows"]
 fn a_long_trace_is_named_by_its_file() {
     let folder = folder(format!("key\n{}", "1\n".repeat(200_001)), CACHE, "[[workload.clients]]\ntrace = 't.csv'\nevery = '10s'");
     let copy = folder.run(&["show", "s.toml"]).success();

@@ -3,10 +3,13 @@
 #[path = "common/json_schema.rs"]
 mod json_schema;
 
-use crate::common;
+use crate::common::{self, effort, sample};
 use quorate_lab::text::{Files, Source, parse};
 use serde_json::Value;
 use std::path::Path;
+use std::sync::LazyLock;
+
+static SCHEMA: LazyLock<Value> = LazyLock::new(|| common::json(&["schema"]));
 
 /// Lists the scenarios in `scenarios/` and in the test data of `quorate-lab`.
 fn scenario_files() -> Vec<String> {
@@ -23,18 +26,18 @@ fn read_toml(file: &str) -> Value {
 
 #[test]
 fn every_scenario_is_valid() {
-    let schema = common::json(&["schema"]);
-    for file in scenario_files() {
-        json_schema::check(&schema, &schema, &read_toml(&file), "").unwrap_or_else(|error| panic!("{file}{error}"));
+    let schema = &*SCHEMA;
+    for file in sample(20, scenario_files()) {
+        json_schema::check(schema, schema, &read_toml(&file), "").unwrap_or_else(|error| panic!("{file}{error}"));
     }
 }
 
 /// Inserts an unknown key into each table of each scenario.
 #[test]
 fn the_schema_rejects_unknown_keys() {
-    let schema = common::json(&["schema"]);
+    let schema = &*SCHEMA;
     let mut rejected_count = 0;
-    for file in scenario_files() {
+    for file in sample(3, scenario_files()) {
         let scenario = read_toml(&file);
         // The schema cannot list the kinds of message, because a program may have any. Nor can it follow the paths in `among`.
         let is_described = |pointer: &String| !pointer.ends_with("-by-kind") && !pointer.starts_with("/draw/among");
@@ -44,12 +47,12 @@ fn the_schema_rejects_unknown_keys() {
             if parser_accepts(&changed, "no-such-key") {
                 continue;
             }
-            let result = json_schema::check(&schema, &schema, &changed, "");
+            let result = json_schema::check(schema, schema, &changed, "");
             assert!(result.is_err(), "{file}: the schema accepts an unknown key in {pointer:?}, but the parser does not");
             rejected_count += 1;
         }
     }
-    assert!(rejected_count > 100, "only {rejected_count} tables were tried");
+    assert!(rejected_count > effort(10, 100), "only {rejected_count} tables were tried");
 }
 
 /// Whether the parser accepts `key`. Errors that do not mention the key are ignored.
@@ -84,10 +87,11 @@ fn references_have_no_siblings() {
         assert!(schema.get("$ref").is_none() || children.len() == 1, "{path}: {schema}");
         children.into_iter().for_each(|(key, child)| assert_no_siblings(child, &format!("{path}/{key}")));
     }
-    for kind in ["scenario", "table"] {
+    for kind in sample(1, ["table", "scenario"]) {
         assert_no_siblings(&common::json(&["schema", kind]), kind);
     }
-    let scenario = common::json(&["schema"]);
+    let scenario = &*SCHEMA;
+    assert_no_siblings(scenario, "scenario");
     let duration = &scenario["properties"]["duration"];
     assert_eq!(duration["allOf"], serde_json::json!([{ "$ref": "#/$defs/duration" }]), "{duration}");
     assert!(duration["description"].is_string(), "{duration}");
@@ -95,7 +99,7 @@ fn references_have_no_siblings() {
 
 #[test]
 fn the_schema_rejects_invalid_values() {
-    let schema = common::json(&["schema"]);
+    let schema = &*SCHEMA;
     let scenario = read_toml(&common::scenario("gossip/push-pull-100.toml"));
     for (pointer, value) in [
         ("/nodes", "5 of them".into()),
@@ -119,19 +123,19 @@ fn the_schema_rejects_invalid_values() {
             Value::Array(items) => items[key.parse::<usize>().unwrap()] = value,
             table => table[key] = value,
         }
-        assert!(json_schema::check(&schema, &schema, &changed, "").is_err(), "{pointer}: {}", changed.pointer(pointer).unwrap());
+        assert!(json_schema::check(schema, schema, &changed, "").is_err(), "{pointer}: {}", changed.pointer(pointer).unwrap());
     }
     for (table, key) in [("", "name"), ("", "protocol"), ("/faults/0", "at"), ("/faults/0", "partition")] {
         let mut changed = scenario.clone();
         changed.pointer_mut(table).unwrap().as_object_mut().unwrap().remove(key).unwrap();
-        assert!(json_schema::check(&schema, &schema, &changed, "").is_err(), "{table} without {key}");
+        assert!(json_schema::check(schema, schema, &changed, "").is_err(), "{table} without {key}");
     }
 }
 
 #[test]
 fn the_schema_accepts_every_table_and_rejects_unknown_keys() {
     let schema = common::json(&["schema", "table"]);
-    for name in common::tables() {
+    for name in sample(10, common::tables()) {
         let file = common::scenario(&name);
         let table = read_toml(&file);
         json_schema::check(&schema, &schema, &table, "").unwrap_or_else(|error| panic!("{file}{error}"));

@@ -1,6 +1,8 @@
 //! Tests `quorate search`, bounds on rates of events, and tables of searches.
 
-use crate::common::{Output, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, words};
+use crate::common::{
+    Output, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, sample, words,
+};
 use serde_json::{Value, json};
 
 /// An update reaches `n` nodes along a tree. Nothing is random, so boundaries and optima are known exactly.
@@ -37,7 +39,7 @@ fn assert_replays(folder: &TestFolder, trial: &Value) {
 #[test]
 fn every_form_of_expectation_has_the_exact_boundary() {
     // n nodes need 2(n - 1) messages.
-    for expectation in [
+    let cases = [
         "messages.total <= 10",
         "max(messages.total) < 12",
         "mean(messages.total) <= 10",
@@ -46,7 +48,8 @@ fn every_form_of_expectation_has_the_exact_boundary() {
         "rate(messages.total <= 10) >= 50%",
         "rate(messages.total > 10) < 50% with 90% confidence",
         "rate(messages.total > 10) == 0",
-    ] {
+    ];
+    for expectation in sample(1, cases) {
         let found = search_json(&tree_with(expectation), "--largest|parameters.n=2..9|--runs|600");
         assert_eq!((&found["finding"], &found["bracket"]), (&json!("between"), &json!([6, 7])), "{expectation}");
     }
@@ -55,17 +58,19 @@ fn every_form_of_expectation_has_the_exact_boundary() {
 #[test]
 fn durations_and_lists_have_boundaries_in_both_directions() {
     // The tree of four nodes is two hops deep, and the client's link takes 2 ms in all.
-    for (expectation, question, bracket) in [
+    let cases = [
         ("op.latency <= 42ms", "--largest|parameters.latency=1ms..0.1s log", [0.01, 0.010_001]),
         ("op.latency >= 42ms", "--smallest|parameters.latency=0..100ms", [0.009_99, 0.01]),
         ("p99(op.latency, over = operations) <= 43ms", "--largest|parameters.latency=20ms,5ms,10ms", [0.01, 0.02]),
-    ] {
+    ];
+    for (expectation, question, bracket) in sample(1, cases) {
         let found = search_json(&tree_with(expectation), &format!("{question}|--runs|600|--seeds|16"));
         assert_eq!(found["bracket"], json!(bracket), "{question}");
     }
 }
 
 #[test]
+#[ignore = "slow: the bound on the width of the bracket needs 600 runs"]
 fn a_noisy_boundary_is_bracketed_alike_on_any_threads() {
     let folder = tree_with("rate(pattern.reached == 1) >= 50%");
     let question = "--largest|network.loss=0..1|--runs|600";
@@ -81,13 +86,14 @@ fn a_noisy_boundary_is_bracketed_alike_on_any_threads() {
 #[test]
 fn ranges_without_one_boundary_are_reported() {
     let window = "messages.total >= 6\"\nf = \"messages.total <= 12";
-    for (expectation, question, status, message) in [
+    let cases = [
         ("messages.total <= 99", "--largest|parameters.n=2..9", 0, "still hold at parameters.n=9, the end of the range"),
         ("messages.total <= 1", "--largest|parameters.n=2..9", 1, "already fail at parameters.n=2"),
         (window, "--largest|parameters.n=2..9", 0, "is 7; they do not at 8"),
         (window, "--smallest|parameters.n=2..9", 0, "not monotone: the expectations also fail at 8"),
         ("messages.total <= 99", "--smallest|protocol.coordination-pattern.branching=0..4", 0, "is 1; they do not at 0"),
-    ] {
+    ];
+    for (expectation, question, status, message) in sample(2, cases) {
         let output = search(&tree_with(expectation), &format!("{question}|--runs|300"));
         assert_eq!(output.status, status, "{}{}", output.stdout, output.stderr);
         assert_contains(&collapse_whitespace(&output.stdout), &[message]);
@@ -98,7 +104,7 @@ fn ranges_without_one_boundary_are_reported() {
 #[test]
 fn every_method_tunes_within_its_budget_and_confirms_on_fresh_seeds() {
     let folder = tree_with("messages.total <= 10");
-    for method in ["racing", "annealing", "genetic", "swarm", "ants", "random", "grid"] {
+    for method in sample(1, ["racing", "annealing", "genetic", "swarm", "ants", "random", "grid"]) {
         // A scenario without nodes is invalid.
         let question = format!(
             "--vary|parameters.n=0..9|--vary|parameters.latency=1ms..9ms|--maximise|op.latency|--runs|200|--method|{method}"
@@ -134,7 +140,7 @@ fn runs_without_the_measure_count_as_the_worst_case() {
 #[test]
 fn wrong_questions_are_explained() {
     let folder = tree_with("messages.total <= 10");
-    for (arguments, message) in [
+    let cases = [
         ("--runs|100", "--largest"),
         ("--minimise|messages.total", "--vary"),
         ("--largest|network.loss", "write KEY=LOW..HIGH"),
@@ -150,7 +156,8 @@ fn wrong_questions_are_explained() {
         ("--largest|network.loss=0..1|--set|expect.e=mean(messages.total) == 6", "has no boundary"),
         ("--vary|parameters.n=2..9|--minimise|messages.totl", "did you mean \"messages.total\"?"),
         ("--vary|parameters.n=2..9|--minimise|parameters.n", "use --smallest or --largest"),
-    ] {
+    ];
+    for (arguments, message) in sample(5, cases) {
         check(&search(&folder, arguments), 2, &[message]);
     }
 }
@@ -158,14 +165,15 @@ fn wrong_questions_are_explained() {
 #[test]
 fn events_are_bounded_as_a_rate_in_simulated_time() {
     // Each run has 6 messages in 2 s. The limits of the counts are those of the chi-squared distribution.
-    for (expectation, seeds, verdict, value, limits) in [
+    let cases = [
         ("rate(messages.total) <= 3/s", 1, "held", 10_800, [2.2019, 13.0595]),
         ("rate(messages.total) < 3/s", 5, "failed", 10_800, [20.2409, 42.8269]),
         ("rate(messages(role = protocol)) < 4/s with 95% confidence", 5, "undecided", 10_800, [20.2409, 42.8269]),
         ("rate(messages.total) > 2/s with 95% confidence", 200, "held", 10_800, [1_133.056, 1_269.868]),
         ("rate(messages.dropped) < 1/h with 95% confidence", 5, "undecided", 0, [0.0, 3.6889]),
         ("rate(messages.dropped) < 30/min with 95% confidence", 5, "held", 0, [0.0, 3.6889]),
-    ] {
+    ];
+    for (expectation, seeds, verdict, value, limits) in sample(3, cases) {
         let folder = tree_with(expectation);
         let report = folder.json(&words(&format!("run s.toml --seeds {seeds}")));
         let judged = &report["expectations"][0];

@@ -1,6 +1,8 @@
 //! Tests the museum of servers without any server. `scripts/check-servers QUORATE museum` runs its entries.
 
-use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, file_names, items, json, root, run, words};
+use crate::common::{
+    TestFolder, assert_contains, assert_fits_80_columns, check, file_names, items, json, root, run, sample, words,
+};
 use serde_json::Value;
 use std::fs;
 
@@ -14,7 +16,7 @@ fn every_entry_is_valid_and_in_the_manual() {
     let (names, entries) = (file_names(&root().join("examples/museum")), json(&["list", "servers", "--format", "json"]));
     assert_eq!(items(&entries).len(), names.len(), "every folder needs a scenario.toml");
     assert_eq!(manual.matches(" [Source](").count(), names.len(), "run scripts/museum-page");
-    for (name, entry) in names.iter().zip(items(&entries)) {
+    for (name, entry) in sample(2, names.iter().zip(items(&entries))) {
         let (argument, control) = (format!("servers/{name}"), texts(&entry["control"]));
         assert!(manual.contains(&format!("\n| [`{name}`](")), "{name}: run scripts/museum-page");
         let small = format!("{argument}/small");
@@ -108,7 +110,7 @@ done
         let folder = with_stand_in();
         // The stand-in forgets everything in a crash, also in the control.
         let after_crashes = "--set workload.clients[0].at=4.1s --set workload.clients[0].until=4.4s";
-        for (flags, control) in [("", "2 false alarms in 2 seeds"), (after_crashes, "0 false alarms in 2 seeds")] {
+        for (flags, control) in sample(1, [("", "2 false alarms in 2 seeds"), (after_crashes, "0 false alarms in 2 seeds")]) {
             let output = run_in(&folder, &format!("table {ENTRY} --seeds 2 {flags}"));
             check(&output, 0, &[]);
             assert_contains(&collapse_whitespace(&output.stdout), &["found in seed 1, after 1 seed and", control]);

@@ -1,6 +1,6 @@
 //! Tests that options and parameters survive the choice of a protocol and the copies that `show` prints, or else cause a warning.
 
-use crate::common::{self, TestFolder, assert_contains, check, root, scenario, scenarios, words};
+use crate::common::{self, TestFolder, assert_contains, check, effort, root, sample, scenario, scenarios, words};
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Override, Source, parse, required_files};
 use serde_json::json;
@@ -18,7 +18,7 @@ fn choosing_a_protocol_keeps_its_options() {
     folder.write("raft.toml", TWO_PROTOCOLS.replace("[protocol.raft]", "[protocol]\nuse = \"raft\"\n[protocol.raft]"));
     folder.write("name.toml", "schema = 1\nname = \"name\"\nduration = \"1s\"\nnodes = 4\nprotocol = \"pbft\"\n");
     folder.write("copy.toml", folder.run(&["show", "raft.toml"]).success());
-    for (arguments, option, value) in [
+    let cases = [
         ("two.toml --set protocol=pbft", "/pbft/batch", json!(7)),
         ("two.toml --set protocol=raft", "/raft/election-min", json!("100ms")),
         ("raft.toml", "/raft/election-min", json!("100ms")),
@@ -28,7 +28,8 @@ fn choosing_a_protocol_keeps_its_options() {
         ("two.toml --set protocol=pbft --set protocol.pbft.batch=9", "/pbft/view-timeout", json!("2s")),
         ("name.toml --set protocol.pbft.batch=9", "/pbft/batch", json!(9)),
         ("byzantine/wan --set protocol=pbft", "/pbft/view-timeout", json!("5s")),
-    ] {
+    ];
+    for (arguments, option, value) in sample(3, cases) {
         let output = folder.run(&words(&format!("show {arguments} --format json")));
         assert_eq!((output.json()["protocol"].pointer(option), output.stderr.as_str()), (Some(&value), ""), "{arguments}");
     }
@@ -64,7 +65,7 @@ fn a_sweep_over_protocols_keeps_their_options() {
     let settings = "--set protocol.pbft.status-every=50ms --set parameters.wait=120ms";
     sweep(&format!("--vary protocol=raft,pbft {settings}"), "both").success();
     let merged = folder.json(&["merge", "both"]);
-    for (point, protocol) in ["raft", "pbft"].into_iter().enumerate() {
+    for (point, protocol) in sample(1, ["raft", "pbft"].into_iter().enumerate()) {
         let messages = |settings: &str| {
             folder.json(&words(&format!("run two.toml --seeds 2 --set protocol={protocol} {settings}")))["expectations"].clone()
         };
@@ -96,8 +97,9 @@ fn parse_plan(folder: &Path, text: &str, sets: &[String]) -> Option<Plan> {
 fn a_shown_copy_follows_overrides_like_the_original() {
     let data = ["everything", "faults", "nemesis", "parameters", "schedule", "world"];
     let data = data.map(|name| root().join(format!("crates/lab/tests/data/{name}.toml")).to_str().unwrap().to_string());
+    let all = scenarios().into_iter().map(|name| scenario(&name)).chain(data.clone());
     let mut changed_parameters = 0;
-    for file in scenarios().iter().map(|name| scenario(name)).chain(data) {
+    for file in effort(data[3..4].to_vec(), all.collect()) {
         let (folder, original) = (Path::new(&file).parent().unwrap(), fs::read_to_string(&file).unwrap());
         let (plan, copy) = (parse_plan(folder, &original, &[]).unwrap(), common::shown(&file));
         let written = plan.to_json();
@@ -114,7 +116,7 @@ fn a_shown_copy_follows_overrides_like_the_original() {
             assert!(parse_plan(Path::new("/nowhere"), &copy, &sets) == expected, "{file} with {sets:?}:\n{copy}");
         }
     }
-    assert!(changed_parameters > 50, "{changed_parameters}");
+    assert!(changed_parameters > effort(0, 50), "{changed_parameters}");
 }
 
 #[test]
@@ -136,7 +138,7 @@ fn show_keeps_expressions_and_fills_in_defaults() {
 fn show_source_keeps_the_comments_and_finds_included_files_from_any_folder() {
     let folder = TestFolder::new();
     let mut with_files = 0;
-    for name in scenarios() {
+    for name in effort(vec!["gossip/push.toml".to_string(), "world/regions.toml".to_string()], scenarios()) {
         let (original, copy) = (fs::read_to_string(scenario(&name)).unwrap(), folder.run(&["show", &name, "--source"]).success());
         assert_eq!(copy, original.replace("= \"../data/", "= \"built-in:data/"), "{name}");
         if copy != original {

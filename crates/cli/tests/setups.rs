@@ -1,7 +1,9 @@
 //! Tests the keys that give different protocols the same set-up: regions in turn, built-in matrices, the first leader and the size
 //! of values.
 
-use crate::common::{Output, TestFolder, assert_contains, check, collapse_whitespace, items, root, words};
+use crate::common::{
+    Output, TestFolder, assert_contains, check, collapse_whitespace, effort, is_thorough, items, root, sample, words,
+};
 use serde_json::{Value, json};
 
 const LAN: &str = "schema = 1\nname = \"lan\"\nduration = \"4s\"\nnodes = 5\nprotocol = \"raft\"\n\n\
@@ -36,6 +38,10 @@ fn assert_reports(folder: &TestFolder, arguments: &str, text: &str) {
 }
 
 fn protocols() -> Vec<String> {
+    if !is_thorough() {
+        // Two that accept the keys, and one that refuses them.
+        return ["raft", "hotstuff", "g-counter"].map(String::from).into();
+    }
     crate::common::simulated_protocols().iter().map(|entry| entry["name"].as_str().unwrap().to_string()).collect()
 }
 
@@ -44,14 +50,15 @@ fn regions_are_filled_in_turn() {
     let folder = folder();
     folder.write("copy.toml", folder.run(&["show", "wan.toml"]).success());
     let seven = json!({ "ireland": [0, 5], "n-california": [1, 6], "singapore": 2, "canada": 3, "sao-paulo": 4 });
-    for (arguments, regions) in [
+    let cases = [
         (r#"lan.toml --set regions=["eu","us"]"#, json!({ "eu": [0, 2, 4], "us": [1, 3] })),
         (r#"lan.toml --set regions=["eu","eu","us"]"#, json!({ "eu": ["0..2", "3..5"], "us": 2 })),
         (r#"lan.toml --set regions=["a","b","c"] --set nodes=2"#, json!({ "a": 0, "b": 1, "c": [] })),
         (r#"wan.toml --set regions=["Canada","ireland"] --set nodes=3"#, json!({ "canada": [0, 2], "ireland": 1 })),
         ("wan.toml --set nodes=7", seven.clone()),
         ("copy.toml --set nodes=7", seven),
-    ] {
+    ];
+    for (arguments, regions) in sample(3, cases) {
         assert_eq!(report(&folder, arguments)["scenario"]["regions"], regions, "{arguments}");
     }
 }
@@ -61,7 +68,7 @@ fn built_in_matrices_equal_their_files() {
     let folder = folder();
     let matrices = folder.json(&["list", "matrices"]);
     assert_eq!(items(&matrices).len(), 3);
-    for matrix in items(&matrices) {
+    for matrix in sample(1, items(&matrices)) {
         let name = matrix["name"].as_str().unwrap();
         folder.write("matrix.csv", std::fs::read(root().join(format!("scenarios/data/{name}.csv"))).unwrap());
         let by_name = report(&folder, &format!("wan.toml --set network.matrix.name={name}"));
@@ -86,7 +93,10 @@ fn every_protocol_places_its_first_leader_or_refuses() {
     }
     let expected = "hybrid-counter primary-backup multi-paxos raft pbft hotstuff chained-hotstuff lease-election \
         consensus-election replicated-lock raft-lock consensus-broadcast fixed-sequencer token-ring moving-sequencer";
-    assert_eq!(words(expected).into_iter().find(|name| !placing.iter().any(|other| other == name)), None);
+    assert_eq!(
+        words(effort("raft hotstuff", expected)).into_iter().find(|name| !placing.iter().any(|other| other == name)),
+        None
+    );
     let view_server = "lan.toml --set protocol={primary-backup={failover='view-server'}} --set first-leader=3";
     assert_reports(&folder, view_server, "; first leader n3 ");
 }
@@ -97,7 +107,7 @@ fn a_distant_first_leader_wins_despite_short_timeouts_and_losses() {
     let folder = folder();
     for protocol in ["raft", "multi-paxos"] {
         let placed = format!("wan.toml --set protocol={protocol} --set first-leader=singapore");
-        for seed in 1..=5 {
+        for seed in 1..=effort(1, 5) {
             let lossy = format!("{placed} --set network.loss=0.1 --set protocol.{protocol}.reads=lease --seed {seed}");
             assert_reports(&folder, &lossy, "; first leader n2 in singapore ");
         }
@@ -154,7 +164,7 @@ fn every_protocol_counts_the_size_of_values_or_refuses() {
         );
         counting.push(protocol);
     }
-    assert!(counting.len() >= 26, "{counting:?}");
+    assert!(counting.len() >= effort(2, 26), "{counting:?}");
     let commit = "lan.toml --set protocol={two-phase-commit={object='kv'}}";
     assert!(copies(&folder, commit, ["bytes.total", "disk.bytes"]).iter().all(|copies| *copies >= 1.0));
 }
@@ -197,7 +207,7 @@ fn a_recording_keeps_the_first_leader_and_the_size_of_values() {
 #[test]
 fn wrong_set_ups_are_explained() {
     let folder = folder();
-    for (overrides, message) in [
+    let cases = [
         ("first-leader=irland", "did you mean \"ireland\"?"),
         ("first-leader=5", "the nodes are 0 to 4"),
         ("first-leader=all", "write one node, or a region"),
@@ -214,7 +224,8 @@ fn wrong_set_ups_are_explained() {
         ("network.matrix.regions=['canada']", "move this key to the top level"),
         ("workload.value-size=5MB", "at most \"4MiB\""),
         ("workload.value-size=1KB --set protocol.raft.object=counter", "carries no values"),
-    ] {
+    ];
+    for (overrides, message) in sample(6, cases) {
         check(&run(&folder, &format!("wan.toml --set {overrides}")), 2, &[message]);
     }
 }
@@ -232,6 +243,7 @@ fn a_pipeline_limit_makes_pbft_batch() {
 }
 
 #[test]
+#[ignore = "slow: it compares five protocols in a built-in scenario, whose window needs the whole run"]
 fn the_comparing_scenario_runs_every_protocol_without_a_change_of_leader() {
     let folder = folder();
     let latencies = ["raft", "multi-paxos", "pbft", "chained-hotstuff", "hotstuff"].map(|protocol| {

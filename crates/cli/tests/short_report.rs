@@ -1,6 +1,6 @@
 //! Tests what the short report shows: failed operations, harm, and a row for each part.
 
-use crate::common::{Output, TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, items, words};
+use crate::common::{Output, TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, items, sample, words};
 use serde_json::Value;
 
 /// The database is down, so each operation makes three attempts on it. `search` is never reached.
@@ -76,7 +76,7 @@ fn failed_operations_appear_over_many_seeds() {
 
 #[test]
 fn the_worst_service_comes_first() {
-    for flags in ["", "--seeds 2"] {
+    for flags in sample(1, ["", "--seeds 2"]) {
         let scenario = SHOP.replace("crash =", "for = \"2s\", pause =");
         let report = json(&scenario, flags);
         assert_eq!(part_names(&report), ["db", "api", "auth", "search"]);
@@ -110,7 +110,7 @@ fn a_metric_of_only_one_service_names_it() {
 fn many_parts_fit_the_screen() {
     let services: String = (0..40).map(|index| format!("api.call.s{index} = {{}}\ns{index} = {{}}\n")).collect();
     let scenario = format!("{SHOP}{services}");
-    for flags in ["", "--seeds 2"] {
+    for flags in sample(1, ["", "--seeds 2"]) {
         assert_contains(&summary(&scenario, flags), &[" db 1 ", "more, none of them worse"]);
         assert_contains(&run(&scenario, &format!("{flags} --full")).stdout, &["\n  s39 "]);
     }
@@ -119,9 +119,9 @@ fn many_parts_fit_the_screen() {
 #[test]
 fn services_are_measured_within_the_window() {
     // With a limit of operations, the run itself decides when the window ends.
-    for flags in
-        ["", "--set workload.clients[0].operations=600", "--set workload.clients[0].operations=600 --set window.cool-down=1s"]
-    {
+    let cases =
+        ["", "--set workload.clients[0].operations=600", "--set workload.clients[0].operations=600 --set window.cool-down=1s"];
+    for flags in sample(1, cases) {
         let report = json(PAUSE, flags);
         check_metric(&report, "service.window_wait", 0.0, 0.0);
         check_metric(&report, "service.window_goodput", 100.0, 1.5);
@@ -165,7 +165,7 @@ network.matrix.name = "ec2-2021-02-13"
 faults = [{ at = "1ms", partition = { isolate = [1] } }]
 workload.clients = [{ count = 3, at = "2s", until = "3s", every = "50ms", timeout = "900ms", mix = { updates = 1 } }]
 "#;
-    for flags in ["", "--seeds 2", "--set window.warm-up=200ms"] {
+    for flags in sample(1, ["", "--seeds 2", "--set window.warm-up=200ms"]) {
         assert_contains(&summary(scenario, flags), &["By region", "operations canada 1 "]);
         assert_eq!(part_names(&json(scenario, flags)).len(), 3);
     }

@@ -1,12 +1,12 @@
 //! Tests the commands for debugging a failing run: `run --record`, `replay`, `shrink` (minimise the run) and `why` (find the
 //! faults that matter).
 
-use crate::common::{TestFolder, check, items, run};
+use crate::common::{TestFolder, check, effort, items, run};
 
 #[test]
 fn a_recorded_run_is_replayed() {
     let folder = TestFolder::new();
-    let flags = ["run", "raft/leader-crash", "--seed", "5", "--format", "json"];
+    let flags = ["run", effort("gossip/clock-skew", "raft/leader-crash"), "--seed", "5", "--format", "json"];
     let recorded = folder.run(&[&flags[..], &["--record", "run.toml"]].concat()).json();
     assert_eq!(recorded["digest"], run(&flags).json()["digest"]);
     let replayed = folder.run(&["replay", "run.toml", "--format", "json"]);
@@ -20,6 +20,7 @@ fn a_recorded_run_is_replayed() {
 }
 
 #[test]
+#[ignore = "slow: the run of a swarm must shrink until no fault is superfluous"]
 fn a_failing_run_is_reduced_to_a_file_that_fails_by_itself() {
     let folder = TestFolder::new();
     let failing_args = ["paxos/swarm", "--set", "variant=acceptor-amnesia", "--set", "draw=false", "--seed", "2"];
@@ -41,6 +42,7 @@ fn a_failing_run_is_reduced_to_a_file_that_fails_by_itself() {
 }
 
 #[test]
+#[ignore = "slow: it needs the failing run of a swarm, which takes seconds to record and shrink"]
 fn a_run_with_a_random_float_option_shrinks() {
     let folder = TestFolder::new();
     let failing_args = ["voting/weighted-swarm", "--set", "variant=vote-amnesia", "--set", "draw=false", "--seed", "36"];

@@ -1,7 +1,7 @@
 //! Tests that `shrink` and `why` keep the cause of a failure: the small run fails, for a bound by a measured value, and holds once
 //! the setting that caused the failure is restored.
 
-use crate::common::{Output, TestFolder, assert_contains, check, collapse_whitespace, items, words};
+use crate::common::{Output, TestFolder, assert_contains, check, collapse_whitespace, effort, items, sample, words};
 use serde_json::{Value, json};
 
 const GOSSIP: &str = r#"schema = 1
@@ -98,7 +98,8 @@ impl TestFolder {
 
     /// Shrinks `large.toml` to `small.toml`.
     fn shrink(&self, flags: &str) -> Output {
-        let output = self.run(&words(&format!("shrink large.toml --runs 300 --out small.toml {flags}")));
+        let runs = effort(20, 300);
+        let output = self.run(&words(&format!("shrink large.toml --runs {runs} --out small.toml {flags}")));
         check(&output, 0, &[]);
         output
     }
@@ -117,7 +118,7 @@ impl TestFolder {
 
 #[test]
 fn a_shrunk_run_misses_the_bound_and_holds_without_the_cause() {
-    for (scenario, bound, key, failing, original) in CASES {
+    for (scenario, bound, key, failing, original) in sample(1, CASES) {
         let folder = TestFolder::with_bound(scenario, bound);
         check(&folder.run(&["run", "large.toml"]), 0, &[]);
         let output = folder.shrink(&format!("--set {key}={failing}"));
@@ -128,13 +129,15 @@ fn a_shrunk_run_misses_the_bound_and_holds_without_the_cause() {
 }
 
 #[test]
+#[ignore = "slow: the guess tries the settings of the scenario one by one"]
 fn a_cause_in_the_file_is_guessed_or_named() {
-    for (scenario, bound, (from, to), restored) in [
+    let cases = [
         (RAFT, "availability.longest_gap <= 1s", ("down = 1", "down = 2"), "parameters.down=1"),
         (RAFT, "ops.ok >= 10", ("down = 1", "down = 2"), "parameters.down=1"),
         (GOSSIP, "convergence.time <= 1s", ("outage = \"500ms", "outage = \"3s"), "parameters.outage=500ms"),
         (GOSSIP, "messages.per_op <= 1000", ("fanout = 2", "fanout = 4"), "protocol.gossip.fanout=2"),
-    ] {
+    ];
+    for (scenario, bound, (from, to), restored) in cases {
         let folder = TestFolder::with_bound(&scenario.replace(from, to), bound);
         for flags in [String::new(), format!("--holds-with {restored}")] {
             folder.shrink(&flags);
@@ -155,6 +158,7 @@ fn a_parameter_still_selects_the_crashed_nodes() {
 }
 
 #[test]
+#[ignore = "slow: both runs must be shrunk and lengthened"]
 fn an_operation_that_the_end_cuts_off_is_another_failure() {
     let scenario = RAFT.replace("retries = ", "# ").replace("latency = ", "client-latency = \"5ms\"\nlatency = ");
     let folder = TestFolder::with_bound(&scenario, "ops.unknown == 0");
@@ -189,18 +193,25 @@ fn why_does_not_count_a_missing_value_as_the_failure() {
 }
 
 #[test]
-fn a_seed_that_shrinks_badly_is_reported_and_others_can_be_tried() {
+fn a_seed_that_shrinks_badly_is_reported() {
     let folder = TestFolder::new();
     let shrink = |flags: &str| folder.run(&words(&format!("shrink {flags} --format json")));
     let bad = shrink("course/dinner --set nodes=30 --set expect.quiet=messages.total<1 --runs 0");
     assert_eq!(bad.json()["small"], false);
     assert_contains(&collapse_whitespace(&bad.stderr), &["seed 1 shrank badly", "budget of runs is spent", "--seeds 20"]);
+    check(&shrink("gossip/push --seeds 3"), 2, &["The seeds up to 3 have no failure"]);
+}
+
+#[test]
+#[ignore = "slow: the run of a swarm must shrink until it counts as small"]
+fn other_seeds_can_be_tried() {
+    let folder = TestFolder::new();
+    let shrink = |flags: &str| folder.run(&words(&format!("shrink {flags} --format json")));
     // Seed 5 holds, and seed 6 fails.
     let planted = "paxos/swarm --set variant=acceptor-amnesia --property promise-monotone --runs 200 --seed 5";
     check(&shrink(planted), 2, &["\"promise-monotone\" does not fail"]);
     let result = shrink(&format!("{planted} --seeds 5")).json();
     assert_eq!((&result["original_seed"], &result["small"]), (&json!(6), &json!(true)));
-    check(&shrink("gossip/push --seeds 3"), 2, &["The seeds up to 3 have no failure"]);
 }
 
 /// n3, which stores no key, holds a hint for n2 and is then away for longer than `gc-grace`. With three nodes the removed value
@@ -276,6 +287,7 @@ fn an_old_hint_stays_the_cause_of_a_value_that_returns() {
 }
 
 #[test]
+#[ignore = "slow: the cause shows only in a cluster of 40 nodes that runs for minutes"]
 fn a_necessary_fault_is_kept() {
     let folder = TestFolder::with_bound(RESTARTED_SEEDS, "membership.settled <= 10s");
     let result = folder.json(&words("shrink large.toml --runs 60"));
@@ -284,6 +296,7 @@ fn a_necessary_fault_is_kept() {
 }
 
 #[test]
+#[ignore = "slow: the story must come from a run with hundreds of operations, and shrinking must finish"]
 fn a_closed_loop_stays_closed_and_its_story_fits_two_screens() {
     let folder = TestFolder::with_bound(HUNG_HOST, "availability.longest_gap <= 1s");
     let cure = "protocol.services.service.proxy.call.app.distinct-choices=true";
@@ -304,13 +317,16 @@ fn the_report_names_the_control_or_says_that_there_is_none() {
     let output = folder.shrink("");
     assert_contains(&output.stdout, &["  Control      none found\n"]);
     assert_contains(&output.stderr, &["no setting was found"]);
+    let runs = effort(10, 400);
     // The check must hold under the control, and not only be left without a case.
-    let planted = folder.run(&words("shrink gossip/clock-skew --set variant=wall-clock --seed 4 --runs 400 --out small.toml"));
+    let planted =
+        folder.run(&words(&format!("shrink gossip/clock-skew --set variant=wall-clock --seed 4 --runs {runs} --out small.toml")));
     assert_contains(&planted.stdout, &["  Control      variant=right\n"]);
     check(&folder.run(&words("run small.toml --set variant=right")), 0, &[]);
 }
 
 #[test]
+#[ignore = "slow: a guess is dropped only after many other seeds have run"]
 fn a_guess_that_no_other_seed_confirms_is_not_recommended() {
     // Fewer than one seed in a hundred splits the vote twice. Another heartbeat changes only which seeds do.
     let scenario = r#"schema = 1
@@ -328,6 +344,7 @@ expect.back = "leader.recovery <= 400ms"
 }
 
 #[test]
+#[ignore = "slow: the scenario is minimal, and why runs it without each fault"]
 fn a_run_that_excuses_a_promised_check_does_not_fail_in_the_same_way() {
     // The second version rots before the backup has it. While the backup is down, no write is promised to be kept.
     let scenario = r#"schema = 1

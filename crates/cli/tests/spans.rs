@@ -1,6 +1,6 @@
 //! Tests `quorate trace --to otlp`. `scripts/check-otlp` also parses the output with OpenTelemetry's own definitions.
 
-use crate::common::{check, items, json, run, words};
+use crate::common::{check, effort, items, json, run, words};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,8 @@ fn times(span: &Value) -> [u64; 2] {
 
 #[test]
 fn each_operation_is_one_tree() {
-    for scenario in ["raft/minority-partition", "stores/quorum-store-swarm", "commit/coordinator-crash"] {
+    let scenarios = ["raft/minority-partition", "stores/quorum-store-swarm", "commit/coordinator-crash"];
+    for scenario in effort(&scenarios[2..], &scenarios[..]) {
         let (spans, report) = (spans(scenario), json(&["run", scenario, "--format", "json"]));
         let (roots, children): (Vec<&Value>, Vec<&Value>) = spans.values().partition(|span| span["parentSpanId"].is_null());
         let count = |status: &str| report["operations"][status].as_u64().unwrap() as usize;

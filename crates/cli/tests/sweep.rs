@@ -2,7 +2,7 @@
 //! sweep runs many seeds at each point of a parameter grid. It writes one row per run into Parquet files, called parts.
 #![cfg(feature = "parquet")]
 
-use crate::common::{self, Output, TestFolder, assert_has_values, file_names, words};
+use crate::common::{self, Output, TestFolder, assert_has_values, effort, file_names, sample, words};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
 use serde_json::Value;
@@ -14,17 +14,32 @@ const SCENARIO: &str = "schema = 1\nname = \"three\"\nseed = 7\nduration = \"1s\
     interval = \"100ms\"\n\n[network]\nlatency = { uniform = [\"1ms\", \"10ms\"] }\n\n[workload.updates]\nat = \"0s\"\nfrom = 0\n\n\
     [expect]\nsoon = \"convergence.time <= 250ms\"\n";
 
-/// Flags for a grid of four points with 1,000 seeds each.
-const GRID: [&str; 6] = ["--vary", "nodes=3,4", "--vary", "network.loss=0,0.2", "--seeds", "1000"];
+/// The seeds of each point. Fewer than 65 would not fill the five parts that the tests damage and read.
+fn seeds() -> &'static str {
+    effort("65", "1000")
+}
+
+fn row_count() -> u32 {
+    effort(260, 4000)
+}
+
+fn part_count() -> u32 {
+    effort(5, 16)
+}
+
+/// Flags for a grid of four points.
+fn grid() -> [&'static str; 6] {
+    ["--vary", "nodes=3,4", "--vary", "network.loss=0,0.2", "--seeds", seeds()]
+}
 
 impl TestFolder {
     fn with_scenario() -> TestFolder {
         TestFolder::with("three.toml", SCENARIO)
     }
 
-    /// Sweeps over [`GRID`], and writes the parts to the folder `out`.
+    /// Sweeps over [`grid`], and writes the parts to the folder `out`.
     fn sweep(&self, out: &str, extra_args: &[&str]) -> Output {
-        self.run(&[&["sweep", "three.toml", "--out", out], &GRID[..], extra_args].concat())
+        self.run(&[&["sweep", "three.toml", "--out", out], &grid()[..], extra_args].concat())
     }
 
     /// Like `sweep`, but asserts success and returns standard output.
@@ -67,11 +82,12 @@ fn read_all_files(folder: &Path) -> Vec<(String, Vec<u8>)> {
 fn a_killed_sweep_resumes_with_the_same_rows() {
     let folder = TestFolder::with_scenario();
     let expected_output = folder.sweep_successfully("whole", &["--threads", "1"]);
-    assert!(expected_output.contains("three: 4000 rows in 16 parts (4 points, seeds 7 to 1006)"), "{expected_output}");
+    let size = format!("three: {} rows in {} parts (4 points, seeds 7 to {})", row_count(), part_count(), effort(71, 1006));
+    assert!(expected_output.contains(&size), "{expected_output}");
     let expected = read_all_files(&folder.path("whole"));
-    for (threads, kill_delays_ms) in [("1", [5, 40, 90, 20, 150]), ("2", [60, 10, 30, 110, 70])] {
+    for (threads, kill_delays_ms) in sample(1, [("1", [5, 40, 90, 20, 150]), ("2", [60, 10, 30, 110, 70])]) {
         let out = format!("killed-{threads}");
-        let args = [&["sweep", "three.toml", "--out", &out, "--threads", threads], &GRID[..]].concat();
+        let args = [&["sweep", "three.toml", "--out", &out, "--threads", threads], &grid()[..]].concat();
         for delay_ms in kill_delays_ms {
             let mut child = folder.command(&args).stdout(std::process::Stdio::null()).spawn().unwrap();
             std::thread::sleep(Duration::from_millis(delay_ms));
@@ -88,26 +104,32 @@ fn shards_combine_in_any_order_and_missing_ones_are_listed() {
     let folder = TestFolder::with_scenario();
     folder.sweep_successfully("whole", &[]);
     let expected = folder.merge("whole");
-    assert_eq!(folder.sweep_successfully("eight", &["--missing", "8"]), "1-8\n");
-    assert!(!folder.path("eight").exists(), "--missing created the folder");
-    let missing_after = ["1-4,6-8\n", "2-4,6-8\n", "2-4,6-7\n", "2,4,6-7\n", "4,6-7\n", "4,6\n", "4\n", ""];
-    for (shard, missing) in [5, 1, 8, 3, 2, 7, 6, 4].into_iter().zip(missing_after) {
+    let (shards, parts) = (effort(5, 8), part_count());
+    let list_missing = || folder.sweep_successfully("sharded", &["--missing", &shards.to_string()]);
+    assert_eq!(list_missing(), format!("1-{shards}\n"));
+    assert!(!folder.path("sharded").exists(), "--missing created the folder");
+    let missing_after = effort(
+        vec!["1-2,4-5\n", "2,4-5\n", "2,4\n", "4\n", ""],
+        vec!["1-4,6-8\n", "2-4,6-8\n", "2-4,6-7\n", "2,4,6-7\n", "4,6-7\n", "4,6\n", "4\n", ""],
+    );
+    for (shard, missing) in effort(vec![3, 1, 5, 2, 4], vec![5, 1, 8, 3, 2, 7, 6, 4]).into_iter().zip(missing_after) {
         let threads = if shard % 2 == 0 { "1" } else { "2" };
-        let output = folder.sweep_successfully("eight", &["--shard", &format!("{shard}/8"), "--threads", threads]);
-        let rows = if shard == 8 { 416 } else { 512 };
-        assert!(output.contains(&format!("shard {shard} of 8: {rows} rows in 2 of 16 parts")), "{output}");
-        assert_eq!(folder.sweep_successfully("eight", &["--missing", "8"]), missing, "after shard {shard}");
+        let output = folder.sweep_successfully("sharded", &["--shard", &format!("{shard}/{shards}"), "--threads", threads]);
+        let rows = if shard == shards { effort(4, 416) } else { effort(64, 512) };
+        let size = format!("shard {shard} of {shards}: {rows} rows in {} of {parts} parts", parts / shards);
+        assert!(output.contains(&size), "{output}");
+        assert_eq!(list_missing(), missing, "after shard {shard}");
     }
-    assert_eq!(folder.sweep_successfully("eight", &["--missing", "3"]), "");
-    let mut merged = folder.merge("eight");
+    assert_eq!(folder.sweep_successfully("sharded", &["--missing", "3"]), "");
+    let mut merged = folder.merge("sharded");
     merged["summaries"] = expected["summaries"].clone();
     assert_eq!(merged, expected);
-    assert!(read_all_files(&folder.path("eight")) == read_all_files(&folder.path("whole")));
+    assert!(read_all_files(&folder.path("sharded")) == read_all_files(&folder.path("whole")));
     // With more shards than parts, some shards have nothing to do.
     let output = folder.sweep_successfully("many", &["--shard", "2/1000"]);
-    assert!(output.contains("shard 2 of 1000: 0 rows in 0 of 16 parts"), "{output}");
-    assert_eq!(folder.sweep("eight", &["--shard", "9/8"]).status, 2);
-    assert_eq!(folder.sweep("eight", &["--shard", "1/8", "--missing", "8"]).status, 2);
+    assert!(output.contains(&format!("shard 2 of 1000: 0 rows in 0 of {parts} parts")), "{output}");
+    assert_eq!(folder.sweep("sharded", &["--shard", "9/8"]).status, 2);
+    assert_eq!(folder.sweep("sharded", &["--shard", "1/8", "--missing", "8"]).status, 2);
 }
 
 #[test]
@@ -115,7 +137,7 @@ fn merge_rejects_unrelated_parts() {
     let folder = TestFolder::with_scenario();
     folder.sweep_successfully("one", &[]);
     let digest = folder.merge("one")["digest"].clone();
-    let output = folder.run(&["sweep", "three.toml", "--vary", "nodes=3,5", "--seeds", "2000", "--out", "other"]);
+    let output = folder.run(&["sweep", "three.toml", "--vary", "nodes=3,5", "--seeds", effort("100", "2000"), "--out", "other"]);
     assert_eq!(output.status, 0, "{}", output.stderr);
     let part = |out: &str, number: u32| folder.path(out).join(format!("part-{number:05}.parquet"));
     let undamaged = fs::read(part("one", 3)).unwrap();
@@ -133,7 +155,7 @@ fn merge_rejects_unrelated_parts() {
     fs::write(part("one", 3), b"").unwrap();
     folder.assert_merge_fails("one", 2, &["part-00003.parquet", "truncated or damaged"]);
     let size = undamaged.len();
-    for offset in [0, 5, 100, size / 2, size - 300, size - 100, size - 6, size - 1] {
+    for offset in sample(2, [0, 5, 100, size / 2, size - 300, size - 100, size - 6, size - 1]) {
         let mut flipped = undamaged.clone();
         flipped[offset] ^= 16;
         fs::write(part("one", 3), &flipped).unwrap();
@@ -144,7 +166,8 @@ fn merge_rejects_unrelated_parts() {
 
     fs::remove_file(part("one", 3)).unwrap();
     fs::remove_file(part("one", 4)).unwrap();
-    folder.assert_merge_fails("one", 2, &["2 of 16 parts are missing: 3-4", "--seeds 1000 --seed 7 --out one", "--missing N"]);
+    let missing = format!("2 of {} parts are missing: 3-4", part_count());
+    folder.assert_merge_fails("one", 2, &[&missing, &format!("--seeds {} --seed 7 --out one", seeds()), "--missing N"]);
     folder.sweep_successfully("one", &[]);
 
     fs::copy(part("one", 4), folder.path("one/part-4 (copy).parquet")).unwrap();
@@ -155,12 +178,13 @@ fn merge_rejects_unrelated_parts() {
     let version = format!("\"quorate\": \"{}\"", env!("CARGO_PKG_VERSION"));
     folder.write("one/sweep.json", manifest.replacen(&version, "\"quorate\": \"0.0.9\"", 1));
     folder.assert_merge_fails("one", 2, &["part-00000.parquet", "the sweep was started by version 0.0.9"]);
-    for (from, to, message) in [
+    let cases = [
         ("\"format\": 1", "\"format\": 2", "format 2"),
-        ("\"rows\": 4000", "\"rows\": 4001", "are inconsistent"),
+        (&format!("\"rows\": {}", row_count()), &format!("\"rows\": {}", row_count() + 1), "are inconsistent"),
         ("\"seeds\"", "\"sedes\"", "does not describe a sweep"),
         ("{", "", "damaged"),
-    ] {
+    ];
+    for (from, to, message) in sample(2, cases) {
         folder.write("one/sweep.json", manifest.replacen(from, to, 1));
         folder.assert_merge_fails("one", 2, &["sweep.json", message]);
     }
@@ -188,7 +212,7 @@ fn a_folder_rejects_a_different_sweep() {
     // A sweep is identified by the content of its scenario, not by the file's path.
     fs::create_dir(folder.path("moved")).unwrap();
     fs::rename(folder.path("three.toml"), folder.path("moved/3.toml")).unwrap();
-    folder.run(&[&["sweep", "moved/3.toml", "--out", "out"], &GRID[..]].concat()).success();
+    folder.run(&[&["sweep", "moved/3.toml", "--out", "out"], &grid()[..]].concat()).success();
     assert!(read_all_files(&folder.path("out")) == before);
     folder.write("three.toml", SCENARIO.replace("\"1s\"", "\"2s\""));
     let changed = folder.sweep("out", &[]);
@@ -247,7 +271,7 @@ fn unwritable_folders_are_reported() {
 fn rows_and_summaries_match_single_runs() {
     let folder = TestFolder::with_scenario();
     let output = folder.sweep_successfully("out", &[]);
-    let point_report = folder.json(&words("run three.toml --seeds 1000 --set nodes=3 --set network.loss=0.2"));
+    let point_report = folder.json(&words(&format!("run three.toml --seeds {} --set nodes=3 --set network.loss=0.2", seeds())));
 
     let file = fs::File::open(folder.path("out/part-00004.parquet")).unwrap();
     let reader = SerializedFileReader::new(file).unwrap();
@@ -286,7 +310,7 @@ fn rows_and_summaries_match_single_runs() {
             let bound = expected["ci95"][index].as_f64().unwrap();
             assert!((cell(header) - bound).abs() <= 1e-9 * bound.abs(), "{metric}, {header}: {}, {bound}", cell(header));
         }
-        assert_eq!(cell("runs"), 1000.0);
+        assert_eq!(cell("runs").to_string(), seeds());
     }
     let markdown = folder.read("out/summary.md");
     assert!(markdown.contains("\n## convergence.time\n") && !markdown.contains("disk.torn_found"), "{markdown}");
@@ -315,7 +339,8 @@ fn points_may_run_different_protocols() {
 
 #[test]
 fn the_quick_benchmark_measures_the_overhead_of_a_sweep() {
-    let output = TestFolder::with_scenario().run(&["bench", "sweep", "--quick", "--format", "json"]);
+    let fewer_runs = effort(&["--runs", "20"][..], &[]);
+    let output = TestFolder::with_scenario().run(&[&["bench", "sweep", "--quick", "--format", "json"], fewer_runs].concat());
     let report: Value = serde_json::from_str(&output.success()).unwrap();
     assert_has_values(&report["sweep"], "runs bare_per_second swept_per_second cost merge bytes_per_run_and_metric digest");
 }
@@ -332,7 +357,7 @@ fn failures_are_grouped_and_each_group_replays() {
         ("short.toml", "undecided"),
         ("idle.toml", "undecided"),
     ];
-    for (index, (scenario, verdict)) in cases.into_iter().enumerate() {
+    for (index, (scenario, verdict)) in effort(&cases[1..3], &cases[..]).iter().copied().enumerate() {
         let summary = folder.json(&words(&format!("sweep {scenario} --seeds 40 --out {index}")));
         let (groups, point) = (common::items(&summary["groups"]), &summary["verdicts"][0]);
         assert!((1..8).contains(&groups.len()), "{summary:#}");

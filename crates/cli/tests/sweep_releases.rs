@@ -2,7 +2,7 @@
 //! that wrote them, and each has one of its parts.
 #![cfg(feature = "parquet")]
 
-use crate::common::{Output, TestFolder, assert_contains, check, file_names, root, words};
+use crate::common::{Output, TestFolder, assert_contains, check, effort, file_names, root, sample, words};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use quorate_engine::random::Hasher64;
 use std::fs;
@@ -41,7 +41,8 @@ fn part_paths(folder: &TestFolder) -> Vec<std::path::PathBuf> {
 
 #[test]
 fn sweeps_of_releases_resume_with_their_own_columns() {
-    for (release, missing) in [(FIRST, "1-2\n"), (SECOND, "3\n")] {
+    let releases = [(FIRST, "1-2\n"), (SECOND, "3\n")];
+    for &(release, missing) in effort(&releases[1..], &releases[..]) {
         let folder = unfinished(release);
         assert_eq!(resume(&folder, release, "--missing 3").success(), missing);
         let output = resume(&folder, release, "");
@@ -62,7 +63,7 @@ fn sweeps_of_releases_resume_with_their_own_columns() {
 
 #[test]
 fn other_runs_are_not_added_to_the_sweep_of_a_release() {
-    for (release, file, from, to, message) in [
+    let cases = [
         (FIRST, "s.toml", "p99 = \"40ms\"", "p99 = \"41ms\"", "network.loss=0.1) now has another digest"),
         (
             FIRST,
@@ -74,7 +75,8 @@ fn other_runs_are_not_added_to_the_sweep_of_a_release() {
         (SECOND, "s.toml", ">= 90%", ">= 80%", "old contains another sweep: the content of the scenario"),
         (SECOND, "old/sweep.json", "\"first_seed\": 1", "\"first_seed\": 2", "first_seed: 2 there, 1 here"),
         (SECOND, "old/sweep.json", "ops.retries", "ops.repeats", "its rows have the metric ops.repeats, which these runs lack"),
-    ] {
+    ];
+    for (release, file, from, to, message) in sample(2, cases) {
         let folder = unfinished(release);
         let names = file_names(&folder.path("old"));
         folder.write(file, folder.read(file).replace(from, to));

@@ -1,10 +1,12 @@
 //! Runs the commands of `docs/systems.md` in an empty folder, and compares their exit statuses and outputs with the page.
 
-use crate::common::{TestFolder, collapse_whitespace, root, scenario, words};
+use crate::common::{TestFolder, collapse_whitespace, is_thorough, root, scenario, words};
 use std::fs;
 
 /// The number of entries, each of which begins in bold.
 const SYSTEM_COUNT: usize = 116;
+
+const SMALL_SIZE_COMMANDS: [&str; 7] = ["advise", "certify", "run course/", "sweep", "table", "trace", "verify"];
 
 /// Returns the reason why a row of the page is untrue.
 fn check_row(folder: &TestFolder, command: &str, status: i32, quoted: &str) -> Result<(), String> {
@@ -38,7 +40,9 @@ fn every_system_has_a_command_that_shows_it() {
         let quoted = quoted.trim_matches('`');
         assert!(!quoted.is_empty(), "{row}: no output");
         system_count += usize::from(system.starts_with("**"));
-        errors.extend(check_row(&folder, command, status, quoted).err().map(|reason| format!("{row}\n{reason}")));
+        if is_thorough() || SMALL_SIZE_COMMANDS.iter().any(|start| command.starts_with(start)) {
+            errors.extend(check_row(&folder, command, status, quoted).err().map(|reason| format!("{row}\n{reason}")));
+        }
     }
     assert!(errors.is_empty(), "{}", errors.join("\n\n"));
     assert_eq!(system_count, SYSTEM_COUNT);

@@ -2,7 +2,8 @@
 //! cells, its layout, and the examples in the manual. A museum is a table of known bugs that the checks must find.
 
 use crate::common::{
-    self, Output, TestFolder, assert_fits_80_columns, capture, check, items, json, quorate, root, run, scenario,
+    self, Output, TestFolder, assert_fits_80_columns, capture, check, effort, is_thorough, items, json, quorate, root, run,
+    sample, scenario,
 };
 use quorate_lab::text::schema::{BUG, COLUMN, MUSEUM, ROW, TABLE};
 use serde_json::Value;
@@ -55,12 +56,13 @@ fn fewer_seeds_never_make_a_claim_differ_by_chance() {
 
 #[test]
 fn every_table_runs_and_fits_80_columns() {
-    let tables = common::tables();
+    let tables =
+        effort(vec!["tables/commit-partition.toml".to_string(), "tables/split-votes.toml".to_string()], common::tables());
     assert!(!tables.is_empty());
     for (index, name) in tables.iter().enumerate() {
         let file = scenario(name);
         // The largest column of `growth` keeps 16 million messages in flight.
-        let size = if common::effort(true, name.ends_with("/growth.toml")) { &["--quick"][..] } else { &[] };
+        let size = if effort(true, name.ends_with("/growth.toml")) { &["--quick"][..] } else { &[] };
         assert_fits_80_columns(&run(&[&["table", &file, "--seeds", "1"], size].concat()).success());
         let document = json(&[&["table", &file, "--seeds", "2", "--format", "json"], size].concat());
         let stem = Path::new(name).file_stem().unwrap().to_str().unwrap();
@@ -182,8 +184,8 @@ fn each_column_may_have_its_own_measure() {
 #[test]
 fn output_does_not_depend_on_the_number_of_threads() {
     let table = small_table("");
-    for format in ["text", "json", "csv", "md"] {
-        let print = |threads| run_table(&table, &["--threads", threads, "--seeds", "20", "--format", format]).stdout;
+    for format in sample(2, ["text", "json", "csv", "md"]) {
+        let print = |threads| run_table(&table, &["--threads", threads, "--seeds", effort("3", "20"), "--format", format]).stdout;
         assert_eq!(print("1"), print("4"), "{format}");
     }
 }
@@ -252,8 +254,9 @@ fn growth_is_fitted_to_the_columns_that_a_row_runs() {
     assert!(invalid.status == 2 && invalid.stderr.contains("invalid order of growth"), "{}", invalid.stderr);
 }
 
-/// Every built-in table is replaced by a small one of the same name, so that the test takes no time.
+/// Every built-in table is replaced by a small one of the same name, to save time.
 #[test]
+#[ignore = "slow: --all runs a table for each of the built-in names"]
 fn the_all_flag_prints_every_table_regardless_of_the_thread_count() {
     let folder = TestFolder::with("scenarios/tables/small/scenario.toml", SCENARIO);
     let listed = json(&["table", "--format", "json"]);
@@ -278,7 +281,7 @@ fn verdicts_compare_with_the_claim_or_else_the_closed_form() {
     let lossless = &["--set", "network.loss=0", "--seeds", "3"];
     // Each of the four nodes sends one message per second, starting at 1 s. Without loss, every seed gives the same count.
     let measured = cells(&run_table_as_json(&small_table(""), lossless))[0]["measured"].as_u64().unwrap();
-    for (extra_lines, verdict, note) in [
+    let cases = [
         (String::new(), Value::Null, Value::Null),
         (format!("claimed = {measured}"), "agrees".into(), Value::Null),
         (format!("claimed = {}", measured + 1), "differs".into(), Value::Null),
@@ -296,7 +299,8 @@ fn verdicts_compare_with_the_claim_or_else_the_closed_form() {
             "the closed form differs from the claimed value and agrees with the measured value".into(),
         ),
         ("claimed = 3\nclosed = \"3\"".to_string(), "differs".into(), "the measured value differs from the closed form".into()),
-    ] {
+    ];
+    for (extra_lines, verdict, note) in sample(4, cases) {
         let document = run_table_as_json(&small_table(&extra_lines), lossless);
         let cell = cells(&document)[0];
         assert_eq!((&cell["verdict"], &cell["note"]), (&verdict, &note), "{extra_lines}");
@@ -347,18 +351,19 @@ fn violated_checks_are_reported() {
 
 #[test]
 fn a_museum_counts_the_seeds_until_a_bug_is_found() {
+    let seed_count = effort(10, 20);
     let skew = scenario("gossip/clock-skew.toml");
     let bug = |name: &str, set: &str| {
         format!("[[bugs]]\nname = \"{name}\"\nsource = \"S.\"\nscenario = \"{skew}\"\nset = {{ {set} }}\nfaults = 2\n")
     };
     let (found, missed) = (bug("found", "variant = \"wall-clock\""), bug("missed", "ties = \"source\""));
-    let museum = format!("schema = 1\nname = \"bugs\"\nsummary = \"S.\"\nsource = \"S.\"\nseeds = 20\n{found}{missed}");
+    let museum = format!("schema = 1\nname = \"bugs\"\nsummary = \"S.\"\nsource = \"S.\"\nseeds = {seed_count}\n{found}{missed}");
     let document = run_table_as_json(&museum, &[]);
-    assert_eq!(document["runs"], 60, "both bugs must share the runs of the correct variant");
+    assert_eq!(document["runs"], 3 * seed_count, "both bugs must share the runs of the correct variant");
     let [found, missed] = &document["rows"].as_array().unwrap()[..] else { panic!("{document}") };
     let failed = found["cells"][0]["failed_checks"][0]["failed"].as_u64().unwrap();
     let seeds = found["found_in_seeds"].as_u64().unwrap();
-    assert!(failed > 0 && (1..=20 / failed + 4).contains(&seeds), "{found}");
+    assert!(failed > 0 && (1..=seed_count / failed + 4).contains(&seeds), "{found}");
     for (row, seeds) in [(found, &found["found_in_seeds"]), (missed, &Value::Null)] {
         let values = ["found_in_seeds", "found_in_states", "minimal_faults", "false_alarms"].map(|key| &row[key]);
         assert_eq!(values, [seeds, &Value::Null, &2.into(), &0.into()], "{row}");
@@ -366,11 +371,11 @@ fn a_museum_counts_the_seeds_until_a_bug_is_found() {
     let text = run_table(&museum, &[]).stdout;
     assert!(
         text.contains("\nbug               seeds  minimum  false alarms\n")
-            && text.contains("\nmissed  not in 20 seeds        2             0\n"),
+            && text.contains(&format!("\nmissed  not in {seed_count} seeds        2             0\n")),
         "{text}"
     );
     let markdown = run_table(&museum, &["--format", "md"]).stdout;
-    assert!(markdown.contains("| missed | not in 20 seeds | 2 | 0 |"), "{markdown}");
+    assert!(markdown.contains(&format!("| missed | not in {seed_count} seeds | 2 | 0 |")), "{markdown}");
 }
 
 #[test]
@@ -405,7 +410,7 @@ fn table_names_are_found_from_subfolders() {
     assert_eq!(run(&["table", "no/such/table.toml"]).status, 4);
     let listed = run(&["table"]);
     assert_eq!(listed.stdout, run(&["list", "tables"]).stdout);
-    for name in common::tables() {
+    for name in sample(3, common::tables()) {
         let stem = Path::new(&name).file_stem().unwrap().to_str().unwrap().to_string();
         assert!(listed.stdout.contains(&stem), "{}", listed.stdout);
         let page = run(&["describe", &stem]).stdout;
@@ -473,13 +478,14 @@ fn raft_latency_matches_the_measured_round_trips() {
 fn the_scenario_of_a_cell_repeats_its_runs() {
     let folder = folder_with_table(&small_table(""));
     common::assert_contains(&folder.run(&["table", "small.toml"]).success(), &["add --cell 'ROW | COLUMN'"]);
-    for (table, flags, name, (row, column)) in [
+    let cases = [
         ("small.toml", &["--set", "network.loss=0.1"][..], "messages | six", (0, 1)),
         ("small.toml", &[], "1|fou", (0, 0)),
         ("costs", &["--quick"], "2 | 1", (1, 0)),
         ("museum", &[], "1 | seeds", (0, 0)),
         ("museum", &[], "1 | false alarms", (0, 4)),
-    ] {
+    ];
+    for &(table, flags, name, (row, column)) in effort(&cases[..2], &cases[..]) {
         let command = [&["table", table, "--seeds", "1"], flags].concat();
         let copy = folder.run(&[&command[..], &["--cell", name]].concat()).success();
         assert!(copy.contains("run FILE --seeds 1\n"), "{copy}");
@@ -491,7 +497,7 @@ fn the_scenario_of_a_cell_repeats_its_runs() {
 #[test]
 fn a_cell_is_drawn_or_refused_with_the_names_to_choose_from() {
     let folder = folder_with_table(&small_table("[[rows]]\nname = \"few\"\nmeasure = \"messages.total\"\nwithout = [\"six\"]"));
-    for (table, name, status, words) in [
+    let cases = [
         ("small.toml", "messages | six", 0, &[">small: messages | six<", ">n5<"][..]),
         ("museum", "1 | seeds", 0, &[" is violated here<"]),
         ("guarantees", "Raft | guarantee | crash", 0, &[">crash<", "combines partition, crash"]),
@@ -501,7 +507,8 @@ fn a_cell_is_drawn_or_refused_with_the_names_to_choose_from() {
         ("small.toml", "1 | 3", 2, &["no column matches \"3\""]),
         ("small.toml", "few | six", 2, &["has no runs"]),
         ("museum", "1 | minimum", 2, &["has no runs"]),
-    ] {
+    ];
+    for (table, name, status, words) in cases.into_iter().filter(|(table, ..)| is_thorough() || *table == "small.toml") {
         let output = folder.run(&["trace", table, "--cell", name]);
         check(&output, status, &[]);
         common::assert_contains(&(output.stderr + &output.stdout), words);

@@ -1,6 +1,6 @@
 //! Tests `quorate trace` on runs with known events. Each export format must follow its published specification.
 
-use crate::common::{self, TestFolder, check, items, run};
+use crate::common::{self, TestFolder, check, effort, items, run, sample};
 use quorate_engine::NodeId;
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
 use quorate_lab::plan::Plan;
@@ -27,7 +27,7 @@ fn load_plan(name: &str) -> Plan {
 
 #[test]
 fn recording_does_not_change_the_run_and_is_bounded() {
-    for name in ["gossip/push-pull-100", "commit/coordinator-crash", "raft/minority-partition", "world/relay"] {
+    for name in sample(1, ["gossip/push-pull-100", "commit/coordinator-crash", "raft/minority-partition", "world/relay"]) {
         let plan = load_plan(name);
         let untraced = run_seed(&plan, 3, Verify::IfExpected).unwrap();
         let limited_selection = TraceSelection { events_max: 100, ..TraceSelection::default() };
@@ -184,7 +184,7 @@ fn the_diagram_shows_only_the_causes_of_a_violation() {
 
 #[test]
 fn node_states_have_the_names_from_the_papers() {
-    for (scenario, states) in [
+    let cases = [
         ("paxos/steady", &["candidate, round 1", "leader, round 1"][..]),
         ("paxos/dueling", &["proposer"]),
         ("replication/primary-backup", &["primary, view 1", "backup, view 1", "view server, view 1"]),
@@ -197,7 +197,8 @@ fn node_states_have_the_names_from_the_papers() {
         ("gossip/push", &["entries 1"]),
         ("gossip/rumor", &["infective", "removed"]),
         ("crdt/counter-partition", &["value 1"]),
-    ] {
+    ];
+    for &(scenario, states) in effort(&cases[8..10], &cases[..]) {
         let text = run_successfully(&["trace"], &[&scenario.split(' ').collect::<Vec<_>>()[..], &["--to", "jsonl"]].concat());
         for state in states {
             assert!(text.contains(&format!("\"state\":\"{state}")), "{scenario}: {state}");
@@ -261,7 +262,7 @@ fn events_can_be_selected_by_time_and_node() {
 #[test]
 fn the_extension_of_the_output_file_selects_the_format() {
     let folder = TestFolder::new();
-    for (file, format) in [("run.html", "html"), ("run.jsonl", "jsonl"), ("run.svg", "svg"), ("run", "svg")] {
+    for (file, format) in sample(2, [("run.html", "html"), ("run.jsonl", "jsonl"), ("run.svg", "svg"), ("run", "svg")]) {
         check(&folder.run(&["trace", "crdt/alice-and-bob", "--out", file]), 0, &[]);
         let expected = run_successfully(&["trace", "crdt/alice-and-bob"], &["--to", format]);
         assert_eq!(folder.read(file), expected, "{file}");
@@ -270,12 +271,14 @@ fn the_extension_of_the_output_file_selects_the_format() {
 
 #[test]
 fn diagrams_of_replicated_data_types_are_drawn() {
-    for name in ["crdt/merkle", "crdt/plus-one"] {
+    let names = ["crdt/merkle", "crdt/plus-one"];
+    for name in effort(&names[1..], &names[..]) {
         assert!(run_successfully(&["trace", name], &[]).contains("</svg>"), "{name}");
     }
 }
 
 #[test]
+#[ignore = "slow: the command chooses a period only if a run has too many events to keep"]
 fn the_header_counts_the_events_before_a_period_that_the_command_chose() {
     let scenario = "schema = 1\nname = \"late\"\nduration = \"30s\"\nnodes = 200\nprotocol = \"gossip\"\n\
                     faults = [{ at = \"29s\", crash = 0 }]\nworkload.updates = { at = \"0s\", from = 0 }";

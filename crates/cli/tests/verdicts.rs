@@ -1,7 +1,7 @@
 //! Tests that `run`, `check`, `sweep`, `merge`, `plot` and `report` give the same verdict for the same seeds.
 #![cfg(feature = "parquet")]
 
-use crate::common::{self, TestFolder, assert_contains, check, fast_scenarios, file_names, items, root, words};
+use crate::common::{self, TestFolder, assert_contains, check, effort, fast_scenarios, file_names, items, root, sample, words};
 use serde_json::{Value, json};
 use std::fs;
 
@@ -43,7 +43,7 @@ fn assert_same_verdicts(point: &Value, report: &Value, context: &str) {
 #[test]
 fn a_sweep_judges_every_form_of_expectation_like_run() {
     let mut seen = Vec::new();
-    for expectations in FORMS.chunks(1).chain([&FORMS[..], &[]]) {
+    for expectations in sample(1, FORMS.chunks(1)).into_iter().chain(sample(1, [&FORMS[..], &[]])) {
         let folder = folder_with(expectations);
         // The parts have 64 rows, so the second point lies in two of them.
         let text = folder.run(&words("sweep s.toml --vary network.loss=0,0.6 --seeds 40 --seed 5 --out out")).success();
@@ -76,7 +76,7 @@ fn a_sweep_of_one_point_agrees_with_run_on_all_built_in_scenarios() {
     let names: Vec<String> =
         fast_scenarios().into_iter().filter(has_expectations).filter(|name| !large.contains(&name.as_str())).collect();
     assert!(names.len() > 100, "{names:?}");
-    for name in names.into_iter().step_by(common::effort(4, 1)) {
+    for name in effort(vec!["commit/partition".to_string(), "course/booking".to_string()], names) {
         folder.run(&["sweep", &name, "--seeds", "2", "--out", "out"]).success();
         assert_same_verdicts(
             &folder.json(&["merge", "out"])["verdicts"][0],
@@ -134,7 +134,7 @@ fn check_and_report_agree_with_run() {
         // The first run makes this hold, but a later one violates a check.
         ("min(messages.total) <= 1000", 200, 1),
     ];
-    for (expectation, seeds, status) in borderline {
+    for (expectation, seeds, status) in sample(1, borderline) {
         let folder = folder_with(&[expectation]);
         let flags = match seeds {
             36 => "s.toml --set duration=3s".to_string(),
@@ -148,7 +148,7 @@ fn check_and_report_agree_with_run() {
             assert_eq!(output.status, status, "{command}, {expectation}: {}", output.stdout);
         }
     }
-    for expectation in FORMS {
+    for expectation in sample(1, FORMS) {
         let folder = folder_with(&[expectation]);
         for flags in ["s.toml --seeds 60", "s.toml --seeds 60 --set network.loss=0.6"] {
             let checked = &folder.json(&words(&format!("check {flags}")))["files"][0];

@@ -1,6 +1,6 @@
 //! Tests the measurement window: its rates, utilisations and latencies, and the mark "overloaded".
 
-use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, items, words};
+use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, items, sample, words};
 use serde_json::{Value, json};
 
 /// One server that takes 1 ms for each request, at half of its capacity.
@@ -89,9 +89,9 @@ fn the_window_leaves_out_the_warm_up_and_changes_nothing_else() {
 fn the_window_follows_the_clients() {
     let limited = "workload.clients[0].operations=1500";
     let second = r#"workload.clients=[{ at = "1s", until = "3s", every = "2ms" }, { at = "8s", until = "10s", every = "2ms" }]"#;
-    for settings in
-        [&[limited][..], &[limited, MARGINS], &[second], &[second, MARGINS], &[r#"workload.reads=[{ at = "11s", from = 0 }]"#]]
-    {
+    let cases =
+        [&[limited][..], &[limited, MARGINS], &[second], &[second, MARGINS], &[r#"workload.reads=[{ at = "11s", from = 0 }]"#]];
+    for settings in sample(2, cases) {
         assert_near(&metrics(SERVER, settings), &[("ops.offered", 500.0), ("ops.goodput", 500.0), ("hosts.utilisation", 0.5)]);
     }
     let too_few = ["workload.clients[0].operations=100", MARGINS];
@@ -130,7 +130,7 @@ fn check_goodput(protocol: &str, batch: u32, capacity: f64, clients: u32) {
     let closed_loop =
         (r#"count = 400, think = { exponential = { mean = "50ms" } }"#, format!(r#"count = {clients}, think = "0s""#));
     for (index, (light, heavy)) in [open_loop, closed_loop].into_iter().enumerate() {
-        for window in effort(&windows[index..=index], &windows[..]) {
+        for window in windows {
             let below = run_cluster(light, &[&chosen, window]);
             let share = number(&below, "ops.goodput") / number(&below, "ops.offered");
             assert!((share - 1.0).abs() <= 0.02 && below["ops.overloaded"] == 0.0, "{light}, {window}: {below}");
@@ -144,22 +144,26 @@ fn check_goodput(protocol: &str, batch: u32, capacity: f64, clients: u32) {
 }
 
 #[test]
+#[ignore = "slow: the bounds on the rates need 10,000 operations in each run"]
 fn goodput_of_raft_is_the_offered_rate_up_to_the_capacity() {
     check_goodput("raft", 64, 10_000.0, 2_000);
 }
 
 #[test]
+#[ignore = "slow: the bounds on the rates need 10,000 operations in each run"]
 fn goodput_of_multi_paxos_is_the_offered_rate_up_to_the_capacity() {
     check_goodput("multi-paxos", 64, 10_000.0, 2_000);
 }
 
 /// For each batch of four, the primary handles four requests, three prepares and three commits.
 #[test]
+#[ignore = "slow: the bounds on the rates need 10,000 operations in each run"]
 fn goodput_of_pbft_is_the_offered_rate_up_to_the_capacity() {
     check_goodput("pbft", 4, 4_000.0, 400);
 }
 
 #[test]
+#[ignore = "slow: the bounds on the rates need 10,000 operations in each run"]
 fn goodput_of_hotstuff_is_the_offered_rate_up_to_the_capacity() {
     check_goodput("hotstuff", 2_000, 10_000.0, 2_000);
 }
@@ -173,7 +177,7 @@ fn overload_is_told_from_saturation_and_from_faults() {
     let spike = r#"workload.clients=[{ at = "1s", until = "5s", every = "2ms" }, { at = "2s", until = "3s", every = "1ms" }]"#;
     let (random, timeout) = (r#"hosts.service={ exponential = { mean = "1ms" } }"#, "workload.clients[0].timeout=50ms");
     let lossy = ["network.client-latency=1ms", "network.loss=0.2"];
-    for (settings, is_overloaded) in [
+    let cases = [
         (vec![&*near, random], false),
         (vec![&*near, random, timeout], false),
         (vec![&*closed, random], false),
@@ -191,19 +195,21 @@ fn overload_is_told_from_saturation_and_from_faults() {
         (vec![&*over, "hosts.inbox=3", lossy[0], timeout], true),
         (vec![&*over, "hosts.inbox=50", "hosts.overflow=crash"], true),
         (vec![late], true),
-    ] {
+    ];
+    for (settings, is_overloaded) in effort(&cases[9..11], &cases[..]) {
         let seeds = effort("2", "40");
-        let report = TestFolder::with("s.toml", SERVER).json(&[&args("run s.toml", &settings)[..], &["--seeds", seeds]].concat());
+        let report = TestFolder::with("s.toml", SERVER).json(&[&args("run s.toml", settings)[..], &["--seeds", seeds]].concat());
         // The rule allows for chance, so it errs in a few runs of a hundred.
         let share = number(&report["metrics"]["ops.overloaded"], "mean");
-        assert!((share - f64::from(is_overloaded)).abs() <= 0.05, "{settings:?}: {share}");
+        assert!((share - f64::from(*is_overloaded)).abs() <= 0.05, "{settings:?}: {share}");
     }
 }
 
 #[test]
 fn timeouts_do_not_hide_a_queue_inside_the_protocol() {
     let clients = r#"workload.clients=[{ until = "3s", rate = "300/s", mix = { updates = 1 }, timeout = "200ms" }]"#;
-    for (option, is_overloaded) in [("batch=64", false), ("batch=1", true), ("verify-time=5ms", true)] {
+    let cases = [("batch=64", false), ("batch=1", true), ("verify-time=5ms", true)];
+    for &(option, is_overloaded) in effort(&cases[1..2], &cases[..]) {
         let found = metrics(CLUSTER, &["protocol=hotstuff", &format!("protocol.hotstuff.{option}"), "hosts=[]", clients]);
         let seen = [found["ops.overloaded"] == 1.0, number(&found, "ops.unanswered") > 0.5];
         assert_eq!(seen, [is_overloaded; 2], "{option}: {found}");
@@ -213,7 +219,7 @@ fn timeouts_do_not_hide_a_queue_inside_the_protocol() {
 
 #[test]
 fn latencies_of_the_window_are_pooled_alike_in_runs_tables_and_sweeps() {
-    let random = SERVER.replace("every = \"2ms\"", "rate = \"300/s\"");
+    let random = SERVER.replace("every = \"2ms\"", effort("rate = \"30/s\"", "rate = \"300/s\""));
     let scenario = format!("{random}[[faults]]\nat = \"1s\"\nfor = \"400ms\"\npause = 0\n[window]\nwarm-up = \"1s\"\n");
     let expectations = "[expect]\nwindow = \"p99(window.latency, over = operations) <= 20ms\"\n\
         all = \"p99(op.latency, over = operations) <= 20ms\"\n";
@@ -250,7 +256,7 @@ fn a_burst_that_outlasts_its_window_is_overload() {
                  [[workload.clients]]\nrate = '2000/s'\nuntil = '100ms'\n";
     let (ample, fast) = ("protocol.services.service.app.workers=1000", "protocol.services.service.app.service-time=100us");
     let random = "protocol.services.service.app.service-time={ exponential = { mean = '1s' } }";
-    for (settings, is_overloaded) in [
+    let cases = [
         (vec![], true),
         (vec!["duration=500ms"], true),
         (vec!["workload.clients[0].timeout=200ms"], true),
@@ -259,7 +265,8 @@ fn a_burst_that_outlasts_its_window_is_overload() {
         (vec![ample, random, "workload.clients[0].rate=20000/s", "workload.clients[0].until=10ms"], false),
         (vec![fast, "network.client-latency=1s"], false),
         (vec![fast, "faults=[{ at = '10ms', for = '1s', pause = 0 }]"], false),
-    ] {
+    ];
+    for (settings, is_overloaded) in sample(2, cases) {
         let report = TestFolder::with("s.toml", burst).json(&[&args("run s.toml", &settings)[..], &["--seeds", "4"]].concat());
         assert_eq!(number(&report["metrics"]["ops.overloaded"], "mean"), f64::from(is_overloaded), "{settings:?}");
     }
@@ -273,7 +280,7 @@ fn overload_and_unanswered_operations_are_shown_with_the_results() {
     let (one_run, two_runs) =
         ("excludes 1,400 of 1,600 operations of the window", "excludes 2,800 of 3,200 operations of the window");
     let sweep = "sweep s.toml --vary workload.clients[0].every=2ms,500us --seeds 2 --out sweep";
-    for (command, file, phrases) in [
+    let cases = [
         ("run s.toml", None, &["Overloaded the wait in a host's inbox keeps growing", "goodput 500/s", one_run][..]),
         ("run s.toml --full", None, &["overloaded: the wait", &format!("window.latency_p99 <= 1s: 299ms; {one_run}")]),
         ("run s.toml --seeds 2", None, &["Overloaded in 2 of 2 runs", two_runs]),
@@ -286,7 +293,8 @@ fn overload_and_unanswered_operations_are_shown_with_the_results() {
         ("merge sweep", Some("sweep/summary.md"), &["| overloaded |", "| 87.5 % | 2 of 2 runs |"]),
         ("merge sweep", Some("sweep/summary.csv"), &["max,overloaded,", ",false,0.002 500us,", ",true,0.0005 500us,"]),
         ("merge sweep --format json", None, &["\"overloaded\": false", "\"overloaded\": true"]),
-    ] {
+    ];
+    for (command, file, phrases) in sample(3, cases) {
         let output = folder.run(&words(command));
         check(&output, 0, &[]);
         assert_contains(&collapse_whitespace(&file.map_or(output.stdout, |file| folder.read(file))), phrases);

@@ -2,7 +2,8 @@
 //! line. `tests/wrong-tables/` holds invalid tables. `QUORATE_BLESS=1 cargo test -p quorate --test cli wrong_files::` updates the
 //! expected messages.
 
-use crate::common::{assert_golden, capture, file_names, quorate, root};
+use crate::common::{assert_golden, capture, file_names, is_thorough, quorate, root, sample};
+use quorate_testkit::golden::is_blessing;
 use std::path::{Path, PathBuf};
 
 fn invalid_scenarios_folder() -> PathBuf {
@@ -24,12 +25,24 @@ fn with_posix_errors(messages: &str) -> String {
     messages.replace(&not_found, "No such file or directory (os error 2)")
 }
 
+/// Compares what `reject` prints for each file with the folder's `golden.txt`. The small size compares a sample of its entries.
+fn assert_golden_messages(folder: &Path, files: &[String], reject: impl Fn(&String) -> String) {
+    let entry = |file: &String| format!("== {file}\n{}\n", with_posix_errors(&reject(file)));
+    let path = folder.join("golden.txt");
+    if is_thorough() || is_blessing() {
+        return assert_golden(&path, &files.iter().map(entry).collect::<String>());
+    }
+    let golden = std::fs::read_to_string(path).unwrap() + "== ";
+    for entry in sample(files.len() / 8, files).into_iter().map(entry) {
+        assert!(golden.contains(&format!("{entry}== ")), "golden.txt differs; if that is intended, use QUORATE_BLESS=1\n{entry}");
+    }
+}
+
 #[test]
 fn invalid_scenarios_are_rejected_with_the_golden_messages() {
     let files = invalid_files(&invalid_scenarios_folder());
     assert!(files.len() >= 60, "only {} invalid scenarios", files.len());
-    let mut messages = String::new();
-    for file in &files {
+    assert_golden_messages(&invalid_scenarios_folder(), &files, |file| {
         let output = capture(quorate(&["validate", file]).current_dir(invalid_scenarios_folder()));
         assert_eq!((output.status, output.stdout.as_str()), (2, ""), "{file}: {}", output.stderr);
         // `# 3:5` is a position in the file itself, and `# other.csv:3:5` is a position in an included file.
@@ -43,9 +56,8 @@ fn invalid_scenarios_are_rejected_with_the_golden_messages() {
             }
         };
         assert!(output.stderr.starts_with(&format!("{position}: error: ")), "{position}:\n{}", output.stderr);
-        messages += &format!("== {file}\n{}\n", output.stderr);
-    }
-    assert_golden(&invalid_scenarios_folder().join("golden.txt"), &with_posix_errors(&messages));
+        output.stderr
+    });
 }
 
 /// Invalid tables whose error has no line, because it concerns the whole file or another file.
@@ -57,14 +69,12 @@ fn invalid_tables_are_rejected_with_the_golden_messages() {
     let folder = root().join("crates/cli/tests/wrong-tables");
     let files = invalid_files(&folder);
     assert!(files.len() >= 40, "only {} invalid tables", files.len());
-    let mut messages = String::new();
-    for file in &files {
+    assert_golden_messages(&folder, &files, |file| {
         let output = capture(quorate(&["table", file]).current_dir(&folder));
         assert_eq!((output.status, output.stdout.as_str()), (2, ""), "{file}: {}", output.stderr);
         let line = output.stderr.split(':').nth(1).and_then(|line| line.parse::<u32>().ok());
         let has_line = !ERRORS_WITHOUT_LINE.iter().any(|name| *file == format!("{name}.toml"));
         assert_eq!(line.is_some(), has_line, "{file}: {}", output.stderr);
-        messages += &format!("== {file}\n{}\n", output.stderr);
-    }
-    assert_golden(&folder.join("golden.txt"), &with_posix_errors(&messages));
+        output.stderr
+    });
 }
