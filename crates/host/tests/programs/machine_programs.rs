@@ -367,7 +367,8 @@ fn shared_memory() {
 }
 
 fn processes() {
-    let mut child = myself("deaf").stdin(Stdio::null()).spawn().unwrap();
+    // If an assertion fails, the child lives on. With the pipes of this process, it would keep the test waiting.
+    let mut child = myself("deaf").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let (folder, own) = (format!("/proc/{}", child.id()), std::env::current_exe().unwrap());
     let list = |path: &str| fs::read_dir(path).unwrap().map(|entry| entry.unwrap().file_name()).collect::<Vec<_>>();
     let await_state = |state: &str| {
@@ -384,7 +385,7 @@ fn processes() {
     assert!(fs::read_to_string(format!("{folder}/status")).unwrap().contains(&format!("PPid:\t{}\n", id())));
     unsafe {
         let mut blocked = std::mem::zeroed();
-        assert_eq!([sigaddset(&raw mut blocked, SIGUSR1), sigprocmask(SIG_BLOCK, &raw const blocked, null_mut())], [0, 0]);
+        assert_eq!([sigaddset(&raw mut blocked, SIGUSR1), sigprocmask(SIG_SETMASK, &raw const blocked, null_mut())], [0, 0]);
     }
     let status = fs::read_to_string(format!("/proc/{0}/task/{0}/status", id())).unwrap();
     // Rust's runtime ignores SIGPIPE, and catches SIGBUS.
