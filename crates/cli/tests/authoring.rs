@@ -228,7 +228,7 @@ fn descriptions_match_the_registry() {
 fn crdt_laws_hold_for_every_data_type() {
     let data_types = protocols().iter().filter(|protocol| protocol.laws.is_some());
     // The family's own tests cover the laws of all types.
-    for protocol in data_types.take(effort(1, usize::MAX)) {
+    for protocol in select(data_types, |protocol| protocol.name == "read-add-write") {
         let output = run(&["describe", protocol.name, "--laws"]);
         check(&output, 0, &[]);
         assert_fits_80_columns(&output.stdout);

@@ -1,6 +1,6 @@
 //! Tests `quorate check` as a CI job uses it: the exit status, the output files, and the command that replays a failure.
 
-use crate::common::{Output, TestFolder, assert_contains, capture, effort, items};
+use crate::common::{Output, TestFolder, assert_contains, capture, effort, is_thorough, items, sample};
 use serde_json::Value;
 
 const BASE_SCENARIO: &str = "schema = 1\nname = \"three\"\nseed = 7\nduration = \"2s\"\nnodes = 3\n\n[protocol.gossip]\nfanout = 1\n\
@@ -145,7 +145,7 @@ fn at_most_ten_annotations_are_written() {
 fn invalid_files_are_reported_before_anything_runs() {
     let folder = TestFolder::new();
     folder.write_scenario("good.toml", "agree = \"converges\"", 2);
-    for (expect, message) in [
+    let cases = [
         ("x = \"p99(convergence.tme) <= 2s\"", "did you mean \"convergence.time\""),
         ("x = \"p99(convergence.time) <= 2\"", "the bound is a plain number"),
         ("x = \"messages.total <= 2s\"", "the bound is a time"),
@@ -159,7 +159,8 @@ fn invalid_files_are_reported_before_anything_runs() {
         ("x = \"stddev(convergence.time) <= 1s with 99% confidence\"", "a confidence level applies only to"),
         ("x = \"convergence.time <= 2 * rttt\"", "did you mean \"rtt\""),
         ("x = \"convergence.time = 2s\"", "write == to compare"),
-    ] {
+    ];
+    for (expect, message) in sample(4, cases) {
         folder.write_scenario("wrong.toml", expect, 2);
         let output = folder.run(&["check", ".", "--junit", "out.xml"]);
         assert_eq!((output.status, output.stdout.as_str()), (2, ""), "{expect}: {}", output.stderr);
@@ -199,7 +200,6 @@ fn diff_compares_runs_with_equal_seeds() {
     run("a", &[]);
     run("same", &[]);
     run("slow", &["--set", "protocol.gossip.interval=150ms"]);
-    run("fast", &["--set", "protocol.gossip.fanout=2"]);
     run("short", &["--set", effort("duration=50ms", "duration=150ms")]);
     run("other", &["--seed", "5000"]);
     let diff = |before: &str, after: &str, extra_args: &[&str]| folder.run(&[&["diff", before, after], extra_args].concat());
@@ -213,19 +213,23 @@ fn diff_compares_runs_with_equal_seeds() {
     let reversed = diff("slow", "a", &["--metric", "convergence.time", "--format", "json"]);
     assert_eq!(reversed.status, 0, "{}", reversed.stdout);
     assert_eq!(reversed.json()["points"][0]["metrics"][0]["finding"], "better");
-    // A higher fanout sends more messages. That is a regression unless `--more` declares that higher values are better.
-    assert_eq!(diff("a", "fast", &["--metric", "messages.total"]).status, 1);
-    assert_eq!(diff("a", "fast", &["--metric", "messages.total", "--more", "messages.total"]).status, 0);
+    if is_thorough() {
+        run("fast", &["--set", "protocol.gossip.fanout=2"]);
+        // A higher fanout sends more messages. That is a regression unless `--more` declares that higher values are better.
+        assert_eq!(diff("a", "fast", &["--metric", "messages.total"]).status, 1);
+        assert_eq!(diff("a", "fast", &["--metric", "messages.total", "--more", "messages.total"]).status, 0);
+    }
     // A run that never converges has no convergence time, and a missing value counts as a regression.
     let short = diff("a", "short", &["--metric", "convergence.time,failed"]);
     assert_eq!(short.status, 1, "{}", short.stdout);
     assert!(short.stdout.contains("runs with a value only before"), "{}", short.stdout);
-    for (before, after, extra_args, message) in [
+    let errors = [
         ("a", "other", &[][..], "no common seed"),
         ("a", "nowhere", &[], "cannot read nowhere"),
         ("a", "same", &["--metric", "convergence.tim"], "is not a metric"),
         ("a", "same", &["--margin", "much"], "5% or 0.05"),
-    ] {
+    ];
+    for (before, after, extra_args, message) in sample(2, errors) {
         let output = diff(before, after, extra_args);
         assert!(output.status == 2 || output.status == 4, "{message}: {}", output.stdout);
         assert!(output.stderr.contains(message), "{message}: {}", output.stderr);

@@ -91,7 +91,7 @@ fn scenario_errors_name_the_position_and_suggest_a_fix() {
         ("two things", small_scenario("[network]\nloss = 2\nduplication = 3"), &["small.toml:14:8", "small.toml:15:15"]),
         ("no text at all", String::new(), &["small.toml", "empty"]),
     ];
-    for (description, text, messages) in cases {
+    for (description, text, messages) in sample(5, cases) {
         println!("{description}");
         check(&run_text(text, &[]), 2, messages);
     }
@@ -248,7 +248,8 @@ fn output_does_not_depend_on_the_environment() {
 
 #[test]
 fn output_does_not_depend_on_the_number_of_threads() {
-    let file = scenario("gossip/push-pull-100.toml");
+    let (name, first_seed) = effort(("gossip/clock-skew.toml", 4), ("gossip/push-pull-100.toml", 42));
+    let file = scenario(name);
     let seed_count = effort(3_u64, 40);
     let count = seed_count.to_string();
     let folder = TestFolder::new();
@@ -263,7 +264,7 @@ fn output_does_not_depend_on_the_number_of_threads() {
     assert_eq!(single_threaded, run_with_threads("5"));
     let seeds: Vec<u64> =
         single_threaded.1.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["seed"].as_u64().unwrap()).collect();
-    assert_eq!(seeds, (42..42 + seed_count).collect::<Vec<_>>());
+    assert_eq!(seeds, (first_seed..first_seed + seed_count).collect::<Vec<_>>());
     assert_eq!(run(&["run", &file, "--seeds", &count, "--twice", "--format", "json"]).stdout, single_threaded.0);
 }
 
@@ -328,7 +329,7 @@ fn the_verify_flag_judges_only_honest_nodes() {
 #[test]
 fn lists_match_the_registries() {
     let kinds = ["protocols", "faults", "nemeses", "topologies", "latencies", "checks", "metrics", "keys", "tables"];
-    for kind in select(kinds, |kind| ["faults", "checks"].contains(kind)) {
+    for kind in select(kinds, |kind| ["faults", "topologies"].contains(kind)) {
         let entries = json(&["list", kind, "--format", "json"]);
         let entries = entries.as_array().unwrap();
         assert!(!entries.is_empty(), "{kind}");

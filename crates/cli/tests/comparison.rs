@@ -30,6 +30,12 @@ about = "sent"
 values = { Raft = "2 * (n - 1)" }
 "#;
 
+/// [`SMALL`]. The small size leaves out the `unread` quantities.
+fn small_without(unread: &[&str]) -> String {
+    let is_unread = |line: &str| unread.iter().any(|name| line.contains(&format!("name = {name:?}")));
+    select(SMALL.split_inclusive('\n'), |line| !is_unread(line)).concat()
+}
+
 fn run_small(table: &str, flags: &[&str]) -> Value {
     let output = TestFolder::with("small.toml", table).run(&[&["table", "small.toml", "--format", "json"], flags].concat());
     serde_json::from_str(&output.success()).unwrap()
@@ -50,6 +56,7 @@ fn every_protocol_is_in_the_table_of_guarantees() {
 }
 
 #[test]
+#[ignore = "slow: one size and one seed already run every mechanism of the table"]
 fn costs_match_their_closed_forms_at_several_sizes() {
     for nodes in sample(1, ["nodes=4", "nodes=7"]) {
         let document = json(&["table", "costs", "--set", nodes, "--seeds", "1", "--format", "json"]);
@@ -115,7 +122,7 @@ fn claims_are_judged_by_the_measurements() {
 
 #[test]
 fn costs_in_dollars_depend_on_the_price_file_and_the_volume() {
-    let folder = TestFolder::with("small.toml", SMALL);
+    let folder = TestFolder::with("small.toml", small_without(&["minority", "promise"]));
     folder.write("mine.csv", "in-zone, 0GB, 0\nin-region, 0GB, 0\nbetween-regions, 0GB, 0\nbetween-regions, 1GB, 1\n");
     let dollars = |flags: &[&str]| {
         let document = folder.json(&[&["table", "small.toml"], flags].concat());
@@ -131,7 +138,7 @@ fn costs_in_dollars_depend_on_the_price_file_and_the_volume() {
 
 #[test]
 fn quorate_run_repeats_the_runs_of_a_cell() {
-    let document = run_small(SMALL, &["--seeds", "2"]);
+    let document = run_small(&small_without(&["price", "promise"]), &["--seeds", "2"]);
     let cell = cell(&document, "Raft", "minority");
     let mut args = vec!["run", cell["scenario"].as_str().unwrap(), "--seeds", "2", "--format", "json"];
     args.extend(items(&cell["set"]).iter().flat_map(|set| ["--set", set.as_str().unwrap()]));
@@ -140,17 +147,19 @@ fn quorate_run_repeats_the_runs_of_a_cell() {
 
 #[test]
 fn every_format_shows_the_cells_regardless_of_the_thread_count() {
-    let folder = TestFolder::with("small.toml", SMALL);
+    let folder = TestFolder::with("small.toml", small_without(&["price", "minority"]));
     for format in sample(1, ["text", "md", "csv", "json"]) {
         let print = |threads| folder.run(&["table", "small.toml", "--format", format, "--threads", threads]).stdout;
         let output = print("1");
         assert!(output.contains("own writes only") && output.contains("linearizable"), "{output}");
         assert_eq!(output, print("3"), "{format}");
     }
-    assert_eq!(folder.run(&["table", "small.toml", "--plot", "small.svg"]).status, 0);
-    assert!(folder.read("small.svg").contains("no coordination"));
-    assert_eq!(folder.run(&["report", "small.toml", "--out", "small.html"]).status, 0);
-    assert!(folder.read("small.html").contains(">own writes only</td>"));
+    if is_thorough() {
+        assert_eq!(folder.run(&["table", "small.toml", "--plot", "small.svg"]).status, 0);
+        assert!(folder.read("small.svg").contains("no coordination"));
+        assert_eq!(folder.run(&["report", "small.toml", "--out", "small.html"]).status, 0);
+        assert!(folder.read("small.html").contains(">own writes only</td>"));
+    }
 }
 
 #[test]

@@ -124,7 +124,7 @@ fn doubtful_samples_cause_a_warning_or_an_error() {
     assert_samples("ms\n12\n\n# later\n14\n\n", &["12ms", "14ms"], "");
     assert_samples("us\n850\n1.250\n", &["1.25us", "850us"], "\"1.250\" is ambiguous");
     assert_samples("ms\n0,12\n1,14\n2,13\n", &["120us", "1.14ms", "2.13ms"], "if the file has two columns");
-    for (data, message) in [
+    let cases = [
         ("us\n850\n72,240\n", "\"72,240\" is ambiguous: \",\" may mark thousands or decimals; write 72240 or 72,2400"),
         ("ms\n1,2,3\n", "expected a number in ms"),
         ("ms\n12\n#N/D\n", "#N/D is a spreadsheet error"),
@@ -133,14 +133,15 @@ fn doubtful_samples_cause_a_warning_or_an_error() {
         ("rtt (0.1 ms)\n12\n", "are not plain ms"),
         ("requests/s\n12\n", "are not plain s"),
         ("rtt ms eu-us\n12\n", "is ambiguous"),
-    ] {
+    ];
+    for (data, message) in sample(3, cases) {
         assert_refused(SAMPLES, data, message);
     }
 }
 
 #[test]
 fn a_matrix_has_any_labels() {
-    for data in [
+    let cases = [
         ",eu,sao-paulo\neu,1,180.5\nsao-paulo,182,2\n",
         "from\teu\tSa\u{303}o Paulo\nS\u{e3}o Paulo\t182\t2\neu\t1\t180,5\n",
         "RTT (ms),eu,sao-paulo\neu,1,\"180,5\"\nsao-paulo,182,2\n",
@@ -151,7 +152,8 @@ fn a_matrix_has_any_labels() {
         ",0,1\n0,1,180.5\n1,182,2\n",
         "0,1\n1,180.5\n182,2\n",
         ";;;\n;;eu;Sao (Paulo)\n;eu;1;180,5\n;Sao (Paulo);182;2\n",
-    ] {
+    ];
+    for data in sample(3, cases) {
         assert_reads(FIGURES, data, "/matrix", &two_regions(), "");
     }
     let nodes = "[network.matrix]\nfile = \"data\"\nfigures = \"one-way ms\"\n";
@@ -168,7 +170,7 @@ fn the_other_numbers_of_a_file_decide_an_ambiguous_one() {
     let matrix = |separator: &str, first: &str, second: &str| {
         format!("one-way us|eu|sao-paulo\neu|{first}|{second}\nsao-paulo|-|1\n").replace('|', separator)
     };
-    for (separator, other, number, expected, warning) in [
+    let cases = [
         ("\t", "500", "72,240", "72.24us", "data:2:8: warning: \"72,240\" is ambiguous"),
         (";", "5", "72.240", "72.24us", "\"72.240\" is ambiguous"),
         ("\t", "0,500", "72,240", "72.24us", ""),
@@ -177,13 +179,14 @@ fn the_other_numbers_of_a_file_decide_an_ambiguous_one() {
         (",", "\"1,072.5\"", "\"72,240\"", "72.24ms", ""),
         (",", "500", "72.240", "72.24us", ""),
         (";", "0.5", "72,24", "72.24us", ""),
-    ] {
+    ];
+    for (separator, other, number, expected, warning) in sample(3, cases) {
         assert_reads(MATRIX, matrix(separator, other, number), "/matrix/one-way/0/1", &json!(expected), warning);
     }
     assert_refused(MATRIX, &matrix("\t", "0.5", "72,240"), "\"72,240\" is ambiguous");
     assert_refused(MATRIX, &matrix(";", "0,5", "72.240"), "\"72.240\" is ambiguous");
     assert_refused(MATRIX, &matrix(",", "500", "\"72,240\""), "\"72,240\" is ambiguous");
-    for separator in [",", ";", "\t", ", "] {
+    for separator in sample(1, [",", ";", "\t", ", "]) {
         assert_refused(MATRIX, &matrix(separator, "1", "########"), "\"########\" is not a value");
     }
 }
@@ -201,7 +204,7 @@ fn a_warning_is_printed_once_by_every_command() {
 fn graphs_are_read_as_tools_write_them() {
     let networkx = "graph [\n  name \"{a}\"\n  node [ id 0 label \"1\" ]\n  node [ id 1 label \"0\" graphics [ x 1.5 ] ]\n  \
                     node [ id 2 label \"2\" ]\n  edge [ source 1 target 0 ]\n  edge [ source 0 target 2 ]\n]\n";
-    for (data, warning) in [
+    let accepted = [
         (",source,target\n0,0,1\n1,1,2\n", ""),
         ("0 1 {}\n1 2 {}\n", ""),
         ("\t0\t\t1\n1,2\t\n", ""),
@@ -211,10 +214,11 @@ fn graphs_are_read_as_tools_write_them() {
         ("graph [ edge [ source 0 target 0 ] edge [ source 0 target 1 ] edge [ source 1 target 2 ] ]", "to itself is skipped"),
         ("graph { 0 -- 1 [label=\"5 ms\"]; 1 -- 2 [color=red] }", "\"5 ms\" is ignored"),
         ("0 1\n######## 2\n1 2\n", "is skipped as a comment"),
-    ] {
+    ];
+    for (data, warning) in sample(3, accepted) {
         assert_reads(GRAPH, data, "/topology/edge-list/edges", &json!([[0, 1], [1, 2]]), warning);
     }
-    for (data, message) in [
+    let refused = [
         ("0;1.000\n", "invalid node \"1.000\""),
         ("0,1\n####,2\n", "\"####\" is not a value"),
         ("0 1 {'weight': 1, 'a': 2}\n", "unexpected third column"),
@@ -224,7 +228,8 @@ fn graphs_are_read_as_tools_write_them() {
         ("graph [ node [ id 0 ] edge [ source 0 target 1 ] ]", "no node has the id 1"),
         ("graph [ edge [ source 0 target 3 ] ]", "node 3 does not exist"),
         ("graph [ edge [ source 0 target 1 ]", "expected ], but the file ends"),
-    ] {
+    ];
+    for (data, message) in sample(3, refused) {
         assert_refused(GRAPH, data, message);
     }
 }
@@ -249,8 +254,9 @@ fn the_edges_of_a_gml_graph_delay_and_lose_messages() {
                  edge [ source 1 target 2 latency \"20 ms\" packet_loss 0.5 ]";
     // An entry of the scenario keeps the values of the edges that it omits.
     let renamed = entry("within = \"all\"", "duplication = 0");
-    assert_eq!(run(edges, &renamed), run(bare, &written));
-    assert_ne!(run(edges, &renamed), run(bare, &renamed));
+    let with_values = run(edges, &renamed);
+    assert_eq!(with_values, run(bare, &written));
+    assert_ne!(with_values, run(bare, &renamed));
     let alike = "edge [ source 0 target 1 latency \"7 ms\" ] edge [ source 1 target 2 latency \"7 ms\" ]";
     assert_eq!(run(alike, &renamed), run(bare, &entry("within = \"all\"", "latency = \"7ms\"")));
 }

@@ -183,6 +183,7 @@ fn the_sends_of_clients_are_planned_operations() {
 
 /// The scenario and the commands of "Crashes that last" in the manual.
 #[test]
+#[ignore = "slow: the manual quotes the results of complete searches"]
 fn two_phase_commit_blocks_and_paxos_commit_does_not() {
     let manual = std::fs::read_to_string(root().join("docs/exploring.md")).unwrap();
     let manual = manual.split("\n## Crashes that last").nth(1).unwrap();
@@ -268,6 +269,7 @@ fn the_hints_of_paxos_and_raft_are_right() {
 }
 
 #[test]
+#[ignore = "slow: each search must go on until it finds the bug"]
 fn a_museum_searches_only_with_all_its_seeds() {
     let folder = TestFolder::with("in.toml", PAXOS);
     let bug = "name = \"b\"\nsource = \"S.\"\nscenario = \"in.toml\"\nset = { variant = \"ballot-reuse\" }\nfaults = 0";

@@ -1,6 +1,8 @@
 //! Tests `run --guided`, `why --when`, and the report on marks.
 
-use crate::common::{TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, items, words};
+use crate::common::{
+    TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, is_thorough, items, words,
+};
 
 /// With the planted mistake, a participant must be cut off between its vote and the decision.
 const TRANSFERS: &str = r#"
@@ -101,7 +103,9 @@ fn the_failure_becomes_inevitable_with_the_crash_that_causes_it() {
     let (seeds, too_many) = effort((8, 7), (40, 17));
     let why = |flags: &str| folder.run(&words(&format!("why s.toml --seed {seed} --when --seeds {seeds} {flags}")));
     let result = why("--format json --threads 1").json();
-    assert_eq!(why("--format json --threads 3").json(), result);
+    if is_thorough() {
+        assert_eq!(why("--format json --threads 3").json(), result);
+    }
     let crash = folder.json(&words(&format!("run s.toml --seed {seed}")))["faults"][0]["at"].as_f64().unwrap() * 1e9;
     let [before, after] = [0, 1].map(|end| result["largest_rise_ns"][end].as_f64().unwrap());
     assert!(before < crash && crash <= after && after - before <= 1e6, "the crash is at {crash}: {result}");

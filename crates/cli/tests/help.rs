@@ -71,7 +71,7 @@ fn the_first_example_of_every_command_works() {
         &[],
     );
     // Other tests run these commands on smaller inputs.
-    let slow = words("run new check table plot report shrink why explore search advise schema");
+    let slow = words("run list new check table trace plot report shrink why explore search advise schema");
     for command in crate::common::select(subcommand_names(), |command| !slow.contains(&command.as_str())) {
         let example = examples(&command).remove(0);
         let arguments: Vec<&str> = example[1..].iter().map(String::as_str).collect();
@@ -84,7 +84,7 @@ fn the_first_example_of_every_command_works() {
 #[test]
 fn completions_and_the_manual_page_list_every_subcommand() {
     let commands = subcommand_names();
-    for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
+    for shell in sample(2, ["bash", "elvish", "fish", "powershell", "zsh"]) {
         let script = run(&["completions", shell]);
         check(&script, 0, &[]);
         for command in &commands {

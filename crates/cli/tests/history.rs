@@ -1,8 +1,8 @@
 //! Tests `quorate history`, which checks recorded client histories: verdicts, limits, error messages, and file formats.
 
 use crate::common::{
-    Output, TestFolder, assert_contains, assert_fits_80_columns, capture, effort, items, json, keys, quorate, root, run,
-    scenario, words,
+    Output, TestFolder, assert_contains, assert_fits_80_columns, capture, effort, is_thorough, items, json, keys, quorate, root,
+    run, scenario, words,
 };
 use std::fs;
 use std::io::Write;
@@ -188,7 +188,7 @@ fn endless_lines_are_rejected() {
 fn runs_with_clients_write_histories() {
     let folder = TestFolder::new();
     let file = scenario("replication/register.toml");
-    let shorter = words(effort("--set workload.clients[0].until=3s", ""));
+    let shorter = words(effort("--set workload.clients[0].until=1500ms", ""));
     let run_register = |flags: &[&str]| folder.run(&[&["run", &file], &shorter[..], flags].concat());
     check(&run_register(&["--out", "one"]), 0, &[]);
     let check_history = || folder.run(&["history", "check", "one/history.jsonl"]);
@@ -199,10 +199,12 @@ fn runs_with_clients_write_histories() {
     let results = folder.json(&["history", "check", "many/histories"]);
     let verdicts: Vec<&str> = items(&results).iter().map(|result| result["verdict"].as_str().unwrap()).collect();
     assert_eq!(verdicts, ["ok", "ok"], "{results}");
-    // A failing run also writes a history that can be checked.
-    let stale = run_register(&["--set", "variant=recover-without-replay", "--seed", "1", "--out", "one"]);
-    let check_status = check_history().status;
-    assert!(stale.status == 1 && check_status <= 1, "{} {check_status}", stale.status);
+    if is_thorough() {
+        // A failing run also writes a history that can be checked.
+        let stale = run_register(&["--set", "variant=recover-without-replay", "--seed", "1", "--out", "one"]);
+        let check_status = check_history().status;
+        assert!(stale.status == 1 && check_status <= 1, "{} {check_status}", stale.status);
+    }
 }
 
 #[test]

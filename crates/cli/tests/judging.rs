@@ -53,7 +53,7 @@ fn in_an_idle_run_only_checks_with_cases_hold() {
 
 #[test]
 fn no_protocol_is_accused_under_a_lasting_cut() {
-    for cut in [
+    let cuts = [
         "faults = [{ at = \"2s\", partition = { groups = [\"0..2\", \"2..4\"] } }]",
         "faults = [{ at = \"2s\", crash = 3 }]\nnetwork.topology.star.hub = 3",
         "faults = [{ at = \"2s\", degrade = { within = \"0..4\", loss = 1.0 } }]",
@@ -63,7 +63,8 @@ fn no_protocol_is_accused_under_a_lasting_cut() {
         "faults = [{ at = \"2s\", pause = 0 }]",
         "faults = [{ at = \"2s\", crash = [0, 2, 3] }]",
         "faults = [{ at = \"1015ms\", crash = 1 }]",
-    ] {
+    ];
+    for cut in sample(3, cuts) {
         // Only a deadline that the protocol states can leave such a run undecided.
         check_all_protocols(&format!("duration = \"30s\"\nnodes = 4\n{cut}\n{UPDATES}"), |finding| finding.has_time_left);
     }
@@ -135,7 +136,7 @@ fn command(arguments: &str) -> (i32, String, String) {
 fn reports_say_what_a_verdict_rests_on() {
     let converges = "lasting-partition --set protocol=gossip";
     let slow = ["pause-ended-by-crash", "recovers-false --seeds 100"];
-    for (arguments, status, phrases) in [
+    let cases = [
         ("pause-ended-by-crash", 1, &["FAILED", "recovers is violated"][..]),
         ("answered-crash", 1, &["answered is violated"]),
         ("hub-crash", 0, &["termination (a cut lasts until the end, since the relay n3 is down"]),
@@ -162,10 +163,8 @@ fn reports_say_what_a_verdict_rests_on() {
         ("tangle-blames-honest", 0, &[]),
         ("recovers-false --seeds 100", 0, &[]),
         ("work-fork", 0, &["common-prefix (with confirmations = 1, a natural fork"]),
-    ] {
-        if !is_thorough() && slow.contains(&arguments) {
-            continue;
-        }
+    ];
+    for (arguments, status, phrases) in sample(8, select(cases, |(arguments, ..)| !slow.contains(arguments))) {
         let (code, report, _) = command(arguments);
         assert_eq!(code, status, "{arguments}: {report}");
         assert_contains(&report, phrases);

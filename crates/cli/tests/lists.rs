@@ -101,16 +101,17 @@ fn on_terminal(line: &str, columns: u16, rows: u16) -> String {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_terminal_gets_one_screen_unless_it_asks_for_all() {
-    for (line, columns, rows, advice) in [
+    let cases = [
         ("list metrics", 80, 24, "quorate list metrics --all\n"),
         ("list checks raft", 60, 20, "quorate list checks raft --all\n"),
         ("table", 120, 40, "quorate list tables --all\n"),
-    ] {
+    ];
+    for (line, columns, rows, advice) in crate::common::sample(1, cases) {
         let text = on_terminal(line, columns, rows);
         let height: usize = text.lines().map(|line| line.chars().count().div_ceil(columns.into()).max(1)).sum();
         assert!(height < rows.into() && text.contains(advice), "{text}");
     }
-    for line in ["list metrics --all", "list metrics --format json", "list latencies"] {
+    for line in crate::common::sample(1, ["list metrics --all", "list metrics --format json", "list latencies"]) {
         assert_eq!(on_terminal(line, 80, 24), run(&words(line)).stdout, "{line}");
     }
 }

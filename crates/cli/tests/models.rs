@@ -98,6 +98,7 @@ fn a_snapshot_transfer_ends_although_the_leader_takes_newer_snapshots() {
 }
 
 #[test]
+#[ignore = "slow: the leader must take many snapshots, which needs thousands of operations"]
 fn a_distant_follower_gets_the_tail_of_the_log_instead_of_snapshots() {
     let folder = folder_with(
         r#"duration = "7s"
@@ -213,13 +214,14 @@ fn work_that_outlasts_its_lease_loses_an_update_unless_the_lease_is_renewed() {
 
 #[test]
 fn renewals_survive_a_crash_of_the_server_but_not_a_pause_of_the_holder() {
-    for (protocol, fault, lost_count) in [
+    let cases = [
         ("lease-lock", "crash = 0, for = \"200ms\"", 0),
         ("replicated-lock", "crash = 0", 0),
         ("raft-lock", "crash = \"leader\"", 0),
         ("redlock", "crash = 0", 0),
         ("lease-lock", "pause = 3, for = \"2s\"", 1),
-    ] {
+    ];
+    for (protocol, fault, lost_count) in sample(2, cases) {
         let rest = format!("faults = [{{ at = \"3s\", {fault} }}]\nexpect.lost = \"lock.lost_updates == {lost_count}\"");
         assert_holds(&long_work(protocol, "400ms", &rest), "", 3);
     }
@@ -245,7 +247,7 @@ fn ordered_links_keep_their_order_under_jitter() {
         ("ordered = true\nlinks = [{ name = \"udp\", within = \"all\", ordered = false }]", 1),
     ];
     for (keys, status) in select(cases, |(keys, _)| *keys == "ordered = true") {
-        let folder = folder_with(&format!("{JITTER}{keys}"));
+        let folder = folder_with(&format!("{JITTER}{keys}").replace("300/s", effort("100/s", "300/s")));
         let report = folder.run(&words("run s.toml --format json --record recorded.toml"));
         assert_eq!(report.status, status, "{keys}: {}", report.stderr);
         folder.write("shown.toml", folder.run(&words("show s.toml")).success());

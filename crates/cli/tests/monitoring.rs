@@ -186,7 +186,7 @@ fn the_figure_has_values_thresholds_faults_and_firings() {
 
 #[test]
 fn mistakes_are_explained() {
-    for (set, message) in [
+    let cases = [
         ("alerts[0].when=ops.godput < 1/s", "did you mean \"ops.goodput\""),
         ("alerts[0].when=convergence.time > 1s", "only one value for a whole run"),
         ("alerts[0].when=served < 5", "such as 100/s"),
@@ -200,7 +200,8 @@ fn mistakes_are_explained() {
         ("monitoring.interval=1us", "at least 100us"),
         ("expect.a=alerts.many-error.fired == 0", "did you mean \"many-errors\""),
         ("expect.a=alerts.many-errors.fire == 0", ".false_alarms"),
-    ] {
+    ];
+    for (set, message) in sample(4, cases) {
         check(&outage().run(&with_sets("run outage.toml", &[set])), 2, &[message]);
     }
 }

@@ -2,7 +2,7 @@
 
 #![cfg(unix)]
 
-use crate::common::{TestFolder, assert_contains, capture, check, effort, file_names, sample, steady_raft, words};
+use crate::common::{TestFolder, assert_contains, capture, check, effort, file_names, is_thorough, sample, steady_raft, words};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt, symlink};
@@ -113,13 +113,15 @@ fn outputs_do_not_share_a_file() {
     );
     let redirected = File::create(folder.path("data.csv")).unwrap();
     check(&capture(folder.command(&words("plot mine.toml --data data.csv")).stdout(redirected)), 2, &["standard output", same]);
-    // A file may lie in a folder that the same command creates, and a diagram replaces an earlier one.
-    assert_eq!(folder.run(&words("run mine.toml --out new --record new/run.toml")).status, 1);
-    assert_eq!(folder.run(&words("check mine.toml --report pages --junit pages/junit.xml")).status, 1);
-    assert_eq!(folder.run(&words("check mine.toml --report pages --junit pages/junit.xml")).status, 1);
-    assert_eq!(file_names(&folder.path("pages")), ["01-mine.html", "junit.xml"]);
-    for _ in 0..2 {
-        check(&folder.run(&words("shrink mine.toml --runs 5 --out small.toml")), 0, &[]);
+    if is_thorough() {
+        // A file may lie in a folder that the same command creates, and a diagram replaces an earlier one.
+        assert_eq!(folder.run(&words("run mine.toml --out new --record new/run.toml")).status, 1);
+        assert_eq!(folder.run(&words("check mine.toml --report pages --junit pages/junit.xml")).status, 1);
+        assert_eq!(folder.run(&words("check mine.toml --report pages --junit pages/junit.xml")).status, 1);
+        assert_eq!(file_names(&folder.path("pages")), ["01-mine.html", "junit.xml"]);
+        for _ in 0..2 {
+            check(&folder.run(&words("shrink mine.toml --runs 5 --out small.toml")), 0, &[]);
+        }
     }
 }
 
@@ -185,7 +187,7 @@ fn files_of_the_user_are_not_taken_for_a_result() {
             ["scenario.toml", "scenario.json", "summary.csv", "summary.md", "part-00000.parquet"].map(|name| (sweep, name)),
         );
     }
-    for (line, name) in sample(3, cases) {
+    for (line, name) in sample(2, cases) {
         let folder = project();
         let refusal = [(line, &*format!("out/{name} is in the way"))];
         folder.write(&format!("out/{name}"), "{\"recorded\": \"in production\"}\n");

@@ -1,6 +1,6 @@
 //! Tests what a paper needs: figures with a metric on each axis, bounds, the user's own texts, overloaded points, and LaTeX.
 
-use crate::common::{TestFolder, assert_contains, check, sample, tables, words};
+use crate::common::{TestFolder, assert_contains, check, is_thorough, sample, tables, words};
 use quorate_engine::outcome::Digest;
 use quorate_lab::figures::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable};
 use quorate_lab::metrics::Unit;
@@ -82,10 +82,12 @@ fn curves_follow_the_varied_rate_and_show_the_numbers_of_the_summary() {
             assert_eq!(described, ["1/s", "s", &load.to_string(), "1/s"]);
         }
     }
-    assert_eq!(
-        draw(&folder, &format!("{GRID} --x ops.goodput --y op.latency_p50 --y op.latency_p99"), &[]),
-        draw(&folder, "out", &words(CURVES))
-    );
+    if is_thorough() {
+        assert_eq!(
+            draw(&folder, &format!("{GRID} --x ops.goodput --y op.latency_p50 --y op.latency_p99"), &[]),
+            draw(&folder, "out", &words(CURVES))
+        );
+    }
 }
 
 #[test]
@@ -297,7 +299,7 @@ fn the_released_figure_of_a_sweep_still_has_its_points() {
 }
 
 /// A table of each kind, one with hostile texts, and the summary of a sweep.
-fn latex_samples() -> Vec<String> {
+fn latex_samples(has_comparison: bool) -> Vec<String> {
     let text = r#""[a] \\input{x} 5% #1 a_b & $c ~^ <|> -- \"q\" é≤µ中 \u001b""#;
     let hostile = TestFolder::with_hostile_texts(text, r#""*[x]_\\""#);
     let folder = with_sweep();
@@ -305,7 +307,8 @@ fn latex_samples() -> Vec<String> {
     assert_eq!(folder.run(&words(&format!("sweep {GRID} --out again --format latex"))).success(), summary);
     let table = |line: &str| hostile.run(&words(&format!("table {line} --format latex"))).success();
     let chosen = folder.run(&words("merge out --format latex --columns p95(op.latency),fast --columns hosts.busy_max")).success();
-    vec![table("table.toml"), table("raft-elections --seeds 2"), table("ladder --quick --seeds 1"), summary, chosen]
+    let comparison = has_comparison.then(|| table("ladder --quick --seeds 1"));
+    [table("table.toml"), table("raft-elections --seeds 2"), summary, chosen].into_iter().chain(comparison).collect()
 }
 
 #[test]
@@ -317,7 +320,6 @@ fn latex_escapes_text_and_typesets_units_and_intervals() {
             r"{*}[x]\_\textbackslash{} (claim) & 5 & ",
         ],
         &[r"\toprule", r"95~\% interval", r"430\,ms", r"{[}0"],
-        &[r"mechanism &", r"1.2\,ms", "Common claim (wrong)"],
         &[
             "service & load &",
             "goodput (ops/s)",
@@ -327,8 +329,9 @@ fn latex_escapes_text_and_typesets_units_and_intervals() {
             r"\addlinespace",
         ],
         &["95th percentile of op.latency; mean(", r"hosts.busy\_"],
+        &[r"mechanism &", r"1.2\,ms", "Common claim (wrong)"],
     ];
-    for (latex, parts) in latex_samples().iter().zip(expected) {
+    for (latex, parts) in latex_samples(is_thorough()).iter().zip(expected) {
         assert_contains(&latex.replace("\\allowbreak{}", ""), parts);
     }
 }
@@ -348,6 +351,6 @@ fn pdflatex_fits_every_table_on_its_pages() {
     let table = |file: &String| {
         crate::common::run(&["table", &crate::common::scenario(file), "--quick", "--seeds", "1", "--format", "latex"]).success()
     };
-    let latex = tables().iter().map(table).chain(latex_samples()).collect::<Vec<_>>().join("\\clearpage\n");
+    let latex = tables().iter().map(table).chain(latex_samples(true)).collect::<Vec<_>>().join("\\clearpage\n");
     ["{article}", "[12pt]{article}", "[twocolumn]{article}"].iter().for_each(|class| compile(class, &latex));
 }

@@ -1,6 +1,6 @@
 //! Tests what stories and diagrams tell a reader: real values, no debug text, and never an empty picture.
 
-use crate::common::{self, TestFolder, assert_contains, check, effort, run, sample};
+use crate::common::{self, TestFolder, assert_contains, check, effort, is_thorough, run, sample};
 use regex_lite::Regex;
 use serde_json::Value;
 
@@ -62,7 +62,9 @@ fn a_steady_run_shows_its_first_operations_in_the_report_too() {
 #[test]
 fn diagrams_of_many_nodes_have_a_limit() {
     let nodes = effort(310, 12000);
-    let trace = |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", &format!("nodes={nodes}")], flags].concat());
+    let lighter = crate::common::words(effort("--set protocol.gossip.fanout=1 --set duration=500ms", ""));
+    let trace =
+        |flags: &[&str]| run(&[&["trace", "gossip/bench", "--set", &format!("nodes={nodes}")], &lighter[..], flags].concat());
     let (svg, page) = (trace(&[]).success(), trace(&["--to", "html"]).success());
     for text in [&svg, &page] {
         assert_contains(text, &[&format!("at most 300 nodes, so it shows 300 of {nodes}"), "--nodes"]);
@@ -126,9 +128,11 @@ fn the_story_says_that_a_removed_element_came_back() {
 fn a_missed_bound_is_explained_in_a_sentence() {
     let duel = ["course/duel", "--set", "protocol.paxos.backoff-max=10ms"];
     let sentence = "there are no keys whose chosen value is known to a live node";
-    let (story, svg) = shrink(&TestFolder::new(), &[&duel[..], &["--runs", effort("2", "20")]].concat());
-    assert_contains(&story, &[sentence, "expected paxos.decided == 1"]);
-    assert_contains(&svg, &[sentence]);
+    if is_thorough() {
+        let (story, svg) = shrink(&TestFolder::new(), &[&duel[..], &["--runs", "20"]].concat());
+        assert_contains(&story, &[sentence, "expected paxos.decided == 1"]);
+        assert_contains(&svg, &[sentence]);
+    }
     let svg = run(&[&["trace"], &duel[..], &["--until", "1650ms"]].concat()).success();
     assert_contains(&svg, &[sentence, ">proposer, ballot 1<", ">proposer, ballot 3<"]);
     let costly = run(&["trace", "crdt/alice-and-bob", "--set", "expect.cheap=messages.total < 5"]).success();
@@ -139,6 +143,7 @@ fn a_missed_bound_is_explained_in_a_sentence() {
 }
 
 #[test]
+#[ignore = "slow: each case records and shrinks the whole run that catches its mistake"]
 fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
     // Names of types, fields, hashes, unfilled placeholders and letters for states.
     let debug_text = Regex::new(r"[a-z][A-Z]|[A-Z]\w*(\(| \{)|[a-z]_[a-z]|\d{12}|hash|[ (]…[ .,;)]|^[A-T]$").unwrap();
@@ -162,17 +167,9 @@ fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
         ("ricart-agrawala", "answers-always", "After reply (number "),
         ("coordination-pattern", "ack-early", "learned that [n"),
     ];
-    for (protocol, variant, words) in sample(1, cases) {
+    for (protocol, variant, words) in cases {
         let run = quorate_protocols::FAMILIES.iter().find_map(|family| family.planted_run(protocol, variant)).unwrap();
-        let args = [
-            run.scenario,
-            "--set",
-            &format!("variant={variant}"),
-            "--seed",
-            &run.seed.to_string(),
-            "--runs",
-            effort("10", "100"),
-        ];
+        let args = [run.scenario, "--set", &format!("variant={variant}"), "--seed", &run.seed.to_string(), "--runs", "100"];
         let (story, svg) = shrink(&TestFolder::new(), &args);
         assert!(story.contains(words) && !debug_text.is_match(&story), "{protocol}: {story}");
         for text in svg_text.captures_iter(&svg) {

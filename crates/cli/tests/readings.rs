@@ -250,9 +250,11 @@ faults = [{ at = "1s", for = "200s", slow-disk = { nodes = "all", factor = 10000
 
 #[test]
 fn a_chain_grows_no_faster_than_its_blocks_spread() {
+    let nodes = effort(4, 10);
     // Of the 100 blocks of a second, 20 are found while one spreads.
-    let folder =
-        scenario("duration = \"11s\"\nnodes = 10\nprotocol.proof-of-work.interval = \"10ms\"\nnetwork.latency = \"200ms\"");
+    let folder = scenario(&format!(
+        "duration = \"11s\"\nnodes = {nodes}\nprotocol.proof-of-work.interval = \"10ms\"\nnetwork.latency = \"200ms\""
+    ));
     assert_contains(&text(&folder, "run s.toml --full"), &["ok chain-growth 1 case"]);
     // Sixteen blocks may take 600ms each to spread, so even a chain that never grew would pass a shorter run.
     assert_contains(

@@ -2,21 +2,23 @@
 //! `QUORATE_BLESS=1 cargo test -p quorate --test cli reference::` updates the page.
 
 use crate::common::{self, sample};
+use std::sync::LazyLock;
+
+static PAGE: LazyLock<String> = LazyLock::new(|| common::run(&["schema", "--format", "markdown"]).stdout);
 
 #[test]
 fn the_reference_is_up_to_date() {
-    let printed = common::run(&["schema", "--format", "markdown"]).stdout;
-    common::assert_golden(&common::root().join("docs/reference.md"), &printed);
+    common::assert_golden(&common::root().join("docs/reference.md"), &PAGE);
 }
 
 #[test]
 fn every_key_and_every_option_has_a_row() {
-    let page = common::run(&["schema", "--format", "markdown"]).stdout;
+    let page = &*PAGE;
     for key in sample(20, common::json(&["list", "keys", "--format", "json"]).as_array().unwrap()) {
         let path = key["name"].as_str().unwrap();
-        assert!(has_row(&page, path), "{path} is not in the reference");
+        assert!(has_row(page, path), "{path} is not in the reference");
     }
-    for protocol in sample(10, common::json(&["list", "protocols", "--format", "json"]).as_array().unwrap()) {
+    for protocol in sample(10, common::listed_protocols()) {
         for option in protocol["options"].as_array().unwrap() {
             assert!(page.contains(&format!("\n| `{}` |", option["name"].as_str().unwrap())), "{option} is not in the reference");
         }

@@ -44,18 +44,19 @@ fn the_page_of_a_scenario_shows_the_failing_seed() {
 
 #[test]
 fn a_result_and_its_scenario_give_the_same_page() {
-    let (seeds, last_seed) = effort(("2", 43), ("5", 46));
+    let (name, seeds, first_seed, last_seed) = effort(("gossip/push", "2", "1", 2), ("gossip/push-pull-100", "5", "42", 46));
+    let file = format!("{}.toml", name.replace('/', "-"));
     let folder = TestFolder::new();
-    let scenario_page = write_page(&folder, 0, &["gossip/push-pull-100", "--seeds", seeds]);
+    let scenario_page = write_page(&folder, 0, &[name, "--seeds", seeds]);
     let parts = [
-        &format!("over {seeds} seeds, 42 to {last_seed}"),
+        &format!("over {seeds} seeds, {first_seed} to {last_seed}"),
         "<th>95 % of mean</th>",
         "replicas that hold the update",
-        "describe the run with seed 42, the first one.",
+        &format!("describe the run with seed {first_seed}, the first one."),
     ];
     assert_contains(&scenario_page, &parts);
-    assert_contains(&scenario_page, &[&format!("quorate run gossip/push-pull-100 --seed 42 --seeds {seeds}")]);
-    let report = folder.json(&["run", "gossip/push-pull-100", "--seeds", seeds, "--out", "r"]);
+    assert_contains(&scenario_page, &[&format!("quorate run {name} --seed {first_seed} --seeds {seeds}")]);
+    let report = folder.json(&["run", name, "--seeds", seeds, "--out", "r"]);
     let result_page = write_page(&folder, 0, &["r"]);
     assert_contains(&result_page, &parts);
     for page in [&scenario_page, &result_page] {
@@ -63,14 +64,14 @@ fn a_result_and_its_scenario_give_the_same_page() {
     }
     // The scenario on the page can be saved and run with the command on the page.
     let (_, text) = result_page
-        .split_once("save it as gossip-push-pull-100.toml</summary><pre tabindex=\"0\" role=\"region\" aria-label=\"Text\">")
+        .split_once(&format!("save it as {file}</summary><pre tabindex=\"0\" role=\"region\" aria-label=\"Text\">"))
         .unwrap();
     let mut text = text.split_once("</pre>").unwrap().0.to_string();
     for (escaped, character) in [("&quot;", "\""), ("&#39;", "'"), ("&lt;", "<"), ("&gt;", ">")] {
         text = text.replace(escaped, character);
     }
-    folder.write("gossip-push-pull-100.toml", text);
-    let rerun_args = ["run", "gossip-push-pull-100.toml", "--seed", "42", "--seeds", seeds, "--format", "json"];
+    folder.write(&file, text);
+    let rerun_args = ["run", &file, "--seed", first_seed, "--seeds", seeds, "--format", "json"];
     assert_contains(&result_page, &[&format!("quorate {}", rerun_args[..6].join(" "))]);
     assert_eq!(folder.run(&rerun_args).json()["digest"], report["digest"]);
 }

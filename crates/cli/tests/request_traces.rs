@@ -1,6 +1,6 @@
 //! Replays recorded requests, and compares the results with short independent programs.
 
-use crate::common::{TestFolder, assert_contains, check, items, sample};
+use crate::common::{TestFolder, assert_contains, check, effort, items, sample};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
@@ -280,7 +280,7 @@ fn a_long_trace_is_named_by_its_file() {
 
 #[test]
 fn shrinking_finds_the_rows_that_matter() {
-    let rows: String = (1..=60).map(|row| format!("{row},{}\n", if row == 37 { 1_900 } else { 10 })).collect();
+    let rows: String = effort(33..=42, 1..=60).map(|row| format!("{row},{}\n", if row == 37 { 1_900 } else { 10 })).collect();
     let workload = "workload.trace = 't.csv'\nexpect.quick = 'hosts.wait_max < 1ms'";
     let folder = folder(format!("time,service_ms\n{rows}"), HOST, workload);
     check(&folder.run(&["shrink", "s.toml", "--out", "small.toml"]), 0, &[]);
@@ -308,7 +308,7 @@ fn a_matrix_may_have_a_row_for_each_pair() {
         folder(rows, system, &format!("[network.matrix]\nfile = 't.csv'\n{keys}")).run(&["show", "s.toml", "--format", "json"])
     };
     let square = show("rtt ms,north,south,east\nnorth,,40,90\nsouth,50,,120\neast,90,120,\n", "").success();
-    for (rows, keys) in [
+    let accepted = [
         (
             "from,to,bits_per_second,rtt_ms\nnorth,south,9,40\nsouth,north,9,50\nnorth,east,9,90\neast,south,9,120\n",
             "figures = 'round-trip ms'",
@@ -320,15 +320,17 @@ fn a_matrix_may_have_a_row_for_each_pair() {
             "figures = 'rtt ms'\ncolumn = 'avg'",
         ),
         ("from,to,rtt_ms\n2,1,120\n0,1,40\n1,0,50\n0,2,90\n", "figures = 'rtt ms'"),
-    ] {
+    ];
+    for (rows, keys) in sample(2, accepted) {
         assert_eq!(show(rows, keys).success(), square, "{rows}");
     }
-    for (rows, keys, message) in [
+    let refused = [
         ("from,to,min,avg\nnorth,south,1,2\n", "figures = 'rtt ms'", "this file has a row for each pair of regions; add column"),
         ("from,to,rtt_ms\nnorth,south,1\nnorth,south,2\n", "", "t.csv:3:1: error: network.matrix.file: a second row from"),
         ("from,to,rtt_ms\nnorth,south,1\n", "figures = 'one-way ms'", "\"rtt_ms\" contradicts figures"),
         ("from,to,latency\nnorth,south,1\n", "", "add figures = \"rtt ms\""),
-    ] {
+    ];
+    for (rows, keys, message) in sample(1, refused) {
         check(&show(rows, keys), 2, &[message]);
     }
     let (rows, fallback) = ("from,to,rtt_ms\nnorth,east,90\neast,south,120\n", "[network]\nlatency = '1ms'");

@@ -9,7 +9,14 @@ use serde_json::Value;
 use std::path::Path;
 use std::sync::LazyLock;
 
-static SCHEMA: LazyLock<Value> = LazyLock::new(|| common::json(&["schema"]));
+/// The small size reads the file, which `golden::schema_files_are_up_to_date` compares with the output of the command.
+static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
+    if common::covers_all_golden_files() {
+        common::json(&["schema"])
+    } else {
+        serde_json::from_slice(&std::fs::read(common::scenario("scenario.schema.json")).unwrap()).unwrap()
+    }
+});
 
 /// Lists the scenarios in `scenarios/` and in the test data of `quorate-lab`.
 fn scenario_files() -> Vec<String> {
@@ -27,7 +34,7 @@ fn read_toml(file: &str) -> Value {
 #[test]
 fn every_scenario_is_valid() {
     let schema = &*SCHEMA;
-    for file in sample(20, scenario_files()) {
+    for file in sample(8, scenario_files()) {
         json_schema::check(schema, schema, &read_toml(&file), "").unwrap_or_else(|error| panic!("{file}{error}"));
     }
 }

@@ -1,7 +1,7 @@
 //! Tests `quorate search`, bounds on rates of events, and tables of searches.
 
 use crate::common::{
-    Output, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, items, sample, words,
+    Output, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, is_thorough, items, sample, words,
 };
 use serde_json::{Value, json};
 
@@ -114,7 +114,9 @@ fn every_method_tunes_within_its_budget_and_confirms_on_fresh_seeds() {
         assert!(found["verdict"] == "held" && found["runs"].as_u64() <= Some(200) && best["first_seed"] == 1_001, "{found}");
         // The longest latency that the expectation allows is 38 ms, with 4 to 6 nodes.
         assert!((0.028..0.038_1).contains(&found["value"].as_f64().unwrap()), "{found}");
-        assert_eq!(found, search_json(&folder, &format!("{question}|--threads|3")));
+        if is_thorough() {
+            assert_eq!(found, search_json(&folder, &format!("{question}|--threads|3")));
+        }
         assert_replays(&folder, best);
     }
 }
@@ -173,7 +175,7 @@ fn events_are_bounded_as_a_rate_in_simulated_time() {
         ("rate(messages.dropped) < 1/h with 95% confidence", 5, "undecided", 0, [0.0, 3.6889]),
         ("rate(messages.dropped) < 30/min with 95% confidence", 5, "held", 0, [0.0, 3.6889]),
     ];
-    for (expectation, seeds, verdict, value, limits) in sample(3, cases) {
+    for (expectation, seeds, verdict, value, limits) in sample(1, cases) {
         let folder = tree_with(expectation);
         let report = folder.json(&words(&format!("run s.toml --seeds {seeds}")));
         let judged = &report["expectations"][0];

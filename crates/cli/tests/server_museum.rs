@@ -118,6 +118,7 @@ done
     }
 
     #[test]
+    #[ignore = "slow: six commands each unpack an entry and start its programs"]
     fn written_files_work_without_the_cache_which_is_never_overwritten() {
         let folder = with_stand_in();
         fs::create_dir(folder.path("out")).unwrap();

@@ -120,7 +120,7 @@ fn a_distant_first_leader_wins_despite_short_timeouts_and_losses() {
 #[test]
 fn the_place_of_the_leader_sets_the_latency() {
     let folder = folder();
-    for protocol in ["raft", "multi-paxos"] {
+    for protocol in sample(1, ["raft", "multi-paxos"]) {
         for (region, latency_ms) in [("ireland", 135.9), ("canada", 72.24 + 78.61), ("sao-paulo", 180.55 + 173.16)] {
             let timeouts = format!("--set protocol={{{protocol}={{election-min='1s',election-max='2s'}}}}");
             let report = report(&folder, &format!("wan.toml {timeouts} --set first-leader={region}"));

@@ -6,7 +6,8 @@ use crate::common::{TestFolder, check, effort, items, run};
 #[test]
 fn a_recorded_run_is_replayed() {
     let folder = TestFolder::new();
-    let flags = ["run", effort("gossip/clock-skew", "raft/leader-crash"), "--seed", "5", "--format", "json"];
+    let scenario = effort(&["gossip/clock-skew", "--set", "nodes=4"][..], &["raft/leader-crash"]);
+    let flags = [&["run"], scenario, &["--seed", "5", "--format", "json"]].concat();
     let recorded = folder.run(&[&flags[..], &["--record", "run.toml"]].concat()).json();
     assert_eq!(recorded["digest"], run(&flags).json()["digest"]);
     let replayed = folder.run(&["replay", "run.toml", "--format", "json"]);

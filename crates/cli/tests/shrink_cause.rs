@@ -279,6 +279,7 @@ fn an_option_that_cures_a_violation_is_guessed() {
 }
 
 #[test]
+#[ignore = "slow: a few attempts would not shrink the run far enough to lose its cause"]
 fn an_old_hint_stays_the_cause_of_a_value_that_returns() {
     let folder = TestFolder::with("large.toml", OLD_HINT);
     assert_contains(&folder.shrink("").stdout, &["  Control      variant=right\n"]);
@@ -317,10 +318,10 @@ fn the_report_names_the_control_or_says_that_there_is_none() {
     let output = folder.shrink("");
     assert_contains(&output.stdout, &["  Control      none found\n"]);
     assert_contains(&output.stderr, &["no setting was found"]);
-    let runs = effort(10, 400);
+    let size = effort("--runs 5 --set nodes=3", "--runs 400");
     // The check must hold under the control, and not only be left without a case.
     let planted =
-        folder.run(&words(&format!("shrink gossip/clock-skew --set variant=wall-clock --seed 4 --runs {runs} --out small.toml")));
+        folder.run(&words(&format!("shrink gossip/clock-skew --set variant=wall-clock --seed 4 {size} --out small.toml")));
     assert_contains(&planted.stdout, &["  Control      variant=right\n"]);
     check(&folder.run(&words("run small.toml --set variant=right")), 0, &[]);
 }

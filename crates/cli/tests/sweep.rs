@@ -133,6 +133,7 @@ fn shards_combine_in_any_order_and_missing_ones_are_listed() {
 }
 
 #[test]
+#[ignore = "slow: damages and repairs one sweep in a fixed sequence of some twenty commands"]
 fn merge_rejects_unrelated_parts() {
     let folder = TestFolder::with_scenario();
     folder.sweep_successfully("one", &[]);

@@ -112,7 +112,8 @@ fn a_sweep_of_another_version_is_read_but_not_extended() {
     let own = env!("CARGO_PKG_VERSION");
     let other = own.replace(|character: char| character.is_ascii_digit(), "9");
     change_version(&folder, own, &other);
-    for command in ["merge old", "plot old", "report old --out page.html", "diff old old"] {
+    let readers = ["merge old", "plot old", "report old --out page.html", "diff old old"];
+    for command in sample(1, readers) {
         check(&folder.run(&words(command)), 0, &[&format!("note: quorate {other} computed old")]);
     }
     assert_eq!(resume(&folder, SECOND, "").stdout, printed);

@@ -6,7 +6,7 @@ use std::fs;
 /// The number of entries, each of which begins in bold.
 const SYSTEM_COUNT: usize = 116;
 
-const SMALL_SIZE_COMMANDS: [&str; 7] = ["advise", "certify", "run course/", "sweep", "table", "trace", "verify"];
+const SMALL_SIZE_COMMANDS: [&str; 6] = ["certify", "run course/", "sweep", "table", "trace course/", "verify"];
 
 /// Returns the reason why a row of the page is untrue.
 fn check_row(folder: &TestFolder, command: &str, status: i32, quoted: &str) -> Result<(), String> {

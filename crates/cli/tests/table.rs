@@ -325,9 +325,10 @@ fn cells_without_an_implemented_protocol_are_skipped() {
 
 #[test]
 fn violated_checks_are_reported() {
+    let seeds = effort(6, 20);
     let skew = scenario("gossip/clock-skew.toml");
     let table = format!(
-        "schema = 1\nname = \"skew\"\nsummary = \"S.\"\nsource = \"S.\"\nscenario = \"{skew}\"\nseeds = 20\n\
+        "schema = 1\nname = \"skew\"\nsummary = \"S.\"\nsource = \"S.\"\nscenario = \"{skew}\"\nseeds = {seeds}\n\
          columns = [{{ name = \"right\" }}, {{ name = \"wrong\", set = {{ variant = \"wall-clock\" }} }}]\n\
          [[rows]]\nname = \"messages\"\nmeasure = \"messages.total\"\n\
          [[rows]]\nname = \"share without a lost update\"\nmeasure = \"rate(no-lost-update)\"\nclaimed = \"100%\"\n"
@@ -343,7 +344,7 @@ fn violated_checks_are_reported() {
     assert_eq!((&right_rate["measured"], &right_rate["verdict"]), (&1.into(), &"agrees".into()));
     assert_eq!(wrong_rate["verdict"], "differs");
     let failed = lost_update_check["failed"].as_f64().unwrap();
-    assert_eq!(wrong_rate["measured"].as_f64().unwrap(), 1.0 - failed / 20.0);
+    assert_eq!(wrong_rate["measured"].as_f64().unwrap(), 1.0 - failed / f64::from(seeds));
     let text = run_table(&table, &[]).stdout;
     assert!(text.contains("wrong: no-lost-update FAILED"), "{text}");
     assert!(text.contains("100%") && text.lines().all(|line| line.chars().count() <= 80), "{text}");
@@ -410,7 +411,7 @@ fn table_names_are_found_from_subfolders() {
     assert_eq!(run(&["table", "no/such/table.toml"]).status, 4);
     let listed = run(&["table"]);
     assert_eq!(listed.stdout, run(&["list", "tables"]).stdout);
-    for name in sample(3, common::tables()) {
+    for name in sample(1, common::tables()) {
         let stem = Path::new(&name).file_stem().unwrap().to_str().unwrap().to_string();
         assert!(listed.stdout.contains(&stem), "{}", listed.stdout);
         let page = run(&["describe", &stem]).stdout;

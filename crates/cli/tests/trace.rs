@@ -168,6 +168,7 @@ fn a_diagram_shows_what_happened() {
 /// In this variant, followers truncate entries that do not conflict with the leader's message. Of the run's 120 messages, the
 /// diagram shows only the five that led to the violation.
 #[test]
+#[ignore = "slow: the labels are those of one whole run of a swarm"]
 fn the_diagram_shows_only_the_causes_of_a_violation() {
     let svg =
         run_successfully(&["trace", "raft/swarm", "--set", "variant=truncate-always", "--set", "draw=false", "--seed", "4"], &[]);
@@ -198,7 +199,7 @@ fn node_states_have_the_names_from_the_papers() {
         ("gossip/rumor", &["infective", "removed"]),
         ("crdt/counter-partition", &["value 1"]),
     ];
-    for &(scenario, states) in effort(&cases[8..10], &cases[..]) {
+    for &(scenario, states) in effort(&cases[9..10], &cases[..]) {
         let text = run_successfully(&["trace"], &[&scenario.split(' ').collect::<Vec<_>>()[..], &["--to", "jsonl"]].concat());
         for state in states {
             assert!(text.contains(&format!("\"state\":\"{state}")), "{scenario}: {state}");

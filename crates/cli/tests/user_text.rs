@@ -84,13 +84,14 @@ fn text_of_scenarios_is_escaped_in_every_format() {
 #[test]
 #[cfg(unix)]
 fn text_of_scenarios_is_escaped_by_shrink_and_why() {
+    use crate::common::{effort, sample};
     let folder = TestFolder::hostile();
     let (file, out) = ("in\n\u{1b}[31m.toml", "out\n\u{1b}[31m.toml");
     folder.write(file, folder.read("hostile.toml"));
-    folder.run_and_check_escaping(&["shrink", file, "--runs", "20", "--out", out]);
+    folder.run_and_check_escaping(&["shrink", file, "--runs", effort("3", "20"), "--out", out]);
     assert_harmless("the scenario", &folder.read(out));
-    folder.write("printed.toml", folder.run_and_check_escaping(&["shrink", file, "--runs", "20"]));
-    for shrunk in [out, "printed.toml"] {
+    folder.write("printed.toml", folder.run_and_check_escaping(&["shrink", file, "--runs", effort("3", "20")]));
+    for shrunk in sample(1, [out, "printed.toml"]) {
         folder.run_and_check_escaping(&["why", shrunk, "--seeds", "1"]);
         assert_eq!(folder.escaped_json(&["why", shrunk, "--seeds", "1"])["property"], HOSTILE);
     }

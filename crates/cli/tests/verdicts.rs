@@ -150,7 +150,7 @@ fn check_and_report_agree_with_run() {
     }
     for expectation in sample(1, FORMS) {
         let folder = folder_with(&[expectation]);
-        for flags in ["s.toml --seeds 60", "s.toml --seeds 60 --set network.loss=0.6"] {
+        for flags in sample(1, ["s.toml --seeds 60", "s.toml --seeds 60 --set network.loss=0.6"]) {
             let checked = &folder.json(&words(&format!("check {flags}")))["files"][0];
             // `check` may stop early, so `run` gets the seeds that ran.
             let report = folder.json(&words(&format!("run {}", flags.replace("60", &checked["seeds"].to_string()))));

@@ -101,7 +101,8 @@ fn the_window_follows_the_clients() {
 
 #[test]
 fn a_link_is_as_busy_as_its_bytes_require() {
-    let clients = r#"workload.clients=[{ until = "4s", every = "10ms", mix = { updates = 1 }, homes = 0 }]"#;
+    let every = effort("40ms", "10ms");
+    let clients = &format!(r#"workload.clients=[{{ until = "4s", every = "{every}", mix = {{ updates = 1 }}, homes = 0 }}]"#);
     let data = "expect.counted=bytes(kind = data) > 0B";
     let run =
         |bandwidth: &str| metrics(CLUSTER, &["protocol=best-effort-broadcast", "nodes=2", "hosts=[]", clients, data, bandwidth]);
@@ -207,10 +208,15 @@ fn overload_is_told_from_saturation_and_from_faults() {
 
 #[test]
 fn timeouts_do_not_hide_a_queue_inside_the_protocol() {
-    let clients = r#"workload.clients=[{ until = "3s", rate = "300/s", mix = { updates = 1 }, timeout = "200ms" }]"#;
+    let (until, shorter) = effort(("1s", &["duration=1300ms"][..]), ("3s", &[]));
+    let clients =
+        &format!(r#"workload.clients=[{{ until = "{until}", rate = "300/s", mix = {{ updates = 1 }}, timeout = "200ms" }}]"#);
     let cases = [("batch=64", false), ("batch=1", true), ("verify-time=5ms", true)];
     for &(option, is_overloaded) in effort(&cases[1..2], &cases[..]) {
-        let found = metrics(CLUSTER, &["protocol=hotstuff", &format!("protocol.hotstuff.{option}"), "hosts=[]", clients]);
+        let found = metrics(
+            CLUSTER,
+            &[&["protocol=hotstuff", &format!("protocol.hotstuff.{option}"), "hosts=[]", clients], shorter].concat(),
+        );
         let seen = [found["ops.overloaded"] == 1.0, number(&found, "ops.unanswered") > 0.5];
         assert_eq!(seen, [is_overloaded; 2], "{option}: {found}");
         assert_eq!(number(&found, "hosts.utilisation") > 0.99, option.starts_with("verify"), "{option}: {found}");
@@ -294,7 +300,7 @@ fn overload_and_unanswered_operations_are_shown_with_the_results() {
         ("merge sweep", Some("sweep/summary.csv"), &["max,overloaded,", ",false,0.002 500us,", ",true,0.0005 500us,"]),
         ("merge sweep --format json", None, &["\"overloaded\": false", "\"overloaded\": true"]),
     ];
-    for (command, file, phrases) in sample(3, cases) {
+    for (command, file, phrases) in sample(2, cases) {
         let output = folder.run(&words(command));
         check(&output, 0, &[]);
         assert_contains(&collapse_whitespace(&file.map_or(output.stdout, |file| folder.read(file))), phrases);
@@ -317,7 +323,7 @@ fn a_window_without_room_is_an_error() {
 
 #[test]
 fn copies_of_a_scenario_measure_the_same() {
-    let folder = TestFolder::with("s.toml", SERVER.replace("every = \"2ms\"", "rate = \"30/s\""));
+    let folder = TestFolder::with("s.toml", SERVER.replace("every = \"2ms\"", effort("rate = \"5/s\"", "rate = \"30/s\"")));
     let windowed = |report: Value| {
         let metrics = report["metrics"].as_object().unwrap();
         metrics.iter().filter(|(name, _)| is_windowed(name)).map(|(_, value)| value.clone()).collect::<Value>()

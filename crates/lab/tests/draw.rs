@@ -156,7 +156,7 @@ fn the_scenario_decides_which_keys_are_drawn() {
         ("draw = { only = [], among.'network.loss' = [0.1, 0.2] }", "", &["network.loss=0.5"], String::new()),
         ("draw = { only = ['workload'], among.'workload.clients[1].count' = [2] }", "", &["workload={}"], String::new()),
     ];
-    for (top, options, sets, expected) in sample(5, cases) {
+    for (top, options, sets, expected) in sample(2, cases) {
         assert_eq!(drawn_keys(&parse(&scenario(top, options), sets)), expected, "{top}, {options}, {sets:?}");
     }
 }
@@ -233,6 +233,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
 }
 
 #[test]
+#[ignore = "slow: only a complete reduction leaves a single option"]
 fn shrinking_leaves_the_option_that_matters() {
     let plan = parse(&scenario("draw = true", ""), &[]);
     let fails = |seed: &u64| run_seed_result(&plan, *seed).unwrap().verdict == VerdictStatus::Failed;

@@ -217,7 +217,7 @@ fn parsing_never_panics_for_any_key_and_token() {
         }
     }
     let mut accepted = 0;
-    for (example, index, key, token) in sample(301, cases) {
+    for (example, index, key, token) in sample(151, cases) {
         let mut lines: Vec<&str> = example.lines().collect();
         let changed = format!("{key}= {token}");
         lines[index] = &changed;

@@ -7,12 +7,12 @@ use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{RunReport, Verify, run_seed};
 
-/// Returns a plan with five Raft servers and ten clients, plus `lines`. The clients read and write from 1 s to 9 s. All latencies
+/// Returns a plan with five Raft servers and `clients`, plus `lines`. The clients read and write from 1 s to 9 s. All latencies
 /// are 1 ms.
-fn raft_plan(lines: &str) -> Plan {
+fn raft_plan(clients: u32, lines: &str) -> Plan {
     parse_valid(format!(
         "schema = 1\nname = \"x\"\nduration = \"10s\"\nnodes = 5\n[protocol.raft]\nelection-min = \"150ms\"\nelection-max = \"300ms\"\n\
-         heartbeat = \"50ms\"\n[network]\nlatency = \"1ms\"\nclient-latency = \"1ms\"\n[[workload.clients]]\ncount = 10\nat = \"1s\"\n\
+         heartbeat = \"50ms\"\n[network]\nlatency = \"1ms\"\nclient-latency = \"1ms\"\n[[workload.clients]]\ncount = {clients}\nat = \"1s\"\n\
          until = \"9s\"\nthink = \"20ms\"\nmix = {{ reads = 1, updates = 1 }}\nask = \"sticky\"\ntimeout = \"1s\"\n\
          [workload.clients.retries]\nattempts = 20\npatience = \"50ms\"\nbackoff = {{ first = \"10ms\", most = \"50ms\" }}\n\
          elsewhere = true\n{lines}"
@@ -27,7 +27,7 @@ fn metric(report: &RunReport<'_>, name: &str) -> Option<f64> {
 fn recovery_does_not_depend_on_the_restart_of_the_leader() {
     for seed in 1..=effort(1, 5) {
         let metrics = |lines: &str| {
-            let plan = raft_plan(lines);
+            let plan = raft_plan(effort(3, 10), lines);
             let report = run_seed(&plan, seed, Verify::IfExpected).unwrap();
             ["availability.recovery", "availability.longest_gap", "leader.recovery", "availability.after_heal"]
                 .map(|name| metric(&report, name))
@@ -50,7 +50,8 @@ fn recovery_does_not_depend_on_the_restart_of_the_leader() {
 #[test]
 fn a_paused_or_isolated_leader_does_not_count_as_leader() {
     // Every run is leaderless until its first election. The run without faults measures that gap.
-    let initial_gap = metric(&run_seed(&raft_plan(""), 1, Verify::IfExpected).unwrap(), "leader.total_gap").unwrap();
+    let initial_gap =
+        metric(&run_seed(&raft_plan(effort(3, 10), ""), 1, Verify::IfExpected).unwrap(), "leader.total_gap").unwrap();
     let cases = [
         ("", 0.0, 0.0),
         ("[[faults]]\nat = \"4s\"\nfor = \"90ms\"\npause = \"leader\"\n", 0.09, 0.09),
@@ -62,7 +63,7 @@ fn a_paused_or_isolated_leader_does_not_count_as_leader() {
         ),
     ];
     for (faults, expected_gap, expected_recovery) in sample(1, cases.into_iter().rev()) {
-        let plan = raft_plan(faults);
+        let plan = raft_plan(effort(3, 10), faults);
         let report = run_seed(&plan, 1, Verify::IfExpected).unwrap();
         let [longest_gap, total_gap, recovery] =
             ["leader.longest_gap", "leader.total_gap", "leader.recovery"].map(|name| metric(&report, name).unwrap());
@@ -80,6 +81,7 @@ fn a_paused_or_isolated_leader_does_not_count_as_leader() {
 #[test]
 fn reads_and_writes_are_measured_separately() {
     let plan = raft_plan(
+        10,
         "[[disks]]\nnodes = \"all\"\nsync = \"1ms\"\n[[faults]]\nat = \"3s\"\nslow-disk = { nodes = \"all\", factor = 1000000 }\n\
          [expect]\nall = \"availability.longest_gap <= 2s\"\nreads = \"availability(reads) >= 99%\"\n\
          writes = \"availability(writes) >= 99%\"\ngap = \"availability.longest_gap(writes) <= 1500ms\"\n\

@@ -1,6 +1,6 @@
 //! Tests that every subcommand works with a user-defined protocol.
 
-use quorate_effort::effort;
+use quorate_effort::{effort, is_thorough};
 use std::path::Path;
 use std::process::Command;
 
@@ -21,6 +21,10 @@ fn every_subcommand_knows_the_protocol() {
     let results = Path::new(env!("CARGO_TARGET_TMPDIR")).join("results");
     let result_path = |name: &str| results.join(name).to_str().unwrap().to_string();
     let _ = std::fs::remove_dir_all(&results);
+    let seeds = effort(2, 3);
+    let (count, held) = (seeds.to_string(), format!("{} held", 2 * seeds));
+    // These read the same registry as `describe`.
+    let is_slow = |arguments: &[&str]| matches!(arguments, ["schema", ..] | ["list", "checks"]);
     for (arguments, expected) in [
         (&["list", "protocols"][..], "majority-register"),
         (&["list", "checks"], "linearizable"),
@@ -31,16 +35,16 @@ fn every_subcommand_knows_the_protocol() {
         (&["new", "mine", "--protocol", "majority-register"], "[protocol.majority-register]"),
         (&["show", "scenario.toml"], "[protocol.majority-register]"),
         (&["validate", "."], "ok  majority-register"),
-        (&["run", "scenario.toml", "--seeds", "3", "--out", &result_path("run")], "HELD"),
-        (&["history", "check", &result_path("run")], "3 ok"),
+        (&["run", "scenario.toml", "--seeds", &count, "--out", &result_path("run")], "HELD"),
+        (&["history", "check", &result_path("run")], &format!("{seeds} ok")),
         (&["check", "scenario.toml", "--seeds", effort("2", "30")], "2 passed"),
-        (&["diff", &result_path("run"), &result_path("run")], "3 are identical"),
+        (&["diff", &result_path("run"), &result_path("run")], &format!("{seeds} are identical")),
         (&["table", "tests/costs.toml", "--seeds", effort("2", "20")], "2 agree"),
-        (&["plot", "scenario.toml", "--seeds", "3"], "<svg"),
+        (&["plot", "scenario.toml", "--seeds", &count], "<svg"),
         (&["trace", "scenario.toml"], "<svg"),
         (&["report", "scenario.toml", "--seeds", effort("1", "3"), "--out", &result_path("report.html")], ""),
-        (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", "3", "--out", &result_path("sweep")], "6 held"),
-        (&["merge", &result_path("sweep")], "6 held"),
+        (&["sweep", "scenario.toml", "--vary", "nodes=3,5", "--seeds", &count, "--out", &result_path("sweep")], &held),
+        (&["merge", &result_path("sweep")], &held),
         (&["plot", &result_path("sweep")], "<svg"),
         (&["completions", "fish"], "complete -c majority-register "),
         (&["completions", "bash"], "majority-register"),
@@ -50,6 +54,8 @@ fn every_subcommand_knows_the_protocol() {
         (&["list", "protocols", "majority"], "majority-register"),
         (&["describe", "scenario.toml"], "scenario.toml: a scenario"),
     ] {
-        assert_output_contains(arguments, expected);
+        if is_thorough() || !is_slow(arguments) {
+            assert_output_contains(arguments, expected);
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of the assertions and metrics that programs write.
 
-use crate::common::{Output, TestFolder, assert_contains, sample};
+use crate::common::{Output, TestFolder, assert_contains, is_thorough, sample};
 use crate::{RunsLines, assert_says, metric};
 use serde_json::Value;
 use std::process::Command;
@@ -116,17 +116,19 @@ pub(crate) fn a_program_reports_metrics() {
     assert_eq!((&report["verdict"], values), (&"held".into(), [6.0, 1.0, 3.5, 21.0, 6.0]));
     assert_says(&run(&node("metrics", ""), ""), 0, &["max min mean sum count queue 6 1 3.5 21 6"]);
     assert_says(&run(&folder, "--set expect.solvent=program.balance>-3"), 1, &["measured -3"]);
-    assert_says(&run(&folder, "--set expect.short=program.stack<=6"), 1, &["this run has no program.max(stack)"]);
-    assert_says(
-        &run(&folder, "--set expect.short=program.queue==6"),
-        2,
-        &["write one of program.max(queue), program.min(queue)"],
-    );
-    assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1,2 --seeds 1 --out sweep"), 0, &[]);
-    assert_says(&folder.line("plot sweep --x nodes --y program.sum(queue) --out sum.svg --data sum.csv"), 0, &[]);
-    assert_contains(&folder.read("sum.csv"), &["21"]);
-    let rows = "[{ name = 'time', measure = 'program.sum(queue) * 1s / (program.max(queue) + program.min(queue))' }]";
-    let table = "schema = 1\nname = 't'\nsummary = 'S'\nsource = 'S'\nscenario = 'run.toml'\ncolumns = [{ name = 'one' }]";
-    folder.write("t.toml", format!("{table}\nrows = {rows}"));
-    assert_eq!(folder.line("table t.toml --allow-programs --format json").json()["rows"][0]["cells"][0]["measured"], 3.0);
+    if is_thorough() {
+        assert_says(&run(&folder, "--set expect.short=program.stack<=6"), 1, &["this run has no program.max(stack)"]);
+        assert_says(
+            &run(&folder, "--set expect.short=program.queue==6"),
+            2,
+            &["write one of program.max(queue), program.min(queue)"],
+        );
+        assert_says(&folder.line("sweep run.toml --allow-programs --vary nodes=1,2 --seeds 1 --out sweep"), 0, &[]);
+        assert_says(&folder.line("plot sweep --x nodes --y program.sum(queue) --out sum.svg --data sum.csv"), 0, &[]);
+        assert_contains(&folder.read("sum.csv"), &["21"]);
+        let rows = "[{ name = 'time', measure = 'program.sum(queue) * 1s / (program.max(queue) + program.min(queue))' }]";
+        let table = "schema = 1\nname = 't'\nsummary = 'S'\nsource = 'S'\nscenario = 'run.toml'\ncolumns = [{ name = 'one' }]";
+        folder.write("t.toml", format!("{table}\nrows = {rows}"));
+        assert_eq!(folder.line("table t.toml --allow-programs --format json").json()["rows"][0]["cells"][0]["measured"], 3.0);
+    }
 }

@@ -127,7 +127,7 @@ fn mistakes_are_named() {
         ("watch", "shift", "acknowledged 0 as revision 2"),
         ("watch", "stall", "lacked it in its final read at 1.5s"),
     ];
-    for (workload, mistake, evidence) in sample(2, cases) {
+    for (workload, mistake, evidence) in sample(1, cases) {
         assert_says(&scenario(workload, mistake).line("run x.toml --allow-programs"), 1, &[evidence]);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of a machine's own paths, and of the faults of its disk.
 
-use crate::common::{Output, TestFolder, effort, sample};
+use crate::common::{Output, TestFolder, effort, is_thorough, sample};
 use crate::{RunsLines, assert_says, folder};
 use std::collections::BTreeSet;
 
@@ -84,8 +84,10 @@ fn own_paths_are_on_the_disk() {
     let steps = steps.replace("LOG", "/var/lib/quorate-test/db/#");
     let paths = "paths = [\"/var/lib/quorate-test/db\", \"/dev/shm\"]";
     check(&scenario(&steps, paths, CRASH), "[a]|[ab] 0");
-    check(&scenario(&steps, &format!("{paths}\ncrash = \"kill\""), CRASH), "[ab] 1");
-    check(&scenario(&steps, &format!("{paths}\ncrash = \"kill\""), &format!("{{ at = \"4s\", wipe = 0 }}, {CRASH}")), "E2 0");
+    if is_thorough() {
+        check(&scenario(&steps, &format!("{paths}\ncrash = \"kill\""), CRASH), "[ab] 1");
+        check(&scenario(&steps, &format!("{paths}\ncrash = \"kill\""), &format!("{{ at = \"4s\", wipe = 0 }}, {CRASH}")), "E2 0");
+    }
 }
 
 fn a_change_outside_the_disk_is_named() {
@@ -155,7 +157,7 @@ fn a_failed_sync_has_three_kinds() {
         ("lie", "read:# end", "[bcc]"),
         ("lie", "at:6 read:# end", "[a]|[b]|[bcc]"),
     ];
-    for (kind, rest, expected) in sample(2, cases) {
+    for (kind, rest, expected) in sample(1, cases) {
         check(&scenario(&format!("{start} {rest}"), &format!("failed-sync = \"{kind}\""), &faults), expected);
     }
 }
@@ -167,11 +169,13 @@ fn ext4_commits_names_and_replacements() {
     check(&scenario(steps, ext4, late), "[new] [new] []|[x]");
     let strict = report(&scenario(steps, "", late), "");
     assert!(strict.contains("[old]") && strict.contains("E2"), "{strict}");
-    // A sync that makes a file longer commits the names of other files too.
-    let steps = "put:log:a sync:log mkdir:folder# append:log:b sync:log at:3 count:folder# end";
-    let early = "{ at = \"2s\", for = \"1s\", crash = 0 }";
-    check(&scenario(steps, ext4, early), "0");
-    assert!(report(&scenario(steps, "", early), "").contains("E2"));
+    if is_thorough() {
+        // A sync that makes a file longer commits the names of other files too.
+        let steps = "put:log:a sync:log mkdir:folder# append:log:b sync:log at:3 count:folder# end";
+        let early = "{ at = \"2s\", for = \"1s\", crash = 0 }";
+        check(&scenario(steps, ext4, early), "0");
+        assert!(report(&scenario(steps, "", early), "").contains("E2"));
+    }
 }
 
 const FILL: &str = "mkdir:wal fill:wal/1.log fill:state sync:wal/1.log sync:state";
@@ -182,12 +186,14 @@ fn bits_flip_in_the_chosen_files() {
         "{{ at = \"1s\", corrupt = {{ nodes = 0, bits = 3 }} }}, {{ at = \"5500ms\", corrupt = {{ nodes = 0 }} }}, {CRASH}"
     );
     check(&scenario(&steps, "corrupt-files = [\"*.log\"]", &faults), "79996 80000");
-    let ones = report(&scenario(&steps, "", &faults), "");
-    assert_eq!(ones.split(' ').map(|count| count.parse::<u32>().unwrap()).sum::<u32>(), 159_996);
-    assert_says(&run(&scenario(&steps, "corrupt-files = [\"*.db\"]", &faults), ""), 1, &["n0 has no data in corrupt-files"]);
-    // The engine drops the damaged records, which must not look like a wipe.
-    let with_wipe = format!("{faults}, {{ at = \"50s\", wipe = 0 }}");
-    check(&scenario(&steps, "corrupt-files = [\"state\"]", &with_wipe), "80000 79996");
+    if is_thorough() {
+        let ones = report(&scenario(&steps, "", &faults), "");
+        assert_eq!(ones.split(' ').map(|count| count.parse::<u32>().unwrap()).sum::<u32>(), 159_996);
+        assert_says(&run(&scenario(&steps, "corrupt-files = [\"*.db\"]", &faults), ""), 1, &["n0 has no data in corrupt-files"]);
+        // The engine drops the damaged records, which must not look like a wipe.
+        let with_wipe = format!("{faults}, {{ at = \"50s\", wipe = 0 }}");
+        check(&scenario(&steps, "corrupt-files = [\"state\"]", &with_wipe), "80000 79996");
+    }
 }
 
 /// The first guesses are one corruption, and a kill.

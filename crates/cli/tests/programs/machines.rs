@@ -1,6 +1,6 @@
 //! Tests of nodes with a simulated network and disk.
 
-use crate::common::{Output, TestFolder, effort, sample};
+use crate::common::{Output, TestFolder, effort, is_thorough, sample};
 use crate::{RunsLines, assert_says, folder, metric};
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -82,7 +82,9 @@ fn assert_outcomes(found: BTreeSet<&str>, possible: &[&str]) {
 
 pub(crate) fn a_crash_loses_mapped_writes_that_were_not_synced() {
     assert_outcomes(outcomes("map", "1s", effort(2, 30)).iter().map(String::as_str).collect(), &["a--", "ab-", "abc"]);
-    assert_eq!(outcomes("map", "41s", effort(1, 5)), ["abc".to_string()].into());
+    if is_thorough() {
+        assert_eq!(outcomes("map", "41s", 5), ["abc".to_string()].into());
+    }
 }
 
 pub(crate) fn a_crash_loses_only_what_was_not_synced() {

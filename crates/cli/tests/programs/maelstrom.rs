@@ -1,6 +1,6 @@
 //! Tests that `quorate test` means what `maelstrom test` means.
 
-use crate::common::{check, sample};
+use crate::common::{check, is_thorough, sample};
 use crate::node::{apply, kind, receive, reply, send};
 use crate::{RunsLines, assert_says, folder, metric, test};
 use serde_json::{Value, json};
@@ -74,7 +74,7 @@ pub(crate) fn verdicts_are_those_of_maelstrom() {
         (KAFKA, "commit_offsets", 1, &["keeps-running is violated"]),
         (KAFKA, "list_committed_offsets", 1, &["keeps-running is violated"]),
     ];
-    for (flags, how, status, parts) in sample(3, cases) {
+    for (flags, how, status, parts) in sample(2, cases) {
         assert_says(&test(&folder(), flags, &format!("quirk {how}")), status, parts);
     }
     assert_eq!(metric(&test(&folder(), &format!("{ECHO} --format json"), "quirk argue").json(), "messages.total"), 3.0);
@@ -93,11 +93,13 @@ pub(crate) fn time_begins_when_all_nodes_are_ready() {
     let parse = |line: &str| line.strip_suffix('.')?.rsplit(' ').next()?.parse().ok();
     let starts: BTreeSet<u64> = output.stderr.lines().filter_map(parse).collect();
     assert!(starts.len() == 5 && (100..=400).contains(&(starts.last().unwrap() - starts.first().unwrap())), "{starts:?}");
-    let faults = "--set network.loss=0.1 --set clocks.drift_ppm=500 --nemesis partition --nemesis-interval 0.1 --show";
-    folder.write("slow.toml", test(&folder, &format!("{flags} {faults}"), "quirk slow-start").success());
-    folder.line("run slow.toml --allow-programs --record recorded.toml").success();
-    let replay = folder.line("replay recorded.toml --allow-programs");
-    assert_eq!((replay.status, replay.stderr.as_str()), (0, ""));
+    if is_thorough() {
+        let faults = "--set network.loss=0.1 --set clocks.drift_ppm=500 --nemesis partition --nemesis-interval 0.1 --show";
+        folder.write("slow.toml", test(&folder, &format!("{flags} {faults}"), "quirk slow-start").success());
+        folder.line("run slow.toml --allow-programs --record recorded.toml").success();
+        let replay = folder.line("replay recorded.toml --allow-programs");
+        assert_eq!((replay.status, replay.stderr.as_str()), (0, ""));
+    }
 }
 
 pub(crate) fn the_flags_of_maelstrom_are_accepted() {

@@ -24,7 +24,7 @@ use assertions::{
     only_programs_that_want_records_get_the_variable, records_survive_crashes_on_machines_and_in_real_time,
     some_seed_must_reach_an_assertion,
 };
-use common::{Output, TestFolder, assert_contains, check, collapse_whitespace, effort, sample};
+use common::{Output, TestFolder, assert_contains, check, collapse_whitespace, effort, is_thorough, sample};
 use integration::{a_failed_test_repeats_and_shrinks, a_test_gets_copies_of_its_files, the_exit_status_of_a_test_is_a_check};
 use libtest_mimic::{Arguments, Trial};
 use machines::{
@@ -149,6 +149,10 @@ const SLOW: &[&str] = &[
     "operator::commands_are_counted_awaited_and_shrunk",
     "a_lost_message_is_found_shrunk_and_explained",
     "a_failed_test_repeats_and_shrinks",
+    "disks::a_random_corruption_shrinks_and_is_told",
+    "a_story_counts_periodic_messages",
+    "a_story_leaves_out_handshakes",
+    "a_story_tells_the_offsets_of_clocks",
     "an_own_check_fails_shrinks_and_holds_once_mended",
     "a_crash_is_one_failure_and_its_shrunk_run_has_final_reads",
     "a_missed_bound_shrinks_to_one_update_and_a_few_reads",
@@ -245,7 +249,8 @@ fn with_faulty_scenario() -> TestFolder {
 
 fn a_seed_repeats_under_faults() {
     let folder = with_faulty_scenario();
-    let trace = |seed| folder.line(&format!("trace faulty.toml --allow-programs --to jsonl --seed {seed}")).stdout;
+    let shorter = effort("--set duration=4s --set nemesis.quiet=1s --set workload.reads.at=3500ms", "");
+    let trace = |seed| folder.line(&format!("trace faulty.toml --allow-programs --to jsonl --seed {seed} {shorter}")).stdout;
     let first = trace(1);
     assert_contains(&first, &["values at 0x", "\"crash\"", "\"pause\"", "gossip"]);
     assert!((0..effort(1, 5)).all(|_| trace(1) == first) && trace(2) != first);
@@ -285,7 +290,9 @@ fn a_stale_read_of_seq_kv_is_found() {
 
 fn the_folder_survives_a_crash_but_not_a_wipe() {
     let flags = "--node-count 1 --time-limit 3 --rate 20 --nemesis kill --nemesis-interval 0.3";
-    assert_says(&test_store("g-counter", flags, "memory"), 1, &["final-reads is violated"]);
+    if is_thorough() {
+        assert_says(&test_store("g-counter", flags, "memory"), 1, &["final-reads is violated"]);
+    }
     assert_says(&test_store("g-counter", flags, "file"), 0, &["HELD"]);
     assert_says(
         &test_store("g-counter", &format!("{flags} --set nemesis.wipe.every=1s"), "file"),
@@ -332,7 +339,7 @@ fn misconduct_names_the_node_the_line_and_the_remedy() {
         ("flood", &["no-flood is violated", "n0 wrote more than 50000 lines", "The last line: waiting"]),
         ("silent", &["initialises is violated", "n0 did not answer init", "flush standard output"]),
     ];
-    for (how, parts) in sample(2, cases) {
+    for (how, parts) in sample(1, cases) {
         let flags = "-w unique-ids --node-count 1 --time-limit 10 --set protocol.program.compute-limit=200ms";
         let output = test(&folder(), flags, &format!("misbehave {how}"));
         assert_eq!((output.status, output.stderr.as_str()), (1, ""), "{how}: {}", output.stdout);
@@ -348,9 +355,11 @@ fn errors_are_definite_or_not() {
         check(&output, status, &[]);
         assert!(metric(&output.json(), counted) > 20.0, "{how}");
     }
-    // An error in the second round of a read must not leave its client waiting.
-    let report = test(&folder(), &flags.replace("unique-ids", "kafka"), "misbehave refuse-poll").json();
-    assert!(metric(&report, "ops.refused") + metric(&report, "ops.unknown") > 20.0);
+    if is_thorough() {
+        // An error in the second round of a read must not leave its client waiting.
+        let report = test(&folder(), &flags.replace("unique-ids", "kafka"), "misbehave refuse-poll").json();
+        assert!(metric(&report, "ops.refused") + metric(&report, "ops.unknown") > 20.0);
+    }
 }
 
 fn a_node_that_evades_the_checks_does_not_hold() {
@@ -367,8 +376,10 @@ fn a_node_that_evades_the_checks_does_not_hold() {
     let flags = "-w echo --node-count 1 --time-limit 1 --rate 0 --set protocol.program.start-spread=0s";
     let never_ready = test(&folder(), flags, "misbehave silent");
     assert_says(&never_ready, 3, &["initialises is undecided", "reply with init_ok"]);
-    let one_reader = test(&folder(), &format!("{BROADCAST} --set workload.reads.from=0"), "gossip retries");
-    assert_says(&one_reader, 3, &["n1 is up, but got no final read"]);
+    if is_thorough() {
+        let one_reader = test(&folder(), &format!("{BROADCAST} --set workload.reads.from=0"), "gossip retries");
+        assert_says(&one_reader, 3, &["n1 is up, but got no final read"]);
+    }
 }
 
 fn copies_find_the_program_and_notice_a_change() {
@@ -422,7 +433,7 @@ fn a_file_needs_permission_and_finds_its_program() {
     for command in sample(2, commands) {
         assert_says(&folder.line(&format!("{command} ids.toml")), 2, &["pass --allow-programs"]);
     }
-    for command in ["validate", "show", "validate --allow-programs", "show --allow-programs"] {
+    for command in sample(2, ["validate", "show", "validate --allow-programs", "show --allow-programs"]) {
         check(&folder.line(&format!("{command} ids.toml")), 0, &[]);
     }
     assert_eq!(folder.read("marker"), "");
@@ -434,7 +445,7 @@ fn a_file_needs_permission_and_finds_its_program() {
         scenario.replace("marker", "huge").replace("[protocol.program]", "[protocol.program]\nfolder = \"..\""),
     );
     assert_says(&folder.line("check tests --allow-programs --seeds 2"), 0, &["0 failed"]);
-    if cfg!(feature = "parquet") {
+    if cfg!(feature = "parquet") && is_thorough() {
         for _ in ["starts", "resumes"] {
             check(&folder.line("sweep tests/ids.toml --allow-programs --vary parameters.n=1,2 --seeds 2 --out sweep"), 0, &[]);
         }
@@ -476,8 +487,10 @@ fn kinds_of_message_serve_triggers_and_bounds() {
     let scenario = test(&folder, &format!("{BROADCAST} --show"), "gossip once").success();
     let additions = "[[faults]]\nwhen = { sent = \"gossip\" }\ncrash = \"there\"\nfor = \"1s\"\n[expect]\nsome = \"messages(kind = gossip) > 5\"\n";
     folder.write("trigger.toml", scenario.clone() + additions);
-    folder.write("fact.toml", scenario + "[[faults]]\nwhen = \"acknowledged\"\ncrash = \"there\"\nfor = \"1ms\"\n");
-    assert_says(&folder.line("run fact.toml --allow-programs"), 1, &["acknowledged 0 at"]);
+    if is_thorough() {
+        folder.write("fact.toml", scenario + "[[faults]]\nwhen = \"acknowledged\"\ncrash = \"there\"\nfor = \"1ms\"\n");
+        assert_says(&folder.line("run fact.toml --allow-programs"), 1, &["acknowledged 0 at"]);
+    }
     let report = folder.line("run trigger.toml --allow-programs --format json").json();
     assert_eq!((&report["expectations"][0]["verdict"], &report["faults"][0]["times"]), (&"held".into(), &1.into()), "{report:#}");
 }
@@ -499,7 +512,7 @@ fn real_time_runs_but_does_not_repeat() {
 
 fn every_challenge_and_starter_is_a_valid_scenario() {
     let folder = folder();
-    for name in sample(3, "1 2 3a 3b 3c 3d 3e 4 5a 5b 5c 6a 6b 6c".split(' ')) {
+    for name in sample(1, "1 2 3a 3b 3c 3d 3e 4 5a 5b 5c 6a 6b 6c".split(' ')) {
         for faults in ["", "--nemesis kill,pause --latency 5 --latency-dist uniform"] {
             folder.write("challenge.toml", test(&folder, &format!("--challenge {name} {faults} --show"), "any").success());
             folder.line("validate challenge.toml").success();

@@ -1,6 +1,6 @@
 //! Tests of an operator's steps, and of logs. The servers and the steps are shell scripts.
 
-use crate::common::{Output, TestFolder, assert_contains, capture, sample, words};
+use crate::common::{Output, TestFolder, assert_contains, capture, is_thorough, sample, words};
 use crate::{RunsLines, assert_says, folder, metric};
 
 /// Each of `scripts` is an option with the text of its script. `rest` follows them in the table of the protocol.
@@ -153,11 +153,13 @@ pub(crate) fn faults_and_commands_find_the_leader() {
     expected.into_iter().for_each(|(text, time)| assert_eq!(times(&logs, text), [time], "{text}: {logs}"));
     assert!((3.0..3.1).contains(&metric(&run(&folder, "--format json").json(), "leader.longest_gap")));
 
-    let folder = scenario(1, "", &[IDLE, ("leader", "echo no socket; exit 3")], "leader-every = '5s'");
-    assert_says(&run(&folder, ""), 0, &["no node was ever the leader", "exited with status 3", "| no socket"]);
-    let folder = scenario(2, "", &[IDLE, ("leader", "true")], "leader-every = '5s'");
-    assert_says(&run(&folder, ""), 0, &["leader always succeeded, on 2 nodes"]);
-    assert!(run(&scenario(1, "", &[IDLE], ""), "--format json").json()["metrics"].get("leader.longest_gap").is_none());
+    if is_thorough() {
+        let folder = scenario(1, "", &[IDLE, ("leader", "echo no socket; exit 3")], "leader-every = '5s'");
+        assert_says(&run(&folder, ""), 0, &["no node was ever the leader", "exited with status 3", "| no socket"]);
+        let folder = scenario(2, "", &[IDLE, ("leader", "true")], "leader-every = '5s'");
+        assert_says(&run(&folder, ""), 0, &["leader always succeeded, on 2 nodes"]);
+        assert!(run(&scenario(1, "", &[IDLE], ""), "--format json").json()["metrics"].get("leader.longest_gap").is_none());
+    }
 }
 
 pub(crate) fn commands_are_counted_awaited_and_shrunk() {
@@ -212,13 +214,15 @@ pub(crate) fn common_mistakes_get_their_remedy() {
     for (top, scripts, rest, status, remedy) in sample(2, cases) {
         assert_says(&run(&scenario(1, top, &scripts, rest), ""), status, &[remedy]);
     }
-    let scripts = [IDLE, ("bootstrap", "echo no script; sleep 0.5; exit 1"), ("ready", "false")];
-    assert_says(&run(&scenario(3, "", &scripts, "ready-within = '1s'"), ""), 1, &["On n0, bootstrap (", "| no script"]);
-    let top = "faults = [{ at = '7s', for = '1s', crash = 0 }]\nworkload.updates = { at = '0s', from = 0 }\n\
+    if is_thorough() {
+        let scripts = [IDLE, ("bootstrap", "echo no script; sleep 0.5; exit 1"), ("ready", "false")];
+        assert_says(&run(&scenario(3, "", &scripts, "ready-within = '1s'"), ""), 1, &["On n0, bootstrap (", "| no script"]);
+        let top = "faults = [{ at = '7s', for = '1s', crash = 0 }]\nworkload.updates = { at = '0s', from = 0 }\n\
                workload.reads = { at = '9s', from = 0, timeout = '500ms' }";
-    let client = "workload = 'g-set'\nsettle = '1s'\ncommand = ['./node', '--node', 'store', 'file']\nenvironment = ['NODE_WORKLOAD=g-set']";
-    let folder = scenario(1, top, &[IDLE, ("ready", "mkdir once")], client);
-    assert_says(&run(&folder, "--full"), 3, &["n0 had not got ready again when", "and so answered no final read"]);
+        let client = "workload = 'g-set'\nsettle = '1s'\ncommand = ['./node', '--node', 'store', 'file']\nenvironment = ['NODE_WORKLOAD=g-set']";
+        let folder = scenario(1, top, &[IDLE, ("ready", "mkdir once")], client);
+        assert_says(&run(&folder, "--full"), 3, &["n0 had not got ready again when", "and so answered no final read"]);
+    }
 }
 
 pub(crate) fn logs_are_selected_by_node_and_time() {

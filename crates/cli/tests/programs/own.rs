@@ -2,7 +2,7 @@
 
 use super::node::{kind, receive, reply, send};
 use super::{RunsLines, assert_says, folder, metric};
-use crate::common::{TestFolder, assert_contains, check, sample};
+use crate::common::{TestFolder, assert_contains, check, is_thorough, sample};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::BufRead;
@@ -165,8 +165,10 @@ fn a_command_judges_the_history() {
     check(&with(&judged(command), "right").line("run s.toml --allow-programs"), 0, &[]);
     let report = with(&judged(command), "twice").line("run s.toml --allow-programs --full");
     assert_says(&report, 1, &["judged", "seats are sold"]);
-    let undecided = with(&judged(r#"["/bin/sh", "-c", "echo too few; exit 3"]"#), "right");
-    assert_says(&undecided.line("run s.toml --allow-programs"), 3, &["too few"]);
+    if is_thorough() {
+        let undecided = with(&judged(r#"["/bin/sh", "-c", "echo too few; exit 3"]"#), "right");
+        assert_says(&undecided.line("run s.toml --allow-programs"), 3, &["too few"]);
+    }
     assert_says(
         &with(&judged(r#"["./missing"]"#), "right").line("run s.toml --allow-programs"),
         2,
@@ -192,14 +194,16 @@ fn a_named_field_converges_or_not() {
     }
     let silent = with(&one_update, "silent");
     assert_says(&silent.line("run s.toml --allow-programs"), 1, &["sold is 2 at n0, 0 at n1, 0 at n2"]);
-    assert_says(&silent.line("run s.toml --allow-programs --set duration=2s"), 3, &["raise duration to 5s"]);
-    check(&silent.line("run s.toml --allow-programs --set protocol.program.probe-every=20s"), 3, &[]);
-    let delayed =
-        one_update.replace("nodes = 3", "nodes = 3\nfaults = [{ at = \"2s\", degrade = { around = 1, delay = \"1ms\" } }]");
-    let unbounded = with(&delayed.replace("agreement = \"convergence.time <= 2s\"", ""), "silent");
-    assert_says(&unbounded.line("run s.toml --allow-programs"), 1, &["sold is 2 at n0"]);
-    let misspelled = with(&one_update.replace("\"sold\"", "\"sould\""), "right").line("run s.toml --allow-programs");
-    assert_says(&misspelled, 3, &["has no field sould"]);
+    if is_thorough() {
+        assert_says(&silent.line("run s.toml --allow-programs --set duration=2s"), 3, &["raise duration to 5s"]);
+        check(&silent.line("run s.toml --allow-programs --set protocol.program.probe-every=20s"), 3, &[]);
+        let delayed =
+            one_update.replace("nodes = 3", "nodes = 3\nfaults = [{ at = \"2s\", degrade = { around = 1, delay = \"1ms\" } }]");
+        let unbounded = with(&delayed.replace("agreement = \"convergence.time <= 2s\"", ""), "silent");
+        assert_says(&unbounded.line("run s.toml --allow-programs"), 1, &["sold is 2 at n0"]);
+        let misspelled = with(&one_update.replace("\"sold\"", "\"sould\""), "right").line("run s.toml --allow-programs");
+        assert_says(&misspelled, 3, &["has no field sould"]);
+    }
 }
 
 fn a_crash_is_one_failure_and_its_shrunk_run_has_final_reads() {
@@ -225,20 +229,26 @@ fn own_operations_join_a_built_in_workload() {
         r#", operation.status.read-only = true, check.bounded.expression = "max(status.reply.sold) <= sum(add.request.delta)" }"#;
     let scenario = COUNTER.replace("\"4s\" }", &format!("\"4s\"{own}"));
     assert_says(&with(&scenario, "right").line("run s.toml --allow-programs --full"), 0, &["bounded", "final-reads"]);
-    let lower = with(&scenario.replace("<= sum", "< sum").replace("status.reply.sold", "read.reply.value"), "right");
-    assert_says(&lower.line("run s.toml --allow-programs"), 1, &["bounded is violated"]);
+    if is_thorough() {
+        let lower = with(&scenario.replace("<= sum", "< sum").replace("status.reply.sold", "read.reply.value"), "right");
+        assert_says(&lower.line("run s.toml --allow-programs"), 1, &["bounded is violated"]);
+    }
 }
 
 fn a_check_that_cannot_judge_does_not_hold() {
     let misspelled = with(&TICKETS.replace("request.seats", "request.seat"), "right");
     assert_says(&misspelled.line("run s.toml --allow-programs"), 3, &["has no field seat"]);
-    let idle = TICKETS.replace("sum(reserve.request.seats) <= 30", "all(r.start < 0 for r in reserve if r.node == 'node-0')");
-    assert_says(&with(&idle, "right").line("run s.toml --allow-programs"), 3, &["never-oversold"]);
-    for (seats, status) in sample(1, [(2, 3), (11, 0)]) {
-        let update = format!("workload.updates = {{ at = \"1s\", from = 0, body = {{ type = \"reserve\", seats = {seats} }} }}");
-        let listed = idle.replace(r#"workload.clients = [{ count = 3, rate = "10/s", until = "3s", timeout = "1s" }]"#, &update);
-        let listed = listed.replace("converges = \"sold\"", "read-only = true").replace("agreement =", "# agreement =");
-        check(&with(&listed, "right").line("run s.toml --allow-programs"), status, &[]);
+    if is_thorough() {
+        let idle = TICKETS.replace("sum(reserve.request.seats) <= 30", "all(r.start < 0 for r in reserve if r.node == 'node-0')");
+        assert_says(&with(&idle, "right").line("run s.toml --allow-programs"), 3, &["never-oversold"]);
+        for (seats, status) in [(2, 3), (11, 0)] {
+            let update =
+                format!("workload.updates = {{ at = \"1s\", from = 0, body = {{ type = \"reserve\", seats = {seats} }} }}");
+            let listed =
+                idle.replace(r#"workload.clients = [{ count = 3, rate = "10/s", until = "3s", timeout = "1s" }]"#, &update);
+            let listed = listed.replace("converges = \"sold\"", "read-only = true").replace("agreement =", "# agreement =");
+            check(&with(&listed, "right").line("run s.toml --allow-programs"), status, &[]);
+        }
     }
     let unanswered = TICKETS.replace("operation.reserve", "operation.book").replace("sum(reserve", "sum(book");
     assert_says(&with(&unanswered, "right").line("run s.toml --allow-programs"), 1, &["no book succeeded"]);

@@ -1,6 +1,6 @@
 //! Tests the stories, diagrams, pages and exports of real programs.
 
-use super::common::{TestFolder, assert_contains, items, sample, words};
+use super::common::{TestFolder, assert_contains, is_thorough, items, sample, words};
 use super::{RunsLines, folder};
 use serde_json::Value;
 
@@ -111,8 +111,10 @@ pub(crate) fn a_service_is_a_node_of_its_own() {
             }
         }
     }
-    assert_contains(&trace(&folder, "--to shiviz"), &["\nlin-kv {\"n0\":2,\"lin-kv\":1,", "sends cas_ok to n0: {\"type\""]);
-    assert_contains(&trace(&folder, "--to chrome"), &["{\"name\":\"lin-kv\"}"]);
+    if is_thorough() {
+        assert_contains(&trace(&folder, "--to shiviz"), &["\nlin-kv {\"n0\":2,\"lin-kv\":1,", "sends cas_ok to n0: {\"type\""]);
+        assert_contains(&trace(&folder, "--to chrome"), &["{\"name\":\"lin-kv\"}"]);
+    }
 }
 
 pub(crate) fn standard_error_is_exported_and_escaped() {
