@@ -14,6 +14,7 @@ mod real_time;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod supervised;
 
+use libtest_mimic::{Arguments, Trial};
 use std::process::ExitCode;
 
 type Named = (&'static str, fn());
@@ -36,21 +37,14 @@ fn main() -> ExitCode {
         programs.iter().find(|(name, _)| *name == wanted).expect("a known program").1();
         return ExitCode::SUCCESS;
     }
-    let (flags, filters): (Vec<_>, Vec<_>) = std::env::args().skip(1).partition(|argument| argument.starts_with('-'));
-    let has = |flag: &str| flags.iter().any(|given| given == flag);
-    let chosen = |name: &str| !has("--ignored") && (filters.is_empty() || filters.iter().any(|filter| name.contains(filter)));
-    let tests = tests.iter().filter(|(name, _)| chosen(name));
-    if has("--list") {
-        tests.for_each(|(name, _)| println!("{name}: test"));
-        return ExitCode::SUCCESS;
-    }
+    let mut arguments = Arguments::from_args();
     // All tests run at once, as the simulations of several seeds do.
-    let running: Vec<_> = tests.map(|&(name, test)| (name, std::thread::spawn(test))).collect();
-    let mut status = ExitCode::SUCCESS;
-    for (name, thread) in running {
-        let passed = thread.join().is_ok();
-        println!("test {name} ... {}", if passed { "ok" } else { "FAILED" });
-        status = if passed { status } else { ExitCode::FAILURE };
-    }
-    status
+    arguments.test_threads.get_or_insert(tests.len());
+    let trial = |&(name, test): &Named| {
+        Trial::test(name, move || {
+            test();
+            Ok(())
+        })
+    };
+    libtest_mimic::run(&arguments, tests.iter().map(trial).collect()).exit_code()
 }
