@@ -61,6 +61,8 @@ def with_servers(name: str, summary: str, parts: str, options: str = "") -> Part
     return Part(name, summary, commands, (LINUX, VENV, servers))
 
 
+# Every part has this need.
+CARGO = Need("Rust's cargo", "type -P cargo")
 LINUX = Need("Linux on x86-64", '[ "$(uname -sm)" = "Linux x86_64" ]')
 ROOT_USER = Need("root (or sudo and --install)", '[ "$($SUDO id -u)" = 0 ]')
 HISTORY = Need(

@@ -84,7 +84,12 @@ def check(commit: str, quorate: Quorate, only_changed: bool) -> int:
             checks[label] = partial(golden.check_digest, quorate, f"scenarios/{name}", digest)
     subject = f"{len(checks)} of the {len(released)} scenarios of {commit}"
     advice = f"A released file must hold and keep its run. {CORRECTIONS} lists the exceptions."
-    return golden.conclude(subject, golden.run_checks(checks), advice)
+    problems = [
+        f"scenarios/{name} is gone, but users run it by its name"
+        for name in released
+        if not (ROOT / "scenarios" / name).is_file()
+    ]
+    return golden.conclude(subject, problems + golden.run_checks(checks), advice)
 
 
 def main(mode: str, commit: str, command: str) -> int:
