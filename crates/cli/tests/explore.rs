@@ -71,7 +71,7 @@ fn a_complete_search_says_what_it_covered() {
 #[test]
 fn paxos_disagrees_exactly_if_its_quorums_need_not_intersect() {
     let folder = TestFolder::with("in.toml", PAXOS);
-    for (phase_1, phase_2) in sample(1, [(1, 1), (2, 1), (1, 2), (3, 1)]) {
+    for (phase_1, phase_2) in sample(2, [(1, 1), (2, 1), (3, 1), (1, 2)]) {
         let [first, second] =
             [(1, phase_1), (2, phase_2)].map(|(phase, size)| format!("protocol.paxos.phase-{phase}-quorum={size}"));
         let (output, is_unsafe) = (explore(&folder, &["--set", &first, "--set", &second]), phase_1 + phase_2 <= 3);

@@ -2,7 +2,7 @@
 
 #![cfg(unix)]
 
-use crate::common::{TestFolder, assert_contains, capture, check, effort, file_names, is_thorough, sample, steady_raft, words};
+use crate::common::{TestFolder, assert_contains, capture, check, file_names, is_thorough, sample, steady_raft, words};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt, symlink};
@@ -226,7 +226,7 @@ fn a_killed_command_leaves_the_earlier_result_or_the_new_one() {
         assert_eq!(folder.run(&steady_raft(line)).status, 0);
         contents(&folder.path("out"))
     });
-    for attempt in 0..effort(8, 30) {
+    for attempt in 0..crate::common::effort(8, 30) {
         let mut command = folder.command(&steady_raft(lines[attempt % 2]));
         let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         std::thread::sleep(Duration::from_millis(attempt as u64 * 7));

@@ -121,7 +121,7 @@ fn a_kill_keeps_changes_unsynced() {
     let steps = "put:#:a sync:# append:#:b at:3 sleep:0 at:6 read:# end at:50 read:# end";
     let kill = "{ at = \"2s\", for = \"1s\", crash = 0 }";
     let power_failure = |at| format!("{{ at = \"{at}\", for = \"1s\", crash = {{ nodes = 0, tail = \"torn\" }} }}");
-    let cases = [(CRASH.to_string(), "[ab]"), (power_failure("5s"), "[a]|[ab]"), (power_failure("49s"), "[ab]")];
+    let cases = [(power_failure("5s"), "[a]|[ab]"), (CRASH.to_string(), "[ab]"), (power_failure("49s"), "[ab]")];
     for (second, expected) in sample(1, cases) {
         check(&scenario(steps, "crash = \"by-tail\"", &format!("{kill}, {second}")), expected);
     }
