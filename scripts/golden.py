@@ -75,8 +75,8 @@ def unmet_properties(report: Any) -> list[str]:
     unmet = [check for check in report["checks"] if check["verdict"] not in ("ok", "not-judged")]
     for expectation in report["expectations"]:
         verdict = expectation["verdict"]
-        is_statistic = verdict == "undecided" and "needs several runs" in expectation["observed"]
-        if verdict != "held" and not is_statistic:
+        needs_several_runs = expectation["text"].startswith(("rate(", "stddev("))
+        if verdict != "held" and not (verdict == "undecided" and needs_several_runs):
             unmet.append(expectation)
     return [f"{each['name']} ({each['verdict']})" for each in unmet]
 

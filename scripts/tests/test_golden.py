@@ -9,9 +9,9 @@ golden, check_golden, released = map(load, ["golden.py", "check-golden", "releas
 DIGESTS = "crates/a/tests/golden-digests.txt"
 
 
-def command(check: str = "ok", expectation: str = "held", observed: str = "") -> Any:
+def command(check: str = "ok", expectation: str = "held", text: str = "latency < 1s") -> Any:
     """A command whose every run has these verdicts."""
-    bound = {"name": "fast", "text": "latency < 1s", "verdict": expectation, "observed": observed}
+    bound = {"name": "fast", "text": text, "verdict": expectation}
     report = {
         "scenario": {"protocol": {"raft": {}}},
         "digest": "aa",
@@ -31,7 +31,8 @@ class Golden(unittest.TestCase):
         for quorate, digest, expected in [
             (command(), "aa", ""),
             (command("not-judged"), "aa", ""),
-            (command("ok", "undecided", "1; a rate needs several runs"), "aa", ""),
+            (command("ok", "undecided", "rate(errors) < 1/h"), "aa", ""),
+            (command("ok", "failed", "rate(errors) < 1/h"), "aa", "fast"),
             (command(), "bb", "aa instead of bb"),
             (command("violation"), "aa", "safety"),
             (command("unknown"), "aa", "safety"),
