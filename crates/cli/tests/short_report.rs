@@ -189,3 +189,21 @@ fn harm_appears_although_most_runs_have_none() {
     assert!(charges["p50"] == 0 && charges["max"].as_f64() > Some(0.0), "{charges}");
     assert_contains(&summary(&scenario, "--seeds 40"), &["Harm workflow.double_charges 0.", "(mean; up to "]);
 }
+
+/// No message arrives. Some seeds draw no update, so `converges` has nothing to judge in them.
+const SOMETIMES_IDLE: &str = r#"
+duration = "2s"
+nodes = 3
+protocol.g-counter = {}
+network.loss = 1
+workload.updates = [{ at = "1s", from = 0 }]
+draw = { only = [], among = { "workload.updates" = [[], [{ at = "1s", from = 0 }]] } }
+expect.agreed = "converges"
+"#;
+
+#[test]
+fn failures_are_counted_among_the_runs_that_were_judged() {
+    let statuses = [1, 2, 3, 4].map(|seed| run(SOMETIMES_IDLE, &format!("--seed {seed}")).status);
+    assert_eq!(statuses, [1, 1, 1, 3]);
+    assert_contains(&run(SOMETIMES_IDLE, "--seeds 4").stdout, &["converges is violated in 3 of 3 runs"]);
+}
