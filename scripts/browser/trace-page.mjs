@@ -93,7 +93,11 @@ const dark = await open('failing', 'dark');
 for (const { page } of [failing, dark]) assert.deepEqual(await page.evaluate(faintText), [], 'text is too faint');
 
 // Without colours, the first nine kinds of message still differ: by their heads or their dashes.
-const looks = await failing.page.evaluate(() => JSON.parse(document.getElementById('data').textContent).kinds.filter(([name]) => !['request', 'response'].includes(name)).map(([, , dashes, head]) => `${dashes} ${head}`));
+// The filters list the kinds that the run has sent. Only those get a style.
+const sent = (await failing.page.locator('#kinds label').allTextContents()).map((label) => label.trim().split(/\s/)[0]);
+const kinds = await failing.page.evaluate(() => JSON.parse(document.getElementById('data').textContent).kinds);
+const looks = kinds.filter(([name]) => sent.includes(name) && !['request', 'response'].includes(name)).map(([, , dashes, head]) => `${dashes} ${head}`);
+assert.ok(looks.length >= 8, `only ${sent} are sent`);
 const used = looks.slice(0, 9);
 assert.equal(new Set(used).size, used.length, 'two kinds differ by colour alone');
 const fresh = await open('failing');
