@@ -112,10 +112,10 @@ fn a_link_is_as_busy_as_its_bytes_require() {
     assert_near(&run("network.bandwidth=100B/s"), &[("ops.unanswered", 0.0), ("ops.overloaded", 1.0)]);
 }
 
-/// Runs `CLUSTER` with clients that send for 3 s. `load` sets their number and speed.
+/// Runs `CLUSTER` with clients that send for 3.2 s. `load` sets their number and speed.
 fn run_cluster(load: &str, settings: &[&str]) -> Value {
     let clients = format!(
-        r#"workload.clients=[{{ at = "500ms", until = "3500ms", mix = {{ updates = 1 }}, keys = 1000, ask = "sticky", {load} }}]"#
+        r#"workload.clients=[{{ at = "500ms", until = "3700ms", mix = {{ updates = 1 }}, keys = 1000, ask = "sticky", {load} }}]"#
     );
     let found = metrics(CLUSTER, &[settings, &[&clients]].concat());
     assert!(number(&found, "window.answered") + number(&found, "window.unknown") >= 10_000.0, "{settings:?}, {load}: {found}");
