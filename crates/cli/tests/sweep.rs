@@ -261,7 +261,7 @@ fn unwritable_folders_are_reported() {
     // Skip the assertion when running as root, which can write to read-only folders.
     if fs::write(folder.path("out/try"), "").is_err() {
         let output = folder.sweep("out", &[]);
-        assert!(output.status == 4 && output.stderr.contains("out/part-00003.parquet"), "{}", output.stderr);
+        assert!(output.status == 4 && output.stderr.contains("cannot write to the folder out: "), "{}", output.stderr);
     }
     set_permissions(0o755);
     let _ = fs::remove_file(folder.path("out/try"));

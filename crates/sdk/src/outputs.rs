@@ -69,7 +69,11 @@ pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
     for (flag, path, kind) in outputs(command) {
         let Some(path) = path else { continue };
         let label = format!("{flag} {}", path.to_text());
-        let action = if kind == Kind::Folder { "create the folder" } else { "write" };
+        let action = match kind {
+            Kind::Folder if path.is_dir() => "write to the folder",
+            Kind::Folder => "create the folder",
+            _ => "write",
+        };
         let io_error = |error| CliError::io(action, path, &error);
         match (Target::of(path).map_err(io_error)?, kind) {
             (Target::Stored(folder), Kind::Folder) => {

@@ -387,7 +387,7 @@ fn file_status() {
     assert_eq!([size(999, "", AT_EMPTY_PATH), size(999, "x", 0), size(AT_FDCWD, "file", 1)], [EBADF, EBADF, EINVAL].map(Err));
     // Root can give up its rights, and the supervisor can follow if it has CAP_SYS_PTRACE. The folder is open only to its owner.
     fs::set_permissions(".", std::os::unix::fs::PermissionsExt::from_mode(0o700)).unwrap();
-    if unsafe { prctl(PR_CAPBSET_READ, 19_u64) == 1 && seteuid(65_534) == 0 } {
+    if unsafe { geteuid() == 0 && prctl(PR_CAPBSET_READ, 19_u64) == 1 && seteuid(65_534) == 0 } {
         assert_eq!(size(AT_FDCWD, "file", 0), Err(EACCES));
         assert_eq!(unsafe { seteuid(0) }, 0);
     }
