@@ -11,18 +11,16 @@ use std::ops::RangeInclusive;
 /// The column `own` says whether the scenario runs the protocol without an override.
 const TSV_HEADER: &str = "protocol\tvariant\tscenario\tseed\town\n";
 
-/// The small size runs one mistake of each protocol, and requires only a line for the others. `scripts/check-golden` runs those.
+/// The small size runs the first mistake of each protocol, and requires only a line for the others. `scripts/check-golden` runs those.
 pub fn every_planted_mistake_is_caught_by_its_listed_run(suite: &Suite) {
     let path = suite.folder().join("planted.tsv");
     let golden = std::fs::read_to_string(&path).unwrap_or_default();
     let mut lines = String::from(TSV_HEADER);
     for protocol in suite.family.protocols {
-        let representative =
-            protocol.variants.iter().position(|variant| suite.quick_mistakes.contains(&variant.name)).unwrap_or(0);
         for (index, variant) in protocol.variants.iter().enumerate() {
             let mistake = PlantedMistake { family: suite.family, protocol, variant };
             let listed = suite.family.planted_run(protocol.name, variant.name);
-            let is_run = is_thorough() || is_blessing() || index == representative;
+            let is_run = is_thorough() || is_blessing() || index == 0;
             let start = format!("{}\t{}\t", protocol.name, variant.name);
             if let Some(line) = golden.lines().find(|line| line.starts_with(&start)).filter(|_| !is_run) {
                 lines += &format!("{line}\n");

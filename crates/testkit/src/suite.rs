@@ -21,8 +21,6 @@ pub struct Suite {
     pub conditional_checks: &'static [&'static str],
     /// Scenarios that take seconds or minutes. Only the full size compares or updates their digests.
     pub slow_scenarios: &'static [&'static str],
-    /// Mistakes that are caught quickly. The small size prefers them to the first mistake of a protocol.
-    pub quick_mistakes: &'static [&'static str],
     /// Completes options in which one choice or flag differs from the default. Returns false if the protocol then need not
     /// survive the worlds.
     pub complete_variation: fn(&mut Values) -> bool,
@@ -40,7 +38,6 @@ impl Suite {
             options_for_mistakes: &[],
             conditional_checks: &[],
             slow_scenarios: &[],
-            quick_mistakes: &[],
             complete_variation: |_| true,
         }
     }

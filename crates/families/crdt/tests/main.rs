@@ -12,7 +12,6 @@ const SUITE: Suite = Suite {
     // The hybrid counter is linearizable only with linearizable reads.
     conditional_checks: &["linearizable"],
     slow_scenarios: &["crdt/million.toml", "crdt/ten-thousand.toml"],
-    quick_mistakes: &["lww-tie", "sort-by-id"],
     ..Suite::of(&quorate_crdt::FAMILY)
 };
 

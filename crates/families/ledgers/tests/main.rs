@@ -25,7 +25,6 @@ const SUITE: Suite = Suite {
     ],
     // These need more time after the last fault than the worlds have.
     conditional_checks: &["chain-growth", "finality-advances", "none-left-behind"],
-    quick_mistakes: &["merges-conflicts"],
     ..Suite::of(&quorate_ledgers::FAMILY)
 };
 

@@ -21,7 +21,6 @@ const SUITE: Suite = Suite {
     // The worlds lose messages, so a suspicion needs no fault, and nothing has to converge.
     conditional_checks: &["accuracy", "ring-converges", "buckets-converge", "live-instances-listed", "aggregate-accurate"],
     slow_scenarios: &["membership/ten-thousand.toml", "membership/million.toml"],
-    quick_mistakes: &["never-evicts", "counts-duplicates"],
     ..Suite::of(&quorate_membership::FAMILY)
 };
 
