@@ -57,7 +57,7 @@ pub(crate) fn continuation(indent: usize) -> String {
     Syntax::current().continuation(indent)
 }
 
-/// Adapts commands that are joined by `&&` to the user's shell. No argument may contain `&&`.
-pub(crate) fn command_sequence(commands: &str) -> String {
-    commands.replace(Syntax::Posix.separator(), Syntax::current().separator())
+/// Joins commands so that the user's shell runs them in turn. Empty ones are left out.
+pub(crate) fn command_sequence(commands: &[&str]) -> String {
+    Vec::from_iter(commands.iter().copied().filter(|command| !command.is_empty())).join(Syntax::current().separator())
 }

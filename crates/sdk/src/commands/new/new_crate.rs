@@ -37,7 +37,7 @@ pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError>
     if !dependency.warning.is_empty() {
         print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
     }
-    let commands = command_sequence(&format!("cd {name} && cargo test"));
+    let commands = command_sequence(&[&format!("cd {name}"), "cargo test"]);
     print_to_stderr(&format!("wrote {name}/; test it with: {commands}\n"));
     Ok(())
 }

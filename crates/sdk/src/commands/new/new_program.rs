@@ -32,12 +32,12 @@ pub(crate) fn new_program(name: &str, language: Language) -> Result<(), CliError
                 file("go.mod", &format!("module {name}\n\ngo 1.22\n")),
             ],
             r#""./node""#.into(),
-            if cfg!(windows) { "go build -o node.exe && " } else { "go build -o node && " },
+            if cfg!(windows) { "go build -o node.exe" } else { "go build -o node" },
         ),
         Language::Rust => (
             vec![file("src/main.rs", include_str!("../../../template/programs/node.rs")), file("Cargo.toml", &manifest)],
             format!("\"target/release/{name}\""),
-            "cargo build --release && ",
+            "cargo build --release",
         ),
     };
     files.push(file("scenario.toml", &SCENARIO.replace("%NAME%", name).replace("%COMMAND%", &command)));
@@ -48,7 +48,8 @@ pub(crate) fn new_program(name: &str, language: Language) -> Result<(), CliError
         create_folder(path.parent().unwrap_or(folder))?;
         write_new_file(&path, &text)?;
     }
-    let commands = command_sequence(&format!("cd {name} && {build}{} run scenario.toml --allow-programs", program()));
+    let commands =
+        command_sequence(&[&format!("cd {name}"), build, &format!("{} run scenario.toml --allow-programs", program())]);
     print_to_stderr(&format!("wrote {name}/; test it with:\n  {commands}\n"));
     Ok(())
 }

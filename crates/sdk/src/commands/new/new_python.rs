@@ -50,7 +50,8 @@ pub(crate) fn new_python(name: &str, exercise: Option<Exercise>) -> Result<(), C
     }
     let (task, subcommand) =
         if exercise.is_some() { ("complete protocol.py until this passes", "check") } else { ("run it with", "run") };
-    let commands = command_sequence(&format!("cd {name} && {} {subcommand} scenario.toml --allow-programs", program()));
+    let commands =
+        command_sequence(&[&format!("cd {name}"), &format!("{} {subcommand} scenario.toml --allow-programs", program())]);
     print_to_stderr(&format!("wrote {name}/; {task}:\n  {commands}\n"));
     Ok(())
 }

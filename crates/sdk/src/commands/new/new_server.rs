@@ -33,7 +33,7 @@ pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
         }
     }
     let (install, program) = (starters::install(files).join("\n  "), program());
-    let commands = command_sequence(&format!("cd {name} && {program} run {SCENARIO_FILE} --allow-programs{seed}"));
+    let commands = command_sequence(&[&format!("cd {name}"), &format!("{program} run {SCENARIO_FILE} --allow-programs{seed}")]);
     print_to_stderr(&format!(
         "wrote {name}/; install the server from one source, and what the client needs:\n  {install}\n\
          then test it with:\n  {commands}\n"
