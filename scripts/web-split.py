@@ -41,7 +41,7 @@ RARE_FUNCTIONS = [
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
 ]
-# The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/extension.rs. That call returns before
+# The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/compat/inquiry.rs. That call returns before
 # it reaches the functions that really replay.
 INQUIRY_FUNCTIONS = r"quorate_harness\d+run\d+replay"
 REPLAYING_FUNCTIONS = [r"quorate_harness\d+run\d+prepare", r"quorate_engine\d+erased.*ErasedJob(3new|6replay)"]

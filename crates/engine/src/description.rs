@@ -1,14 +1,13 @@
-//! The description of a run that the code inside works with, and its conversion from and to the released [`Setup`].
+//! The description of a run that the code inside works with.
 
 use crate::fault::ScheduledFault;
 use crate::id::NodeSet;
-use crate::network::LinkTables;
 use crate::script::Script;
-use crate::setup::{ClockGroup, DiskGroup, HostGroup, Network, Population, Settings, Setup, StopCondition, TieBreak};
+use crate::setup::{ClockGroup, DiskGroup, HostGroup, Network, Population, Settings, StopCondition, TieBreak};
 use crate::time::Nanos;
 use std::sync::Arc;
 
-/// All that the engine knows about a run, apart from the protocol's actor, options and workload. Unlike [`Setup`], which documents
+/// All that the engine knows about a run, apart from the protocol's actor, options and workload. Unlike `Setup`, which documents
 /// the fields that both have, this type can grow.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
@@ -30,7 +29,7 @@ pub struct RunDescription {
     pub records: bool,
     pub round: Nanos,
     pub verify: bool,
-    /// The further settings that a [`Setup`] can carry. It has no place for the fields below, which follow from the protocol.
+    /// The further settings that a `Setup` can carry. It has no place for the fields below, which follow from the protocol.
     pub settings: Arc<Settings>,
     /// The name of the protocol's variant with a deliberate bug, if the run has one.
     pub planted_mistake: Option<&'static str>,
@@ -61,51 +60,5 @@ impl RunDescription {
         let homes = self.populations.iter().map(|population| &population.homes);
         let roles_and_contacts = self.settings.roles.iter().map(|(_, nodes)| nodes).chain(&self.settings.contacts);
         clocks_and_hosts.chain(disks).chain(&self.network.sites.members).chain(homes).chain(roles_and_contacts)
-    }
-}
-
-/// Declares both conversions, given the fields that the types share.
-macro_rules! convert_fields {
-    ($($field:ident)*) => {
-        impl From<&Setup> for RunDescription {
-            fn from(setup: &Setup) -> RunDescription {
-                let Setup { mut network, $($field),* } = setup.clone();
-                let settings = std::mem::take(&mut network.prepared.settings);
-                RunDescription { network, settings, planted_mistake: None, has_bold_lies: false, $($field),* }
-            }
-        }
-
-        impl From<RunDescription> for Setup {
-            fn from(mut run: RunDescription) -> Setup {
-                run.network.prepared.settings = run.settings;
-                Setup { network: run.network, $($field: run.$field),* }
-            }
-        }
-    };
-}
-convert_fields!(seed nodes clients populations duration until ties hosts disks clocks faults script records round verify);
-
-/// The type of [`Network::prepared`]: the only part of a [`Setup`] with private fields, and so the only one that can grow.
-#[derive(Clone, PartialEq, Default, Debug)]
-pub struct SetupExtension {
-    /// Takes the settings across the released signatures. Only this file reads the field.
-    settings: Arc<Settings>,
-    pub(crate) link_tables: LinkTables,
-}
-
-impl Network {
-    pub fn settings(&self) -> &Settings {
-        &self.prepared.settings
-    }
-
-    #[doc(hidden)]
-    pub fn settings_mut(&mut self) -> &mut Settings {
-        Arc::make_mut(&mut self.prepared.settings)
-    }
-
-    #[must_use]
-    pub fn with_settings(mut self, settings: Settings) -> Network {
-        self.prepared.settings = Arc::new(settings);
-        self
     }
 }

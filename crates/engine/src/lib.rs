@@ -15,6 +15,7 @@ mod branch;
 mod choices;
 pub mod clock;
 pub mod collections;
+mod compat;
 pub mod context;
 pub mod convergence;
 mod coverage;

@@ -147,7 +147,7 @@ impl Network {
     }
 }
 
-pub use crate::description::{SetupExtension, SetupExtension as LinkTableCache};
+pub use crate::compat::setup::{SetupExtension, SetupExtension as LinkTableCache};
 
 #[doc(hidden)]
 pub use crate::released::setup::*;

@@ -1,4 +1,4 @@
-//! The key `draw` of a scenario. A plan keeps it with its options, because the released `Plan` cannot get a field.
+//! The key `draw` of a scenario.
 
 use crate::registry::Registry;
 use serde_json::Value;

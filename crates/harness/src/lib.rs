@@ -9,6 +9,7 @@ extern crate self as quorate;
 
 #[doc(hidden)]
 pub mod capabilities;
+mod compat;
 pub mod deadlines;
 pub mod declaration;
 #[doc(hidden)]
@@ -16,6 +17,7 @@ pub mod derived;
 pub mod disk_watch;
 #[doc(hidden)]
 pub mod draws;
+mod entry;
 pub mod extension;
 mod family;
 mod footprint;
@@ -23,6 +25,8 @@ pub mod hash_ring;
 pub mod history;
 #[doc(hidden)]
 pub mod hosted;
+#[doc(hidden)]
+pub mod internal;
 pub mod invariants;
 pub mod journal;
 pub mod judge;

@@ -132,7 +132,7 @@ pub struct Values {
     /// What the seed of a plan has drawn.
     #[doc(hidden)]
     pub drawn: Arc<[DrawnValue]>,
-    pub(crate) inquiry: crate::extension::Inquiry,
+    pub(crate) carried: crate::compat::values::Carried,
 }
 
 /// The values from which a seed chooses. An option that is not random has one.
@@ -168,6 +168,7 @@ impl Values {
     pub fn set_value(&mut self, name: &'static str, value: OptionValue) {
         match value {
             OptionValue::Basic(value) => drop(self.by_name.insert(name, value)),
+            value if self.carried.set_option(name, Some(&value)) => {}
             value => drop(self.others.insert(name, Candidates { values: vec![value], selected: 0 })),
         }
     }
@@ -202,7 +203,7 @@ impl Values {
     pub fn get(&self, name: &str) -> Option<OptionValue> {
         match self.others.get(name) {
             Some(candidates) => Some(candidates.values[candidates.selected].clone()),
-            None => self.by_name.get(name).cloned().map(OptionValue::Basic),
+            None => self.by_name.get(name).cloned().map(OptionValue::Basic).or_else(|| self.carried.get_option(name)),
         }
     }
 
@@ -220,6 +221,7 @@ impl Values {
     pub fn remove(&mut self, name: &str) {
         self.by_name.remove(name);
         self.others.remove(name);
+        self.carried.set_option(name, None);
     }
 
     /// The options except floats and distributions, ordered by name.

@@ -3,6 +3,7 @@
 
 #![warn(missing_docs)]
 
+use crate::entry::Entry;
 pub use crate::family::{Exemption, Family, Layout, PlantedRun, SharedTest};
 pub use crate::footprint::Footprint;
 pub use crate::nature::Nature;
@@ -17,6 +18,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::trace::{Trace, TraceSelection};
 use std::fmt;
+use std::sync::{Arc, OnceLock};
 
 /// The report and the trace of one run.
 pub type Traced = (Report, Trace);
@@ -24,7 +26,8 @@ pub type Traced = (Report, Trace);
 /// The protocols that scenarios can name, in listing order.
 #[derive(Clone, Default)]
 pub struct Registry {
-    protocols: Vec<&'static Protocol>,
+    /// Clones of the registry share the entries.
+    pub(crate) entries: Vec<(&'static Protocol, Arc<OnceLock<Arc<Entry>>>)>,
     footprints: Vec<(&'static str, Footprint)>,
     layouts: Vec<(&'static str, Layout)>,
 }
@@ -32,7 +35,7 @@ pub struct Registry {
 impl Registry {
     /// A registry without protocols.
     pub const fn new() -> Registry {
-        Registry { protocols: Vec::new(), footprints: Vec::new(), layouts: Vec::new() }
+        Registry { entries: Vec::new(), footprints: Vec::new(), layouts: Vec::new() }
     }
 
     /// Returns the registry with `protocols` added.
@@ -45,7 +48,7 @@ impl Registry {
         for protocol in protocols {
             assert!(self.find(protocol.name).is_none(), "two protocols are called {:?}; rename one of them", protocol.name);
             protocol.assert_unique_names();
-            self.protocols.push(protocol);
+            self.entries.push((protocol, Arc::default()));
         }
         self
     }
@@ -54,7 +57,7 @@ impl Registry {
     #[doc(hidden)]
     #[must_use]
     pub fn replacing(mut self, protocol: &'static Protocol) -> Registry {
-        self.protocols.retain(|other| other.name != protocol.name);
+        self.entries.retain(|(other, _)| other.name != protocol.name);
         self.footprints.retain(|(name, _)| *name != protocol.name);
         self.layouts.retain(|(name, _)| *name != protocol.name);
         self.and(std::slice::from_ref(protocol))
@@ -97,7 +100,7 @@ impl Registry {
 
     /// All protocols.
     pub fn iter(&self) -> impl Iterator<Item = &'static Protocol> + Clone + '_ {
-        self.protocols.iter().copied()
+        self.entries.iter().map(|(protocol, _)| *protocol)
     }
 
     /// The names of all protocols.

@@ -225,7 +225,7 @@ pub(crate) fn explore_if_possible<D: Declaration>(job: &Job<'_>, bounds: &Search
 /// Simulates a job, replays its schedule, and compares the two executions.
 #[inline(never)]
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
-    if crate::extension::answer_for::<D>(job) {
+    if crate::compat::inquiry::answer_for::<D>(job) {
         return Ok(Replayed { steps: 0, difference: None });
     }
     let Prepared { run, options, workload, .. } = prepare::<D>(job)?;

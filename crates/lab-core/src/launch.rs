@@ -3,9 +3,10 @@
 use crate::plan::Plan;
 use quorate_engine::nemesis::Pattern;
 use quorate_engine::setup::Setup;
+use quorate_harness::internal::is_machine_error;
 use quorate_harness::options::Values;
 use quorate_harness::registry::{ClientOperation, JobError};
-use quorate_harness::{hosted, settings};
+use quorate_harness::settings;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -92,7 +93,7 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
         JobError::Options(error) if ["variant", settings::FIRST_LEADER, settings::VALUE_SIZE].contains(&error.field) => {
             RunFailure::new(error.field, error.message)
         }
-        JobError::Options(error) if error.field == hosted::MACHINE => {
+        JobError::Options(error) if is_machine_error(&error) => {
             RunFailure { is_panic: true, ..RunFailure::new("", error.message) }
         }
         JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {

@@ -47,3 +47,8 @@ pub mod shrink;
 pub mod sweep;
 pub mod table;
 pub mod why;
+
+// Layer: the boundary
+mod compat;
+#[doc(hidden)]
+pub mod internal;

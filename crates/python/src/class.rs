@@ -1,5 +1,6 @@
 //! The classes that this process has imported, each with its entry of the registry and its idle workers.
 
+use crate::compat::CLASSES;
 use crate::description::Description;
 use crate::marshal;
 use crate::run;
@@ -8,7 +9,6 @@ use crate::worker::{Silence, Worker, frame_of, interpreter};
 use quorate_engine::nemesis::FaultModel;
 use quorate_harness::extension;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
-use quorate_harness::options::Values;
 use quorate_harness::registry::{CheckInfo, ObservedMetrics, Protocol};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -16,8 +16,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 const IMPORT_LIMIT: Duration = Duration::from_secs(60);
-
-static CLASSES: Mutex<Vec<&'static Class>> = Mutex::new(Vec::new());
 
 /// Why a class cannot be used.
 #[derive(Debug)]
@@ -149,12 +147,6 @@ impl Class {
         })
     }
 
-    /// The class whose options these are.
-    pub(crate) fn of(options: &Values) -> &'static Class {
-        let class = lock(&CLASSES).iter().copied().find(|class| std::ptr::eq(class.protocol.options, options.declaration()));
-        class.expect("the options of a protocol in Python begin with `Values::of`")
-    }
-
     pub(crate) fn handler_limit(&self) -> Duration {
         Duration::from_secs_f64(self.description.handler_limit)
     }
@@ -181,6 +173,6 @@ impl Class {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -7,6 +7,7 @@
 
 mod abort;
 mod class;
+mod compat;
 mod description;
 mod effects;
 mod facts;

@@ -14,7 +14,8 @@ use quorate_engine::{FactKind, MessageKind, OpId, Time};
 use quorate_harness::capabilities::Capabilities;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::history::{HistoryAdapter, describe_operations, history};
-use quorate_harness::hosted::{MACHINE, PYTHON, PYTHON_CONDUCT};
+use quorate_harness::hosted::{PYTHON, PYTHON_CONDUCT};
+use quorate_harness::internal::machine_error;
 use quorate_harness::judge::{Cases, Finding, Status, judge_history, monitored};
 use quorate_harness::options::{OptionError, OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Replayed, Report, Traced};
@@ -207,14 +208,14 @@ fn drive<T>(job: &Job<'_>, mode: Mode, driver: Driver<'_, T>) -> Result<T, JobEr
         session.mode.set(mode);
         driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
     };
-    let error = |field, message| Err(JobError::Options(OptionError { field, message }));
+    let error = |message| Err(JobError::Options(OptionError { field: PYTHON, message }));
     match Abort::catch(attempt) {
         Ok(result) => result,
         Err(Abort::ReadsClocks) => drive(job, Mode { has_clocks: true, ..mode }, driver),
         // The second run names the handler.
         Err(Abort::ChangedGlobal(_)) if !mode.watches_globals => drive(job, Mode { watches_globals: true, ..mode }, driver),
-        Err(Abort::Input(message) | Abort::ChangedGlobal(message)) => error(PYTHON, message),
-        Err(Abort::Machine(message)) => error(MACHINE, message),
+        Err(Abort::Input(message) | Abort::ChangedGlobal(message)) => error(message),
+        Err(Abort::Machine(message)) => Err(machine_error(message)),
     }
 }
 

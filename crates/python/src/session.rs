@@ -123,7 +123,7 @@ impl Options for Shared {
     const FIELDS: &'static [Field] = &[];
 
     fn from_job(job: &Job<'_>) -> Result<Shared, OptionError> {
-        let class = Class::of(job.options);
+        let class = crate::compat::class_of(job);
         let option = |field: &Field| match job.options.get(field.name).unwrap_or_else(|| field.default_value()) {
             OptionValue::Basic(options::Value::Integer(number)) => Value::number(number),
             OptionValue::Basic(options::Value::Duration(nanos)) => Value::Float((nanos as f64 / SECOND as f64).to_bits()),

@@ -6,8 +6,9 @@ use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
 use crate::text::schema::Key;
 use quorate_check::checks::CHECKS;
+use quorate_harness::internal::{Entry, registered_entry};
 use quorate_harness::options::{Field, FieldKind};
-use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Variant};
+use quorate_harness::registry::{CheckInfo, MetricInfo, Registry, Variant};
 use serde_json::{Value, json};
 
 impl Topic {
@@ -22,7 +23,7 @@ impl Topic {
 
     fn details(&self, registry: &Registry) -> Value {
         match self {
-            Topic::Protocol(protocol) => protocol_json(protocol),
+            Topic::Protocol(protocol) => protocol_json(registered_entry(registry, protocol)),
             Topic::Variant(variant, protocols) => json!({ "caught_by": variant.caught_by, "protocols": protocols }),
             Topic::Fault(name, _, key) => json!({ "key": key_json(key.name, key), "example": fault_example(registry, name) }),
             Topic::Nemesis(_, _, key) => json!({ "key": key_json(key.name, key), "example": nemesis_example(registry, key) }),
@@ -67,12 +68,12 @@ fn option_json(field: &Field) -> Value {
     })
 }
 
-fn protocol_json(protocol: &Protocol) -> Value {
+fn protocol_json(protocol: &Entry) -> Value {
     let name_and_summary = |name: &str, summary: &str| json!({ "name": name, "summary": summary });
     let variant = |variant: &Variant| json!({ "name": variant.name, "summary": variant.summary, "caught_by": variant.caught_by });
     let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit, "nature": metric.nature().name() });
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
-    let rules = protocol.extension().options;
+    let rules = protocol.rules();
     let option = |field: &Field| {
         let mut option = option_json(field);
         option["needs"] = json!(rules.condition(field.name).map(ToString::to_string));

@@ -11,16 +11,16 @@ pub(super) struct Admission<'p> {
     written: &'p Plan,
     pub(super) seed: u64,
     pub(super) setup: Setup,
-    rules: OptionRules,
+    rules: &'p OptionRules,
     /// For each promise and then for each caution, whether a drawn scenario has to satisfy it.
     required: Vec<bool>,
 }
 
 impl<'p> Admission<'p> {
     pub(super) fn new(written: &'p Plan, seed: u64) -> Admission<'p> {
-        let rules = written.protocol.extension().options;
+        let rules = written.entry().rules();
         let setup = written.setup(seed);
-        let mut required = satisfied(&rules, written, &written.job(&setup, &written.options_of(seed)));
+        let mut required = satisfied(rules, written, &written.job(&setup, &written.options_of(seed)));
         for (is_required, promise) in required.iter_mut().zip(rules.promises()) {
             *is_required &= concerns(promise, written);
         }
@@ -74,7 +74,7 @@ impl Trial<'_> {
             satisfied.iter().zip(required).all(|(is_met, is_required)| *is_met || !is_required)
         };
         // Starting a program takes as long as many runs. A panic is a finding, which the run will report.
-        (plan.protocol.capabilities().is_slow
+        (plan.entry().capabilities.is_slow
             || validate_options(plan, validation, options).err().is_none_or(|failure| failure.is_panic))
             && keeps_promises()
     }
@@ -82,14 +82,14 @@ impl Trial<'_> {
 
 /// The promises of the protocol whose conditions the run with this seed does not meet. The plan must draw nothing.
 pub fn broken_promises(plan: &Plan, seed: u64) -> Vec<Promise> {
-    let rules = plan.protocol.extension().options;
+    let rules = plan.entry().rules();
     let promises = rules.promises().iter().zip(kept_promises(plan, seed));
     promises.filter(|(_, is_kept)| !is_kept).map(|(promise, _)| promise.clone()).collect()
 }
 
 /// For each promise of the protocol, whether the run with this seed meets its condition.
 pub(crate) fn kept_promises(plan: &Plan, seed: u64) -> Vec<bool> {
-    plan.protocol.extension().options.kept_promises(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)))
+    plan.entry().rules().kept_promises(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)))
 }
 
 fn satisfied(rules: &OptionRules, plan: &Plan, job: &Job<'_>) -> Vec<bool> {

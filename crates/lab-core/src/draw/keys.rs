@@ -50,7 +50,7 @@ impl Plan {
 
 pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     let key = |name: String, kind, is_offered| DrawableKey { paths: vec![name.clone()], name, is_offered, rarity: 1, kind };
-    let rules = plan.protocol.extension().options;
+    let rules = plan.entry().rules();
     let mut keys = vec![
         key(NODES.to_string(), Kind::Nodes, true),
         key("network.topology".to_string(), Kind::Topology, rules.allows_any_topology()),
@@ -59,7 +59,7 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     for (path, field, value) in rules
         .effective_options(plan.protocol.options, &plan.options)
         .into_iter()
-        .filter(|_| !plan.protocol.capabilities().options_define_test)
+        .filter(|_| !plan.entry().capabilities.options_define_test)
     {
         let option_type = field.option_type();
         if !matches!(option_type, OptionType::Text | OptionType::Words | OptionType::Data) {

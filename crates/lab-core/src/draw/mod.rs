@@ -63,13 +63,8 @@ impl Plan {
     pub fn for_seed(&self, seed: u64) -> Cow<'_, Plan> {
         let Some(draws) = self.draws() else { return Cow::Borrowed(self) };
         let mut written = self.clone();
-        written.options.draws = None;
+        written.set_draws(None);
         Cow::Owned(draw(draws, &written, seed).unwrap_or(written))
-    }
-
-    /// The values that [`Plan::for_seed`] has drawn for this plan.
-    pub fn drawn_values(&self) -> &[DrawnValue] {
-        &self.options.drawn
     }
 }
 
@@ -95,7 +90,7 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
     plan.set_branches(written.branches().to_vec());
     let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
-    plan.options.drawn = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
+    plan.set_drawn_values(changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect());
     Some(plan)
 }
 

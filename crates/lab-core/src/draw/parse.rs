@@ -21,7 +21,7 @@ const DURATIONS: &str = "durations";
 const FIXED_KEYS: &[&str] = &["schema", "name", "seed", "branches", "variant", "draw", "expect", "alerts", "monitoring", "ci"];
 
 pub(crate) fn add_draws(root: &SpannedValue<'_>, mut plan: Plan) -> ParseResult<Plan> {
-    plan.options.draws = parse_draws(root, &plan)?.map(Into::into);
+    plan.set_draws(parse_draws(root, &plan)?);
     Ok(plan)
 }
 

@@ -42,7 +42,7 @@ pub(super) fn parse_claim(text: &str, scope: &Scope<'_>) -> Result<Claim, Expres
     if let Some(check) = find_check(name, scope) {
         return Ok(Claim::Check(check));
     }
-    let tokenize = if scope.protocol.capabilities().has_open_names { program::tokenize } else { arithmetic::tokenize };
+    let tokenize = if scope.entry().capabilities.has_open_names { program::tokenize } else { arithmetic::tokenize };
     let tokens = tokenize(text, &|name| is_known(name, scope))?;
     if let [single_token, _end] = &tokens[..] {
         return Err(single_word_error(single_token, scope));
@@ -59,7 +59,7 @@ fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> 
 
 /// Only the runs of a program know its assertions, so any message is accepted.
 fn find_check(name: &str, scope: &Scope<'_>) -> Option<&'static str> {
-    let assertion = || (scope.protocol.capabilities().has_open_names && is_assertion(name)).then(|| hosted::intern(name));
+    let assertion = || (scope.entry().capabilities.has_open_names && is_assertion(name)).then(|| hosted::intern(name));
     check_names(scope).find(|check| *check == name).or_else(assertion)
 }
 
@@ -231,7 +231,7 @@ pub(crate) fn parse_metric(
         let table = parse_table_name(key, cursor, scope)?;
         return Ok(MetricRef::metric(metric_of_table(metric.name, table), Unit::of_metric(metric)));
     }
-    if scope.protocol.capabilities().has_open_names
+    if scope.entry().capabilities.has_open_names
         && let Some(metric) = program::parse_metric(token, cursor)
     {
         return metric;
@@ -304,7 +304,7 @@ pub(crate) fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_
                 let names: Vec<&str> = kinds.map(|kind| kind.name).collect();
                 filter
                     .kind
-                    .replace(parse_filter_value(key.text, cursor, &names, scope.protocol.capabilities().has_open_names)?)
+                    .replace(parse_filter_value(key.text, cursor, &names, scope.entry().capabilities.has_open_names)?)
                     .is_some()
             }
             "role" => {

@@ -5,7 +5,6 @@ use crate::expect::{Scope, dimension_of};
 use crate::metrics::{self, Unit};
 use crate::suggest::did_you_mean;
 use crate::units;
-use quorate_harness::hosted::is_hosted;
 
 /// Returns the value of a metric in a run.
 type ValueInRun<'a> = &'a dyn Fn(&str) -> Option<f64>;
@@ -20,7 +19,7 @@ pub(super) struct MetricNames<'a> {
 impl MetricNames<'_> {
     /// The unit of a metric, and a number that distinguishes it from most others.
     fn find_metric(&self, name: &str) -> Option<(usize, Unit)> {
-        if is_hosted(self.scope.protocol) && metrics::program_part(name).is_some() {
+        if self.scope.entry().capabilities.has_open_names && metrics::program_part(name).is_some() {
             return Some((name.bytes().map(usize::from).sum(), Unit::Count));
         }
         let mut metrics = metrics::for_protocol(self.scope.protocol).enumerate();

@@ -3,6 +3,7 @@
 //! *Planned operations* are listed in the scenario with fixed times, whereas a *population* is a group of clients that generate
 //! their own operations. The *nemesis* injects random faults.
 
+mod additions;
 mod branches;
 pub(crate) mod editing_session;
 mod engine_network;
@@ -13,6 +14,7 @@ mod traces;
 mod unlinked;
 mod window;
 
+pub(crate) use additions::Additions;
 pub(crate) use branches::branch_off;
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub(crate) use faults::is_of_machine;
@@ -40,7 +42,6 @@ use quorate_engine::setup::{
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
-use quorate_harness::draws::Draws;
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
@@ -183,24 +184,15 @@ pub struct Ci {
 }
 
 impl Plan {
-    /// The settings that the plan has no field for. Each run starts from them.
-    pub fn settings(&self) -> &Settings {
-        self.links.settings()
-    }
-
-    pub fn settings_mut(&mut self) -> &mut Settings {
-        self.links.settings_mut()
-    }
-
     /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
     pub fn is_hosted(&self) -> bool {
-        quorate_harness::hosted::is_hosted(&self.protocol)
+        self.entry().capabilities.starts_programs
     }
 
     /// For a protocol in Python, words that change with its code. A real program has no such mark.
     #[doc(hidden)]
     pub fn checksum_of_class(&self) -> Option<&'static str> {
-        let capabilities = self.protocol.capabilities();
+        let capabilities = self.entry().capabilities;
         (capabilities.has_outside_code && !capabilities.starts_programs).then_some(self.protocol.source)
     }
 
@@ -208,21 +200,17 @@ impl Plan {
         self.settings().monitoring.as_ref()
     }
 
-    pub(crate) fn draws(&self) -> Option<&Draws> {
-        self.options.draws.as_deref()
-    }
-
     /// Whether the scenario spells out requests to a program, and its clients generate none.
     pub(crate) fn has_only_listed_requests(&self) -> bool {
         let is_listed =
             |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
-        self.options.get(quorate_harness::hosted::BODIES).is_some() && self.populations.iter().all(is_listed)
+        !self.request_bodies().is_empty() && self.populations.iter().all(is_listed)
     }
 
     /// Whether an operation of the program names a state that must converge.
     pub(crate) fn has_probes(&self) -> bool {
         let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
-        self.protocol.capabilities().options_define_test
+        self.entry().capabilities.options_define_test
             && self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state)
     }
 
@@ -230,7 +218,7 @@ impl Plan {
     pub(crate) fn integration_tests(&self) -> Vec<&'static str> {
         let key = quorate_harness::hosted::CHECK;
         let is_test = |name: &&str| {
-            self.protocol.capabilities().options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some()
+            self.entry().capabilities.options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some()
         };
         self.options.table_names(key).filter(is_test).collect()
     }
@@ -424,7 +412,7 @@ impl fmt::Debug for ProtocolRef {
     }
 }
 
-/// The body that an operation's key stands for. `bodies` is the result of [`quorate_harness::hosted::bodies`].
+/// The body that an operation's key stands for. `bodies` is the result of [`Plan::request_bodies`].
 pub(crate) fn body_of<'b>(operation: &ClientOperation, bodies: &'b [serde_json::Value]) -> Option<&'b serde_json::Value> {
     let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
     bodies.get(key.checked_sub(quorate_harness::hosted::FIRST_BODY_KEY)? as usize)

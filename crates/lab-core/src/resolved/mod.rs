@@ -25,7 +25,6 @@ use quorate_engine::setup::{HostGroup, OverflowPolicy, Settings};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::{AdminCommand, TextEdit};
 use quorate_harness::draws::Draws;
-use quorate_harness::hosted::{self, BODIES};
 use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
@@ -114,7 +113,7 @@ impl Plan {
         for path in self.options.table_paths() {
             *nested_entry(&mut options, path) = json!({});
         }
-        for (name, value) in self.options.iter_all().filter(|(name, _)| *name != BODIES) {
+        for (name, value) in self.options.iter_all() {
             let entry = if self.options.is_in_table(name) { nested_entry(&mut options, name) } else { &mut options[name] };
             *entry = option_value(name, value);
         }
@@ -235,9 +234,9 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 }
 
 fn workload_json(plan: &Plan) -> JsonTable {
-    let (bodies, settings) = (hosted::bodies(&plan.options), plan.settings());
+    let (bodies, settings) = (plan.request_bodies(), plan.settings());
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {
-        plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(|entry| operation_json(entry, &bodies)).collect::<Vec<Value>>()
+        plan.asks.iter().filter(|entry| is_kind(&entry.ask)).map(|entry| operation_json(entry, bodies)).collect::<Vec<Value>>()
     };
     JsonTable::default()
         .with("updates", entries_of_kind(|operation| matches!(operation, ClientOperation::Update { .. })))
@@ -250,7 +249,7 @@ fn workload_json(plan: &Plan) -> JsonTable {
         .with_items("changes", entries_of_kind(|operation| matches!(operation, ClientOperation::Administer(_))))
         .with_some("trace", plan.trace.as_ref().map(|entry| entry.written.as_str()))
         .with_some("contacts", settings.contacts.as_ref().map(nodes_json))
-        .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, settings, &bodies)))
+        .with_items("clients", plan.populations.iter().map(|entry| clients::population_json(entry, settings, bodies)))
         .with_section(&WORKLOAD.settings(), settings)
 }
 

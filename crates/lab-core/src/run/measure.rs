@@ -59,7 +59,7 @@ impl<'r> SharedInputs<'r> {
             writes: service_of(Access::Write),
             window_latencies: window.latencies().map(seconds).collect(),
             is_overloaded: window.overload().is_some(),
-            measures_updates: !plan.is_hosted() || outcome.convergence.replicated && !plan.has_probes(),
+            measures_updates: !plan.entry().capabilities.is_opaque || outcome.convergence.replicated && !plan.has_probes(),
             window,
         }
     }

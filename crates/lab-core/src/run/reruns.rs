@@ -83,7 +83,7 @@ fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     };
     // The checks of programs judge only reads that came late enough.
     let open = report.checks.iter().filter(|check| matches!(status_of(&check.verdict), Status::Violated | Status::Undecided));
-    open.filter(|check| !plan.protocol.capabilities().is_opaque && !is_final(check.name))
+    open.filter(|check| !plan.entry().capabilities.is_opaque && !is_final(check.name))
         .filter_map(|check| report.finding(check.name))
         .collect()
 }
@@ -97,7 +97,7 @@ fn try_longer_runs(
     repairs: &[ScheduledFault],
 ) -> Vec<(Finding, String)> {
     let (duration, mut quiet, mut unconfirmed) = (job.setup.duration, job.setup.duration, Vec::new());
-    let budget_min = if plan.protocol.capabilities().has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
+    let budget_min = if plan.entry().capabilities.has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
     let work_budget = work(outcome).saturating_mul(WORK_FACTOR_MAX).max(budget_min);
     let timer = longest_timer(plan, job, outcome);
     let loses_messages = job.setup.network.links.iter().any(|link| !link.loss.is_never());

@@ -22,7 +22,7 @@ const DRAWN_SEEDS: u64 = 64;
 /// Returns the path and the warning of each option that is written, and whose condition no seed meets. A built-in scenario may
 /// have options for its variants, which the user cannot remove.
 pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<(&'static str, String)> {
-    let (Ok(root), rules) = (parse_tree(source, overrides), plan.protocol.extension().options) else { return Vec::new() };
+    let (Ok(root), rules) = (parse_tree(source, overrides), plan.entry().rules()) else { return Vec::new() };
     with_empty_context(&root, |root| {
         let Some(section) = root.get("protocol").and_then(|section| section.get(plan.protocol.name)) else { return Vec::new() };
         let setup = setup_with_all_populations(plan);
@@ -59,7 +59,7 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
 
 /// Returns a warning for each caution of the protocol that applies to any seed.
 pub fn risky_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
-    let rules = plan.protocol.extension().options;
+    let rules = plan.entry().rules();
     let of_clients = unretried_refusals(plan, source, overrides);
     if rules.cautions().is_empty() {
         return Vec::from_iter(of_clients);

@@ -97,12 +97,12 @@ fn unmeasured_convergence(plan: &Plan, expectation: &Expectation) -> Option<Stri
         return Some("the class has no rounds; give it an option interval = duration(…), or bound convergence.time".to_string());
     }
     let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
-    let is_own = plan.protocol.capabilities().options_define_test
+    let is_own = plan.entry().capabilities.options_define_test
         && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
     if is_own && is_convergence && !plan.has_probes() {
         return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
     }
-    (plan.protocol.capabilities().is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| {
+    (plan.entry().capabilities.is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| {
         "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
          every = \"100ms\""
             .to_string()

@@ -2,8 +2,8 @@
 
 use crate::plan::Plan;
 use quorate_engine::workload::ClientOperation;
-use quorate_harness::hosted::{self, BODIES, FIRST_BODY_KEY};
-use quorate_harness::options::OptionValue;
+use quorate_harness::hosted::FIRST_BODY_KEY;
+use quorate_harness::internal::set_request_bodies;
 use serde_json::Value;
 
 /// Adds bodies to those of a plan. The plan must be rebuilt afterwards.
@@ -11,7 +11,7 @@ pub(crate) struct Bodies(Vec<Value>);
 
 impl Bodies {
     pub(crate) fn of(plan: &Plan) -> Bodies {
-        Bodies(hosted::bodies(&plan.options))
+        Bodies(plan.request_bodies().to_vec())
     }
 
     /// Gives the operation this body, unless it is null.
@@ -41,8 +41,6 @@ impl Bodies {
     }
 
     pub(crate) fn store(self, plan: &mut Plan) {
-        if !self.0.is_empty() {
-            plan.options.set_value(BODIES, OptionValue::Data(self.0.into()));
-        }
+        set_request_bodies(&mut plan.options, self.0);
     }
 }

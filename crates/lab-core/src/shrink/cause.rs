@@ -190,7 +190,7 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
 fn promises_about(plan: &Plan, seed: u64, property: &str) -> Vec<bool> {
     let claim = plan.expectations.iter().find(|expectation| expectation.name == property).map(|expectation| &expectation.claim);
     let subject = claim.and_then(|claim| claim.check().or(claim.metric().map(|metric| &*metric.name))).unwrap_or(property);
-    let rules = plan.protocol.extension().options;
+    let rules = plan.entry().rules();
     let is_due = |(promise, is_kept): (&Promise, bool)| {
         is_kept && plan.variant == RIGHT_VARIANT && (promise.subjects.is_empty() || promise.subjects.contains(&subject))
     };

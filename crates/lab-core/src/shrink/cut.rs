@@ -19,7 +19,7 @@ impl Shrinker<'_> {
         // Every protocol has undecided work if the run ends early enough.
         let expected = self.plan.expectations.iter().find(|expectation| expectation.name == failure.property);
         let metric = expected.and_then(|expectation| expectation.claim.metric());
-        if metric.is_some_and(|metric| self.plan.protocol.extension().undecided_metric == Some(&metric.name)) {
+        if metric.is_some_and(|metric| self.plan.entry().declared.undecided_metric == Some(&metric.name)) {
             return false;
         }
         let Ok(report) = run(&self.plan, self.plan.seed) else { return false };

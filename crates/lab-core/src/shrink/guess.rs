@@ -97,11 +97,11 @@ impl ActiveOption {
 
 /// The options of a real program say what is tested, so they do not count.
 fn active_options(plan: &Plan) -> Vec<ActiveOption> {
-    let capabilities = plan.protocol.capabilities();
+    let capabilities = plan.entry().capabilities;
     if capabilities.options_define_test {
         return Vec::new();
     }
-    let (fields, rules) = (plan.protocol.0.options, plan.protocol.extension().options);
+    let (fields, rules) = (plan.protocol.0.options, plan.entry().rules());
     let idle = rules.idle_options(fields, &plan.job(&plan.setup(plan.seed), &plan.options));
     let active = rules
         .effective_options(fields, &plan.options)

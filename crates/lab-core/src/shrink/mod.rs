@@ -138,7 +138,7 @@ fn count_listed(plan: &Plan) -> usize {
 /// expectation. `converges` comes last among the checks, because its failure is often a consequence of another. The checks of
 /// actions come after all these, because a story of the harm says more than one of a message that left too early.
 pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
-    let action_checks = report.plan.protocol.extension().action_checks;
+    let action_checks = &report.plan.entry().declared.action_checks;
     let is_action_check = |name: &str| action_checks.contains(&name);
     let mut violations = report.outcome.violations.iter().map(|violation| violation.broken.property);
     let violation = violations.clone().find(|name| !is_action_check(name));
@@ -214,7 +214,7 @@ fn search(
     // The recorded digest is that of the original run.
     unrecorded.schedule.digest = None;
     let mut shrinker = Shrinker::new(unrecorded, cause, runs_max, find_first, on_progress);
-    if start.protocol.capabilities().is_slow {
+    if start.entry().capabilities.is_slow {
         return shrinker.shrink_program();
     }
     shrinker.cut_to_violation();
@@ -292,7 +292,7 @@ impl Shrinker<'_> {
         let mut has_changed = false;
         for index in 0..self.plan.asks.len() {
             // The checks of programs judge the last reads.
-            has_changed |= self.plan.protocol.capabilities().is_opaque
+            has_changed |= self.plan.entry().capabilities.is_opaque
                 && self.try_change(seed_count, |plan| {
                     let entry = &mut plan.asks[index];
                     entry.at += entry.every.take().unwrap_or(0) * u64::from(std::mem::replace(&mut entry.count, 1) - 1);

@@ -6,7 +6,7 @@ use super::{Shrinker, count_listed};
 use crate::plan::{Plan, body_of};
 use crate::schedule::bodies::Bodies;
 use quorate_engine::workload::{ListedOperation, LoadModel};
-use quorate_harness::hosted::{self, OPERATION};
+use quorate_harness::hosted::OPERATION;
 use quorate_harness::options::OptionValue;
 use serde_json::Value;
 use std::ops::RangeInclusive;
@@ -40,7 +40,7 @@ impl Shrinker<'_> {
     /// Tries random plans with one operation less, higher amounts and another seed. Returns whether one was adopted.
     pub(super) fn vary_operations(&mut self) -> bool {
         let (plan, count) = (self.plan.clone(), count_listed(&self.plan));
-        let has_amounts = hosted::bodies(&plan.options).iter().any(|body| !amounts(&plan, body).is_empty());
+        let has_amounts = plan.request_bodies().iter().any(|body| !amounts(&plan, body).is_empty());
         let is_worthwhile = has_amounts && VARIED_OPERATIONS.contains(&count) && !self.cause.failure.is_bound;
         is_worthwhile && self.try_scenarios(VARIATIONS, &|index| vary(&plan, Rng::new(index << 8 | count as u64)))
     }
@@ -54,12 +54,12 @@ fn listed(plan: &Plan) -> impl Iterator<Item = (usize, &[ListedOperation])> {
 }
 
 fn vary(original: &Plan, mut rng: Rng) -> Plan {
-    let (mut plan, mut all, bodies) = (original.clone(), Bodies::of(original), hosted::bodies(&original.options));
+    let (mut plan, mut all, bodies) = (original.clone(), Bodies::of(original), original.request_bodies());
     let (removed, mut index) = (rng.below(count_listed(original) as u64), 0);
     for entry in &mut plan.populations {
         let LoadModel::Listed { operations } = &mut entry.population.load_model else { continue };
         operations.retain_mut(|listed| {
-            if let Some(mut body) = body_of(&listed.operation, &bodies).cloned() {
+            if let Some(mut body) = body_of(&listed.operation, bodies).cloned() {
                 for (field, own, range) in amounts(original, &body) {
                     let higher = own.saturating_add_unsigned(rng.below(range.end().abs_diff(own).saturating_add(1)));
                     body[field] = [own, higher, *range.end()][rng.below(3) as usize].into();
@@ -82,9 +82,9 @@ fn vary(original: &Plan, mut rng: Rng) -> Plan {
 
 /// The plans in which an operation has taken over the amount of a nearby one of the same type and node.
 fn merges(plan: &Plan) -> Vec<Plan> {
-    let (bodies, mut plans) = (hosted::bodies(&plan.options), Vec::new());
+    let (bodies, mut plans) = (plan.request_bodies(), Vec::new());
     for (population, operations) in listed(plan) {
-        let body = |index: usize| body_of(&operations[index].operation, &bodies);
+        let body = |index: usize| body_of(&operations[index].operation, bodies);
         let is_alike = |first: usize, second: usize| {
             operations[first].to == operations[second].to
                 && body(first).zip(body(second)).is_some_and(|(first, second)| first["type"] == second["type"])

@@ -17,7 +17,6 @@ use quorate_engine::setup::Link;
 use quorate_engine::time::{MILLISECOND, Nanos, Time};
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel, Population};
-use quorate_harness::hosted::BODIES;
 use quorate_harness::options::Field;
 use serde_json::Value;
 use std::sync::Arc;
@@ -97,7 +96,7 @@ impl Shrinker<'_> {
     /// Tries default options, simpler clients and rounder times. Returns whether any change was kept.
     pub(super) fn simplify(&mut self, seed_count: u64) -> bool {
         let (cause, mut has_changed) = (self.cause, false);
-        let capabilities = self.plan.protocol.capabilities();
+        let capabilities = self.plan.entry().capabilities;
         // Any option could be the cause of a missed bound, unless the cause is known. Those of a program say what is tested.
         let keeps_options = cause.is_guessed && cause.failure.is_bound || capabilities.options_define_test;
         let is_free = |field: &&Field| field.table_key().is_none() && !capabilities.locates_code(field.name);
@@ -125,7 +124,7 @@ impl Shrinker<'_> {
         }
         has_changed |= self.try_change(seed_count, merge_clients);
         // In a program's scenario, a key may stand for a body.
-        has_changed |= self.plan.options.get(BODIES).is_none() && self.try_change(seed_count, renumber_keys);
+        has_changed |= self.plan.request_bodies().is_empty() && self.try_change(seed_count, renumber_keys);
         for step in [100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND] {
             let round = |nanos: Nanos| (nanos + step / 2) / step * step;
             has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, |_, time| *time = round(*time)));

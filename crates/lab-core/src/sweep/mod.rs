@@ -98,7 +98,7 @@ impl Sweep {
         // gives the same partitioning on every machine. The events of real programs say nothing about their cost, so their parts
         // are as small as possible.
         let events_of = |plan: Option<&Plan>| Some(simulate(plan?, first_seed).ok()?.events);
-        let events_per_run = match plans.iter().any(|plan| plan.protocol.capabilities().is_slow) {
+        let events_per_run = match plans.iter().any(|plan| plan.entry().capabilities.is_slow) {
             true => Some(u64::MAX),
             false => events_of(plans.first()).max(events_of(plans[1..].last())),
         };

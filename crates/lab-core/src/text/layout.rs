@@ -7,7 +7,7 @@ use quorate_engine::Roles;
 
 /// The roles that follow from the protocol's options, if any do.
 pub(super) fn implied_roles(root: &SpannedValue<'_>, choice: &ProtocolChoice) -> Option<Roles> {
-    root.context.registry.layout(choice.protocol, &choice.options)
+    root.context.registry.layout(&choice.protocol, &choice.options)
 }
 
 /// Whether `nodes` leaves the number to the protocol.

@@ -40,7 +40,6 @@ mod nodes;
 mod overrides;
 pub(crate) mod own_requests;
 mod parameters;
-mod program_leaders;
 pub(crate) mod protocol;
 mod python;
 pub(crate) mod regions;

@@ -15,7 +15,7 @@ use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::{FactKind, Roles};
 use quorate_harness::hosted;
-use quorate_harness::registry::Protocol;
+use quorate_harness::internal::Entry;
 
 /// The scenario's node count, regions and protocol. Parsers use these to validate node sets and the names of facts and message
 /// kinds.
@@ -26,7 +26,7 @@ pub(crate) struct Cluster<'a> {
     /// `None` while regions and roles are parsed.
     pub(crate) roles: Option<&'a Roles>,
     /// `None` if the scenario's protocol is invalid.
-    pub(crate) protocol: Option<&'static Protocol>,
+    pub(crate) protocol: Option<&'a Entry>,
 }
 
 impl Cluster<'_> {
@@ -80,7 +80,7 @@ impl Cluster<'_> {
         }
         let names: Vec<String> = facts.iter().map(|fact| format!("\"fact:{}\"", fact.name)).collect();
         let problem = match name {
-            None if self.protocol.is_some_and(|protocol| protocol.capabilities().starts_programs) => {
+            None if self.protocol.is_some_and(|protocol| protocol.capabilities.starts_programs) => {
                 value.problem("no command says which node leads; add the option leader, or name the nodes by number")
             }
             None => value.problem(format!("{} has no leader; name the nodes by number", self.protocol_name())),
@@ -94,7 +94,7 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn parse_message_kind(&self, value: &SpannedValue<'_>) -> ParseResult<&'static str> {
-        if self.protocol.is_some_and(|protocol| protocol.capabilities().has_open_names) {
+        if self.protocol.is_some_and(|protocol| protocol.capabilities.has_open_names) {
             return value.text().map(hosted::intern);
         }
         let kinds = self.protocol.map_or(&[][..], |protocol| protocol.kinds);

@@ -1,6 +1,6 @@
 //! What follows from the requests and checks that a program's scenario states itself.
 //!
-//! [`ClientOperation`](quorate_harness::registry::ClientOperation) has no room for a body. So the options of the run get a list of all
+//! [`ClientOperation`](quorate_harness::registry::ClientOperation) has no room for a body. So the run gets a list of all
 //! bodies that the workload spells out, and the key of an operation says which one it has.
 
 use super::data::parse_data;
@@ -11,15 +11,15 @@ use crate::expect::{Claim, Expectation};
 use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
-use quorate_harness::hosted::{BODIES, FIRST_BODY_KEY, OPERATION, OWN_CHECK, WORKLOAD};
-use quorate_harness::options::{OptionValue, Value};
-use quorate_harness::registry::CheckInfo;
+use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
+use quorate_harness::internal::set_request_bodies;
+use quorate_harness::options::Value;
 use quorate_harness::run::CONVERGES;
 
 /// The workload that has no requests but the scenario's.
 pub(crate) const OWN_WORKLOAD: &str = "own";
 
-/// Lists the bodies in the options, and returns their JSON. They are sorted, so that equal workloads have equal keys.
+/// Gives the run its bodies, and returns their JSON. They are sorted, so that equal workloads have equal keys.
 pub(super) fn collect_bodies(
     root: &SpannedValue<'_>,
     choice: Option<&mut ProtocolChoice>,
@@ -31,15 +31,13 @@ pub(super) fn collect_bodies(
     let listed = sends.filter_map(|send| send.get("read").or_else(|| send.get("update")).filter(SpannedValue::is_table));
     let mut bodies = ChunkSet::new();
     for body in planned.filter_map(|entry| entry.get("body")).chain(listed) {
-        if !choice.protocol.capabilities().options_define_test {
+        if !choice.protocol.capabilities.options_define_test {
             problems.add(body.problem("only the protocol program takes the body of a request; name a key instead"));
         }
         bodies.extend(parse_data(&body).ok().map(|body| body.to_string()));
     }
-    if !bodies.is_empty() {
-        let parsed = bodies.iter().map(|body| serde_json::from_str::<serde_json::Value>(body).expect("a body is JSON"));
-        choice.options.set_value(BODIES, OptionValue::Data(parsed.collect()));
-    }
+    let parsed = bodies.iter().map(|body| serde_json::from_str::<serde_json::Value>(body).expect("a body is JSON"));
+    set_request_bodies(&mut choice.options, parsed.collect());
     bodies.into_iter().collect()
 }
 
@@ -52,7 +50,7 @@ pub(super) fn parse_body(value: &SpannedValue<'_>) -> ParseResult<u32> {
 
 /// Makes `own` the workload of a program whose options have operations and name no workload.
 pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolChoice) {
-    if choice.protocol.capabilities().options_define_test
+    if choice.protocol.capabilities.options_define_test
         && options.get(WORKLOAD).is_none()
         && choice.options.table_names(OPERATION).next().is_some()
     {
@@ -62,7 +60,7 @@ pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolC
 
 /// Gives the clients without a `mix` the one that follows from the weights of the program's operations.
 pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice, populations: &mut [PopulationEntry]) {
-    if !choice.protocol.capabilities().options_define_test {
+    if !choice.protocol.capabilities.options_define_test {
         return;
     }
     let built_in = u32::from(choice.options.choice(WORKLOAD) != OWN_WORKLOAD);
@@ -83,8 +81,8 @@ pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice,
 
 /// A check that the scenario asks for is expected: it cannot hold by judging nothing, and no lasting fault excuses it.
 pub(super) fn expect_own_checks(plan: &mut Plan) {
-    let is_own = |check: &&CheckInfo| check.summary == OWN_CHECK || check.name == CONVERGES.name && plan.has_probes();
-    let own: Vec<&'static str> = plan.protocol.0.checks.iter().filter(is_own).map(|check| check.name).collect();
+    let probed = plan.has_probes().then_some(CONVERGES.name);
+    let own: Vec<&'static str> = probed.into_iter().chain(plan.entry().own_checks.iter().map(|check| check.name)).collect();
     for check in own {
         if plan.expectations.iter().all(|expectation| expectation.claim.check() != Some(check)) {
             let mut names = (1..).map(|number| if number == 1 { check.to_string() } else { format!("{check}-{number}") });

@@ -3,14 +3,15 @@
 use super::data::parse_data;
 use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
-use super::program_leaders::with_known_leaders;
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
-use quorate_harness::hosted::{intern, with_own_checks};
+use quorate_harness::hosted::intern;
+use quorate_harness::internal::{Entry, find_entry};
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};
 use quorate_harness::registry::Protocol;
+use std::sync::Arc;
 
 /// The name of a protocol's correct variant, which has no planted bug.
 pub(crate) const RIGHT_VARIANT: &str = "right";
@@ -23,7 +24,7 @@ const COMBINATIONS_MAX: u64 = 4_096;
 
 /// The protocol of a scenario and its options.
 pub(crate) struct ProtocolChoice {
-    pub(crate) protocol: &'static Protocol,
+    pub(crate) protocol: Arc<Entry>,
     /// The option values. A random option holds its first candidate value.
     pub(crate) options: Values,
     /// The candidate values of each random option.
@@ -40,20 +41,20 @@ pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -
     let other_problems = if matches!(section.node.position, Position::Override(_)) { &mut ignored } else { &mut *problems };
     let idle = super::python::idle_python_tables(&section);
     for (name, options) in section.entries().filter(|(name, _)| *name != protocol.name && !idle.contains(name)) {
-        if let Some(other) = section.context.registry.find(name) {
+        if let Some(other) = find_entry(section.context.registry, name) {
             parse_options(other, Some(options), other_problems);
         }
     }
     Some(parse_options(protocol, options, problems))
 }
 
-fn parse_options(protocol: &'static Protocol, options: Option<SpannedValue<'_>>, problems: &mut Problems) -> ProtocolChoice {
-    let mut choice = ProtocolChoice { protocol, options: Values::of(protocol), random_options: Vec::new() };
+fn parse_options(protocol: &Arc<Entry>, options: Option<SpannedValue<'_>>, problems: &mut Problems) -> ProtocolChoice {
+    let mut choice = ProtocolChoice { protocol: protocol.clone(), options: Values::of(protocol), random_options: Vec::new() };
     if let Some(options) = options {
         parse_table(&options, protocol.options, "", &mut choice, problems);
         super::own_requests::choose_workload(&options, &mut choice);
     }
-    ProtocolChoice { protocol: with_known_leaders(with_own_checks(protocol, &choice.options), &choice.options), ..choice }
+    ProtocolChoice { protocol: choice.protocol.for_options(&choice.options), ..choice }
 }
 
 /// Parses a table of options and the named tables in it. `prefix` is its path below `[protocol.NAME]`, with a final dot.
@@ -118,9 +119,9 @@ pub(crate) fn chosen_name<'a>(section: &SpannedValue<'a>) -> Option<SpannedValue
 }
 
 /// Looks up the protocol. Also returns its table of options, unless the scenario gives only the name.
-fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'static Protocol, Option<SpannedValue<'a>>)> {
+fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'a Arc<Entry>, Option<SpannedValue<'a>>)> {
     let section = root.require("protocol")?;
-    let protocol = protocol_name(&section).and_then(|name| section.context.registry.find(name));
+    let protocol = protocol_name(&section).and_then(|name| find_entry(section.context.registry, name));
     let protocol = protocol.ok_or_else(|| section.problem("unknown protocol; see quorate list protocols"))?;
     Ok((protocol, section.get(protocol.name)))
 }
@@ -163,7 +164,7 @@ fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<OptionVa
 }
 
 /// Parses `variant`, which must be "right" or one of the protocol's planted variants.
-pub(crate) fn parse_variant(root: &SpannedValue<'_>, protocol: &'static Protocol) -> ParseResult<&'static str> {
+pub(crate) fn parse_variant(root: &SpannedValue<'_>, protocol: &Protocol) -> ParseResult<&'static str> {
     let names = std::iter::once(RIGHT_VARIANT).chain(protocol.variants.iter().map(|variant| variant.name));
     Ok(root.optional("variant", |variant| variant.one_of(names))?.unwrap_or(RIGHT_VARIANT))
 }

@@ -9,6 +9,7 @@ use super::tree::Position;
 use super::{Errors, Override, Source, is_plain_name, parse_tree, with_empty_context};
 use crate::units::quoted;
 use quorate_harness::hosted::{FOLDER, PYTHON};
+use quorate_harness::internal::find_entry;
 use quorate_harness::registry::Registry;
 
 /// A table `[protocol.NAME]` with the key `python`.
@@ -27,7 +28,7 @@ pub struct PythonTable {
 
 /// Whether a table of `[protocol]` names a class. A compiled protocol that has an option `python` keeps its table.
 fn is_python_table(registry: &Registry, name: &str, table: &SpannedValue<'_>) -> bool {
-    let compiled = || registry.find(name).filter(|protocol| !protocol.capabilities().has_outside_code);
+    let compiled = || find_entry(registry, name).filter(|protocol| !protocol.capabilities.has_outside_code);
     table.get(PYTHON).is_some() && compiled().is_none_or(|protocol| protocol.options.iter().all(|field| field.name != PYTHON))
 }
 

@@ -21,10 +21,11 @@ use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
 use crate::expect::{Expectation, MetricRef, Scope};
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Ci, Plan, ProtocolRef, SCHEMA, engine_network};
+use crate::plan::{Additions, Ci, Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
-use quorate_harness::registry::{Footprint, Protocol};
+use quorate_harness::internal::Entry;
+use quorate_harness::registry::Footprint;
 
 /// Memory limit for a scenario, in bytes.
 pub(crate) const MEMORY_MAX: u64 = 16 << 30;
@@ -43,8 +44,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let implied_roles = protocol.as_ref().and_then(|choice| layout::implied_roles(root, choice));
     let nodes = nodes.and_then(|written| problems.record(layout::node_count(root, written, implied_roles.as_ref())));
     let nodes =
-        nodes.and_then(|nodes| problems.record(limit_nodes(root, nodes, protocol.as_ref().map(|choice| choice.protocol))));
-    let variant = protocol.as_ref().and_then(|choice| problems.record(protocol::parse_variant(root, choice.protocol)));
+        nodes.and_then(|nodes| problems.record(limit_nodes(root, nodes, protocol.as_ref().map(|choice| &*choice.protocol))));
+    let variant = protocol.as_ref().and_then(|choice| problems.record(protocol::parse_variant(root, &choice.protocol)));
     // The remaining sections depend on the duration and the node count. If either is invalid, stop to avoid follow-up errors.
     let (duration, nodes) = (duration?, nodes?);
     // Without `regions`, a built-in matrix brings its own, and each row of a headerless matrix file stands for one node.
@@ -55,7 +56,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         (section, ..) => regions::parse_regions(section, nodes, problems)?,
     };
     let cluster =
-        Cluster { count: nodes, regions: &regions, roles: None, protocol: protocol.as_ref().map(|choice| choice.protocol) };
+        Cluster { count: nodes, regions: &regions, roles: None, protocol: protocol.as_ref().map(|choice| &*choice.protocol) };
     let roles = roles::parse_roles(root.get("roles"), &cluster, problems)?;
     let roles = problems.record(layout::roles(root, roles, implied_roles.as_ref()))?;
     let default_contacts = implied_roles.and_then(|roles| Some(roles.iter().next()?.1.clone()));
@@ -90,7 +91,9 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     settings.late_timers = parse_late_timers(root.get("schedule"), nodes, problems);
     (settings.search_bounds, settings.exploration) =
         root.get("explore").map(|table| parse_explore(Some(&table), problems)).unzip();
-    let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
+    let protocol::ProtocolChoice { protocol: entry, mut options, random_options } = protocol?;
+    let protocol = entry.protocol;
+    Additions::default().attach(entry, &mut options);
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
     random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
@@ -178,7 +181,7 @@ pub(crate) fn parse_name(root: &SpannedValue<'_>, kind: &str) -> ParseResult<Str
 }
 
 /// Fails if this many nodes of the protocol would need too much memory.
-fn limit_nodes(root: &SpannedValue<'_>, node_count: u64, protocol: Option<&Protocol>) -> ParseResult<u32> {
+fn limit_nodes(root: &SpannedValue<'_>, node_count: u64, protocol: Option<&Entry>) -> ParseResult<u32> {
     let footprint = protocol.map_or(Footprint::SMALL, |protocol| root.context.registry.footprint(protocol));
     let nodes_max = footprint.nodes_within(MEMORY_MAX).min(u32::MAX.into());
     if node_count <= nodes_max {

@@ -4,6 +4,7 @@ use crate::flags::{ReplayFlags, RunFlags};
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::run::run_scenario;
 use crate::terminal::{CliError, PathText, Status};
+use quorate_lab::internal::entry_of;
 use quorate_lab::run::simulate;
 
 pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<Status, CliError> {
@@ -17,7 +18,7 @@ pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<St
     };
     let digest = simulate(&plan, plan.seed).map_err(|failure| scenario.run_error(plan.seed, &failure))?.digest;
     if digest != recorded {
-        let changed = match plan.protocol.capabilities().has_outside_code {
+        let changed = match entry_of(&plan).capabilities.has_outside_code {
             true => format!("the file or {}", crate::loading::programs::code_of(&plan)),
             false => "the file".to_string(),
         };

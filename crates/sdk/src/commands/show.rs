@@ -7,6 +7,7 @@ use crate::terminal::{CliError, SourceTexts, Status, json_text, print, print_raw
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
 use quorate_lab::describe::option_text;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape;
 use quorate_lab::text::{SOURCE_BYTES_MAX, with_defaults, with_paths};
@@ -29,12 +30,12 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
     let table = format!("protocol.{}.", plan.protocol.name);
     let moves_code = |set: &String| match set.strip_prefix(&table) {
         Some(rest) => {
-            plan.protocol.capabilities().starts_programs && !library::is_built_in(&flags.file)
+            entry_of(&plan).capabilities.starts_programs && !library::is_built_in(&flags.file)
                 || [PYTHON, FOLDER].contains(&rest.split('=').next().unwrap_or("").trim())
         }
         None => false,
     };
-    if let Some(folder) = folder.filter(|_| plan.protocol.capabilities().has_outside_code && !sets.iter().any(moves_code)) {
+    if let Some(folder) = folder.filter(|_| entry_of(&plan).capabilities.has_outside_code && !sets.iter().any(moves_code)) {
         let folder = portable_path(&library::join(folder, &plan.options.text(FOLDER)));
         sets.push(format!("{table}{FOLDER}={}", serde_json::Value::from(folder.as_str())));
         plan.options.set_value(FOLDER, OptionValue::Text(folder));
@@ -64,7 +65,7 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
 
 /// Lists what presets set. As keys, these values would keep a copy from following a change of its preset.
 fn preset_comments(plan: &Plan) -> String {
-    let values = plan.protocol.extension().options.preset_values(plan.protocol.options, &plan.options_of(plan.seed));
+    let values = entry_of(&plan).rules().preset_values(plan.protocol.options, &plan.options_of(plan.seed));
     let split = |path: &'static str| path.rsplit_once('.').unwrap_or(("", path));
     let mut text = String::new();
     for table in values.chunk_by(|(first, _), (second, _)| split(first).0 == split(second).0) {

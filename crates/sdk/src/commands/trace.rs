@@ -10,6 +10,7 @@ use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_st
 use quorate_check::visible::one_line;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
 use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, otlp, selection_for, shiviz};
@@ -60,7 +61,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         ..TraceSelection::default()
     };
     if output_format(flags) == TraceFormat::Logs {
-        if !plan.protocol.capabilities().starts_programs {
+        if !entry_of(&plan).capabilities.starts_programs {
             return Err(CliError::Input(format!(
                 "--to logs: only real programs have logs; use --to jsonl for {}",
                 plan.protocol.name

@@ -12,6 +12,7 @@ use quorate_engine::trace::TraceSelection;
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::Registry;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{simulate, trace_seed};
 use quorate_program::{
@@ -117,7 +118,7 @@ pub(crate) fn folder_of(file: &Path) -> &Path {
 
 /// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
 pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
-    let folder = plan.protocol.capabilities().has_outside_code.then(|| PathBuf::from(plan.options.text(FOLDER)));
+    let folder = entry_of(plan).capabilities.has_outside_code.then(|| PathBuf::from(plan.options.text(FOLDER)));
     let folder = folder.filter(|folder| folder.is_relative())?;
     if library::is_built_in(&folder) {
         return library::canonical(&folder);
@@ -140,7 +141,7 @@ pub(crate) const CLASS_FIELD: &str = "class";
 
 /// The JSON report as the result folder `out` stores it: its scenario finds the user's code from there.
 pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> String {
-    let Some(out) = out.filter(|_| plan.protocol.capabilities().has_outside_code) else { return document.to_string() };
+    let Some(out) = out.filter(|_| entry_of(plan).capabilities.has_outside_code) else { return document.to_string() };
     let mut report: serde_json::Value = serde_json::from_str(document).expect("a report is JSON");
     if let Some(folder) = folder_seen_from(plan, &out.join("report.json")) {
         report["scenario"]["protocol"][plan.protocol.name][FOLDER] = folder.into();
@@ -150,7 +151,7 @@ pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> 
 }
 
 fn is_real_time(plan: &Plan) -> bool {
-    plan.protocol.capabilities().is_unrepeatable.is_some_and(|applies| applies(&plan.options))
+    entry_of(plan).capabilities.is_unrepeatable.is_some_and(|applies| applies(&plan.options))
 }
 
 /// Fails if the plan runs in real time. `user` is the command or flag that runs a seed more than once.
@@ -171,7 +172,7 @@ pub(crate) fn repeats(plan: &Plan) -> bool {
 /// Runs a program's failing seed again. If the digest differs, says so, with the first difference that further runs show.
 pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
     const ATTEMPTS: usize = 3;
-    if !plan.protocol.capabilities().has_outside_code || is_real_time(plan) {
+    if !entry_of(plan).capabilities.has_outside_code || is_real_time(plan) {
         return None;
     }
     log_to_stderr(&[]);
@@ -191,12 +192,12 @@ pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<
 
 /// Names the code that a plan runs.
 pub(crate) fn code_of(plan: &Plan) -> &'static str {
-    if plan.protocol.capabilities().starts_programs { "the program" } else { "the protocol's code" }
+    if entry_of(plan).capabilities.starts_programs { "the program" } else { "the protocol's code" }
 }
 
 /// What to do about the user's code if it does not repeat.
 pub(crate) fn remedy(plan: &Plan) -> &'static str {
-    match plan.protocol.capabilities().starts_programs {
+    match entry_of(plan).capabilities.starts_programs {
         true => {
             "Look for what a seed cannot decide: files outside the node's folder, the path of that folder, or the instruction RDRAND"
         }

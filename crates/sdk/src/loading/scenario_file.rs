@@ -9,6 +9,7 @@ use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, program
 use flate2::read::MultiGzDecoder;
 use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, check_with_protocol};
 use quorate_lab::text::{
@@ -127,7 +128,7 @@ impl<'a> Parser<'a> {
         };
         warn_once(&warnings);
         class_base.into_iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));
-        if plan.protocol.capabilities().starts_programs {
+        if entry_of(&plan).capabilities.starts_programs {
             let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
             let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
             // An entry of the museum needs its own files, also with another command.

@@ -3,6 +3,7 @@
 use super::story::describe_run;
 use crate::terminal::print_to_stderr;
 use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, RunReport, trace_seed};
 use quorate_program::JOURNAL;
@@ -23,7 +24,7 @@ pub(crate) fn run_with_journal<'p>(
     selection: TraceSelection,
     property: Option<&str>,
 ) -> Result<Option<JournalledRun<'p>>, RunFailure> {
-    if !plan.protocol.capabilities().starts_programs {
+    if !entry_of(plan).capabilities.starts_programs {
         return Ok(None);
     }
     let (report, trace) = trace_seed(plan, seed, TraceSelection { events_max: 0, ..selection })?;

@@ -4,6 +4,7 @@
 use crate::loading::ScenarioInput;
 use crate::terminal::shell_quoted;
 use quorate_lab::expect::{Claim, Expectation, VerdictStatus};
+use quorate_lab::internal::entry_of;
 use quorate_lab::report::cases::Case;
 use quorate_lab::run::MultiRunReport;
 use quorate_lab::shrink::expectation_of_one_run;
@@ -32,7 +33,7 @@ impl Reproduction {
         let is_violation =
             |other: &Case| other.expectation.is_none() && other.standing == VerdictStatus::Failed && other.seed == case.seed;
         let expectation =
-            expectation.filter(|_| !report.plan.protocol.capabilities().is_opaque || !report.cases().iter().any(is_violation));
+            expectation.filter(|_| !entry_of(report.plan).capabilities.is_opaque || !report.cases().iter().any(is_violation));
         let single_run = case.seed.filter(|_| case.standing == VerdictStatus::Failed).and_then(|seed| match expectation {
             Some(expectation) => Reproduction::of_expectation(expectation, seed),
             None => Some(Reproduction::of_seeds(seed, 1)),

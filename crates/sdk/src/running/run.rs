@@ -21,6 +21,7 @@ use quorate_engine::outcome::Digest;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::guide::Guide;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
     MarkTally, ReportDetail, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
@@ -215,7 +216,7 @@ fn next_steps(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, verdic
         }
         _ => vec![("Details", with(run_command(scenario, flags, runs), "--full"))],
     };
-    if plan.protocol.capabilities().starts_programs && verdict == VerdictStatus::Held && flags.seeds.is_none() {
+    if entry_of(plan).capabilities.starts_programs && verdict == VerdictStatus::Held && flags.seeds.is_none() {
         steps.push(("More seeds", run_command(scenario, flags, &Reproduction::of_seeds(runs.seed, 20))));
     }
     // These commands read the scenario again, and standard input can be read only once.
@@ -247,7 +248,7 @@ fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
 fn take_history(report: &mut RunReport<'_>) -> Option<String> {
     // The operations of a program's own workload fit no model of histories.
     if let Some(entries) =
-        report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.protocol.capabilities().options_define_test)
+        report.evidence.get(quorate_program::HISTORY).filter(|_| entry_of(report.plan).capabilities.options_define_test)
     {
         let lines: String = entries.as_array().into_iter().flatten().map(|entry| format!("{entry}\n")).collect();
         report.evidence = serde_json::Value::Null;
@@ -288,7 +289,7 @@ fn run_seed<'p>(
 
 /// Describes the first event that differs, to help locate the nondeterminism.
 fn describe_divergence(plan: &Plan, seed: u64) -> String {
-    match (programs::describe_difference(plan, seed), plan.protocol.capabilities().has_outside_code) {
+    match (programs::describe_difference(plan, seed), entry_of(plan).capabilities.has_outside_code) {
         (Some(difference), true) => format!(". {difference}. {}", programs::remedy(plan)),
         (Some(difference), false) => format!(
             ". {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"

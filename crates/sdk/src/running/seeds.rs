@@ -5,6 +5,7 @@ use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
     MultiRunReport, ReportDetail, RunAccumulator, RunFailure, RunReport, SeedResult, StoppingTest, Verify, run_seed_result,
@@ -49,7 +50,7 @@ pub(crate) fn run_seeds<'p>(
     while !is_done {
         // A run of a real program is too expensive to discard many.
         let block_size =
-            if plan.protocol.capabilities().is_slow { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
+            if entry_of(plan).capabilities.is_slow { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
         let block = next_index..seed_budget.min(next_index + block_size);
         next_index = block.end;
         let run = |index: u64| {

@@ -9,6 +9,7 @@ use crate::loading::Loader;
 use crate::loading::programs::code_of;
 use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
 use quorate_engine::collections::ChunkSet;
+use quorate_lab::internal::entry_of;
 use quorate_lab::sweep::{Manifest, Rows, Sweep};
 use rayon::prelude::*;
 
@@ -31,7 +32,7 @@ impl<'f> Earlier<'f> {
     /// # Errors
     /// If another build began a different sweep in the folder.
     pub(crate) fn find(loader: &Loader, folder: &'f Folder, sweep: &Sweep) -> Result<Option<Earlier<'f>>, CliError> {
-        let outside_code = sweep.plans().iter().find(|plan| plan.protocol.capabilities().has_outside_code).map(code_of);
+        let outside_code = sweep.plans().iter().find(|plan| entry_of(plan).capabilities.has_outside_code).map(code_of);
         let build = folder.other_build().or_else(|| outside_code.map(|_| crate::built_in::version::version_text().to_string()));
         let Some((manifest, build)) = folder.manifest()?.zip(build) else { return Ok(None) };
         if manifest.plan != sweep.manifest.plan {

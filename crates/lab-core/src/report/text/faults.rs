@@ -31,7 +31,8 @@ pub(super) fn sections(plan: &Plan, outcome: &Outcome) -> Vec<Section> {
         rows.extend(totals_by_kind(effective, outcome.ended).iter().map(|(kind, totals)| describe_faults(kind, totals)));
     }
     if rows.is_empty() {
-        let has_commands = plan.is_hosted() && plan.options.iter_all().any(|(path, _)| path.starts_with("fault."));
+        let has_commands =
+            plan.entry().capabilities.starts_programs && plan.options.iter_all().any(|(path, _)| path.starts_with("fault."));
         section.add_text(if has_commands { "only commands, which trace --to logs lists" } else { "none" });
     }
     section.parts.extend(timestamped_paragraphs(rows));
@@ -154,7 +155,7 @@ fn message_and_record_effects(totals: &FaultTotals) -> impl Iterator<Item = Stri
 
 /// Names the faults that were injected, but did less than a reader would assume.
 fn cautions(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    let (changes, capabilities) = (outcome.faults().changes(), plan.protocol.capabilities());
+    let (changes, capabilities) = (outcome.faults().changes(), plan.entry().capabilities);
     let lies = || {
         let may_lie =
             |record: &&FaultRecord| matches!(&record.planned.fault, Fault::Byzantine(_, how) if how.as_twins().is_none());

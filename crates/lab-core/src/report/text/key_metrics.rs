@@ -57,12 +57,12 @@ pub(super) fn key_metrics(
     };
     // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
     let informative_metric = |name: &str, unit| {
-        informative_metric(name, unit).filter(|_| !plan.protocol.capabilities().starts_programs || name != "messages.per_op")
+        informative_metric(name, unit).filter(|_| !plan.entry().capabilities.starts_programs || name != "messages.per_op")
     };
     let referenced: Vec<&MetricRef> = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
-    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.protocol.capabilities().starts_programs);
+    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.entry().capabilities.starts_programs);
     let declared_metrics = declared_metrics
         .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(plan, parts, metric.name));
     let mut protocol_metrics: Vec<KeyMetric> =
@@ -84,7 +84,7 @@ pub(super) fn key_metrics(
     let referenced_common =
         referenced.iter().filter(|metric| !is_protocol_specific(metric)).map(|metric| (&*metric.name, metric.unit));
     // Sparse reads make a program's convergence look far slower than it is.
-    let is_shown = |name: &&&str| !plan.protocol.capabilities().is_opaque || !name.starts_with("convergence.");
+    let is_shown = |name: &&&str| !plan.entry().capabilities.is_opaque || !name.starts_with("convergence.");
     // If updates went on after the last heal, the time since then measures the workload.
     let is_heal_last = value_of("convergence.after_heal") <= value_of("convergence.time");
     // The last loss of a leader may be a trifle beside an earlier one.
@@ -146,7 +146,9 @@ pub(super) fn harm_fact(
     describe: impl Fn(&str, Unit) -> Option<String>,
 ) -> Option<(&'static str, String)> {
     // Replicas that send no messages do not try to share their updates.
-    let applies = |name: &str| name != "updates.lost" || plan.is_hosted() || describe("messages.total", Unit::Count).is_some();
+    let applies = |name: &str| {
+        name != "updates.lost" || plan.entry().capabilities.is_opaque || describe("messages.total", Unit::Count).is_some()
+    };
     let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm() && applies(metric.name));
     let harms = harms.filter_map(|metric| {
         let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());

@@ -79,8 +79,8 @@ fn parse_events(value: &SpannedValue<'_>, context: &NemesisContext<'_>) -> Parse
         events.push(event);
     }
     if let Some(protocol) = cluster.protocol.filter(|_| events.is_empty()) {
-        let (facts, messages) = without_added(protocol.facts, protocol.kinds, protocol.extension().added_events);
-        events = protocol_events(facts, messages, protocol.records && !protocol.capabilities().is_opaque);
+        let (facts, messages) = without_added(protocol.facts, protocol.kinds, protocol.declared.added_events);
+        events = protocol_events(facts, messages, protocol.records && !protocol.capabilities.is_opaque);
         if events.is_empty() {
             return Err(value.problem(format!("{} has no facts, messages or forced writes; remove this key", protocol.name)));
         }

@@ -57,10 +57,10 @@ fn uses_service_times(plan: &Plan) -> bool {
     let bypasses = |exception: &&KindService| exception.kind == KindService::CLIENT_REQUEST && exception.service.is_none();
     let mut queueing_hosts = plan.hosts.iter().filter(|hosts| hosts.service.is_some());
     queueing_hosts.any(|hosts| exceptions.iter().filter(bypasses).all(|exception| exception.nodes != hosts.nodes))
-        || plan.protocol.extension().uses_recorded_service_times
+        || plan.entry().declared.uses_recorded_service_times
 }
 
 fn counts_values(plan: &Plan) -> bool {
-    let (Some(counts_values), setup) = (plan.protocol.extension().counts_values, plan.setup(plan.seed)) else { return false };
+    let (Some(counts_values), setup) = (plan.entry().declared.counts_values, plan.setup(plan.seed)) else { return false };
     (0..plan.option_combinations()).any(|combination| counts_values(&plan.job(&setup, &plan.options_of_combination(combination))))
 }

@@ -11,6 +11,7 @@ use crate::resources::processor::ProcessorTime;
 use crate::terminal::{CliError, Format, PathText, Status, append_lines, print, print_json};
 use quorate_engine::time::SECOND;
 use quorate_harness::options::OptionValue;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::simulate;
@@ -123,7 +124,7 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
 
 fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
     let plan = scenario.load()?;
-    if !plan.protocol.capabilities().starts_programs {
+    if !entry_of(&plan).capabilities.starts_programs {
         return Err(CliError::Input(format!("{} starts no program; time it with run --seeds", scenario.path.to_text())));
     }
     programs::require_repetition(&plan, "this benchmark")?;

@@ -6,7 +6,8 @@ use crate::loading::tables::{self, TableFile};
 use crate::loading::{Loader, ScenarioInput, python};
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_engine::collections::ChunkMap;
-use quorate_harness::hosted::{WORKLOAD, is_hosted};
+use quorate_harness::hosted::WORKLOAD;
+use quorate_harness::internal::registered_entry;
 use quorate_harness::options::FieldKind;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::describe::{Topic, TopicIndex, nearest};
@@ -78,8 +79,9 @@ pub(super) fn unknown_name(registry: &Registry, name: &str) -> CliError {
 
 /// Whether programs have a workload with this name.
 fn is_workload(registry: &Registry, name: &str) -> bool {
-    let options = registry.iter().filter(|protocol| is_hosted(protocol)).flat_map(|protocol| protocol.options);
-    options
+    let programs = registry.iter().filter(|protocol| registered_entry(registry, protocol).capabilities.options_define_test);
+    programs
+        .flat_map(|protocol| protocol.options)
         .filter(|option| option.name == WORKLOAD)
         .any(|option| matches!(option.kind, FieldKind::Choice(choices) if choices.iter().any(|choice| choice.name == name)))
 }

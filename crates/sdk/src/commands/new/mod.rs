@@ -13,6 +13,7 @@ use new_crate::new_crate;
 use new_program::new_program;
 use new_python::new_python;
 use new_server::new_server;
+use quorate_harness::internal::registered_entry;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Template, template_from};
 use std::path::{Path, absolute};
@@ -32,7 +33,7 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
         return new_server(&flags.name, server).map(|()| Status::Held);
     }
     let protocol = flags.protocol.as_ref().and_then(|name| registry.find(name)).expect("clap accepts only registered protocols");
-    if protocol.capabilities().starts_programs {
+    if registered_entry(registry, protocol).capabilities.starts_programs {
         let command = format!("{} new {} --language python", program(), shell_quoted(&flags.name));
         return Err(CliError::Input(format!(
             "that scenario needs a program; write one with {command}, or see {} test --help",

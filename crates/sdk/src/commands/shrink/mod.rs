@@ -17,6 +17,7 @@ use crate::terminal::{
 };
 use progress::Progress;
 use quorate_engine::trace::TraceSelection;
+use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::{self, one_line};
 use quorate_lab::run::{RunFailure, RunReport, trace_seed};
@@ -39,7 +40,7 @@ pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status,
     let (mut plan, texts) = scenario.load_with_texts()?;
     plan.relocate_traces(|file| crate::built_in::library::portable_path(Path::new(file)));
     programs::require_repetition(&plan, "shrink")?;
-    let runs_max = flags.runs.unwrap_or(if plan.protocol.capabilities().is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });
+    let runs_max = flags.runs.unwrap_or(if entry_of(&plan).capabilities.is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });
     let program_folder = flags.out.as_deref().and_then(|out| programs::folder_seen_from(&plan, out));
     let overrides = scenario_file::overrides(&flags.set)?;
     let holds_with = flags.holds_with.iter().map(|set| parse_holds_with(set)).collect::<Result<Vec<_>, _>>()?;

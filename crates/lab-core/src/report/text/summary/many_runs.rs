@@ -114,7 +114,7 @@ impl MultiRunReport<'_> {
         facts.extend(default_part_fact(self.plan, parts));
         // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
         let is_own = |name: &str| {
-            self.plan.protocol.capabilities().has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name)
+            self.plan.entry().capabilities.has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name)
         };
         let typical = |name: &str| {
             self.summary_of(name).map(|summary| if is_own(name) && summary.p50 == 0.0 { summary.mean } else { summary.p50 })

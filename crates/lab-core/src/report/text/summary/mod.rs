@@ -202,11 +202,8 @@ fn truncate_at_word(text: &str, chars_max: usize) -> String {
 pub(crate) fn describe_protocol(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
     let nodes = count_with_noun(plan.nodes.into(), "node");
-    let name = if plan.protocol.capabilities().starts_programs {
-        hosted::describe_program(plan)
-    } else {
-        plan.protocol.name.to_string()
-    };
+    let name =
+        if plan.entry().capabilities.starts_programs { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
     format!("{name}{variant}, {nodes}, {} simulated", super::describe_duration(plan))
 }
 

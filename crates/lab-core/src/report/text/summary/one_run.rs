@@ -82,7 +82,7 @@ impl RunReport<'_> {
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         let has_raised = PYTHON_CONDUCT.iter().any(|conduct| findings.iter().any(|finding| finding.check == Some(conduct.name)));
-        if (counts.ok == 0 || self.plan.is_hosted()) && !idle.is_empty() && !has_raised {
+        if (counts.ok == 0 || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_raised {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
         facts.extend(assertions::fact(
@@ -136,7 +136,7 @@ impl RunReport<'_> {
     fn describe_convergence(&self) -> Option<String> {
         let convergence = &self.outcome.convergence;
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
-        if self.plan.protocol.capabilities().is_opaque && !self.plan.has_repeated_reads() {
+        if self.plan.entry().capabilities.is_opaque && !self.plan.has_repeated_reads() {
             return None;
         }
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
@@ -144,14 +144,14 @@ impl RunReport<'_> {
             let never = self.describe_non_convergence();
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
-                1 if convergence.missing == 0 && self.plan.is_hosted() => {
+                1 if convergence.missing == 0 && self.plan.entry().capabilities.is_opaque => {
                     format!("{never}: {live_replicas} ended with more than the updates add up to")
                 }
                 0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
                 states => format!("{never}: {live_replicas} ended in {states} different states"),
             });
         };
-        if self.plan.protocol.capabilities().is_opaque {
+        if self.plan.entry().capabilities.is_opaque {
             return Some(format!("reads show that {live_replicas} agreed at most {} after the last update", format_nanos(time)));
         }
         let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));

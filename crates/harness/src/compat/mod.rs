@@ -1,0 +1,7 @@
+//! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
+
+pub(crate) mod hosted;
+pub(crate) mod inquiry;
+mod metric_nature;
+mod option_types;
+pub(crate) mod values;

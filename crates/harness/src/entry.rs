@@ -1,0 +1,89 @@
+//! The registry's full entry of a protocol, be it written in Rust, a class in Python, or a program.
+
+use crate::capabilities::Capabilities;
+use crate::compat;
+use crate::extension::Extension;
+use crate::hosted::{CHECK, OWN_CHECK};
+use crate::options::{OptionRules, OptionValue, Values};
+use crate::registry::{CheckInfo, Protocol, Registry};
+use quorate_engine::FactKind;
+use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
+
+/// All that is known about a protocol. It dereferences to the released part.
+#[derive(Clone)]
+pub struct Entry {
+    pub protocol: &'static Protocol,
+    pub capabilities: Capabilities,
+    pub declared: Extension,
+    /// The last of the protocol's checks, which the scenario declares. See [`Entry::for_options`].
+    pub own_checks: Vec<CheckInfo>,
+}
+
+impl Entry {
+    pub(crate) fn new(protocol: &'static Protocol) -> Entry {
+        let (declared, capabilities) = compat::inquiry::ask(protocol);
+        Entry { protocol, capabilities, declared, own_checks: compat::hosted::own_checks(protocol) }
+    }
+
+    pub fn rules(&self) -> &OptionRules {
+        &self.declared.options
+    }
+
+    /// The entry in a scenario with these options. A program gains the scenario's checks. It loses the fact that announces a leader,
+    /// unless a command finds the leader: reports would otherwise count the whole run as time without one.
+    #[must_use]
+    pub fn for_options(self: Arc<Entry>, options: &Values) -> Arc<Entry> {
+        let finds_leader = |(path, value): (&str, OptionValue)| {
+            path.rsplit('.').next() == Some("leader") && value != OptionValue::Words(Vec::new())
+        };
+        let facts = match self.facts.split_last() {
+            Some((last, rest)) if last.leads && self.capabilities.starts_programs && !options.iter_all().any(finds_leader) => {
+                rest
+            }
+            _ => self.facts,
+        };
+        if !self.capabilities.options_define_test && facts.len() == self.facts.len() {
+            return self;
+        }
+        Arc::new(self.altered(options, facts))
+    }
+
+    /// The entry with these facts, whose own checks are those that the options declare.
+    pub(crate) fn altered(&self, options: &Values, facts: &'static [FactKind]) -> Entry {
+        let built_in = &self.checks[..self.checks.len() - self.own_checks.len()];
+        let is_own = |name: &&str| self.capabilities.options_define_test && built_in.iter().all(|check| check.name != *name);
+        let own_checks: Vec<_> = options.table_names(CHECK).filter(is_own).map(|name| CheckInfo::new(name, OWN_CHECK)).collect();
+        let protocol = compat::hosted::stored(self.protocol, [built_in, &own_checks].concat(), facts);
+        Entry { protocol, own_checks, ..self.clone() }
+    }
+}
+
+/// The entry of the protocol with this name. The first call makes it, because the playground loads the code of a protocol on demand.
+pub fn find_entry<'r>(registry: &'r Registry, name: &str) -> Option<&'r Arc<Entry>> {
+    let (protocol, entry) = registry.entries.iter().find(|(protocol, _)| protocol.name == name)?;
+    Some(entry.get_or_init(|| Arc::new(Entry::new(protocol))))
+}
+
+/// The entry of a protocol that a released signature has passed beside the registry.
+pub fn registered_entry<'r>(registry: &'r Registry, protocol: &'static Protocol) -> &'r Entry {
+    match find_entry(registry, protocol.name) {
+        Some(entry) if entry.describes(protocol) => entry,
+        _ => compat::inquiry::entry_outside_registry(protocol),
+    }
+}
+
+impl Deref for Entry {
+    type Target = Protocol;
+
+    fn deref(&self) -> &Protocol {
+        self.protocol
+    }
+}
+
+impl fmt::Debug for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Entry").field(&self.name).finish()
+    }
+}

@@ -1,0 +1,6 @@
+//! What quorate's own crates share. It is not offered, and may change in any release.
+
+pub use crate::compat::hosted::{is_machine_error, machine_error};
+pub use crate::compat::inquiry::entry_outside_registry;
+pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
+pub use crate::entry::{Entry, find_entry, registered_entry};

@@ -1,0 +1,9 @@
+//! What quorate's own crates share. It is not offered, and may change in any release.
+
+use crate::plan::Plan;
+use quorate_harness::internal::Entry;
+
+/// The entry of the plan's protocol.
+pub fn entry_of(plan: &Plan) -> &Entry {
+    plan.entry()
+}
