@@ -25,6 +25,8 @@ const SUITE: Suite = Suite {
         ("workflow-task-timeout", Value::Duration(150 * MILLISECOND)),
         ("initial-interval", Value::Duration(50 * MILLISECOND)),
         ("maximum-interval", Value::Duration(200 * MILLISECOND)),
+        // With the default, only two copies fit between the last heal and the end, and a world may lose both.
+        ("resend-doublings", Integer(2)),
     ],
     conditional_checks: &["read-committed", "read-atomic"],
     ..Suite::of(&quorate_workflows::FAMILY)
