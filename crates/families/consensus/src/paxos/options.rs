@@ -10,7 +10,7 @@ use quorate_engine::time::SECOND;
 pub enum Mistake {
     /// An acceptor does not raise its promised ballot when it accepts a proposal, and may later accept a lower ballot.
     #[variant(caught_by = "promise-monotone")]
-    #[exempt(worlds = "needs competing proposers and late messages", search = "needs three proposals in a row")]
+    #[exempt(search = "needs three proposals in a row")]
     AcceptNoPromise,
     /// Promises and acceptances are kept in memory only; a restart forgets them.
     #[variant(caught_by = AGREEMENT)]

@@ -127,7 +127,7 @@ pub(crate) enum Mistake {
     StaleAlive,
     /// A member refutes only accusations of its current incarnation, and ignores higher ones from before its restart.
     #[variant(caught_by = VIEWS_CONVERGE.name)]
-    #[exempt(worlds = "needs a long quiet period", search = "shows only at the end of a run")]
+    #[exempt(search = "shows only at the end of a run")]
     IncarnationAmnesia,
 }
 
