@@ -336,3 +336,11 @@ fn copies_of_a_scenario_measure_the_same() {
     // The smallest run that fails has no room for the window.
     check(&folder.run(&args("shrink s.toml --out small.toml", &[MARGINS, "expect.none=ops.ok == 0"])), 0, &[]);
 }
+
+#[test]
+fn a_run_that_is_metered_again_keeps_its_findings() {
+    let scenario = SERVER.replace("until = \"5s\"", "operations = 100");
+    let command = words("run s.toml --format json --set window.cool-down=50ms --set expect.a=answered");
+    let report: Value = serde_json::from_str(&TestFolder::with("s.toml", scenario).run(&command).success()).unwrap();
+    assert_eq!(items(&report["checks"]).iter().find(|check| check["name"] == "answered").unwrap()["cases"], 100);
+}

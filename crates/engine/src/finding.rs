@@ -2,6 +2,7 @@
 
 #![warn(missing_docs)]
 
+use crate::additions::FindingAdditions;
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
 
@@ -72,6 +73,7 @@ pub struct Finding {
     /// Whether the check stated this finding itself. Otherwise it gave a released verdict, which does not say if it is about liveness.
     #[doc(hidden)]
     pub is_stated: bool,
+    pub(crate) additions: FindingAdditions,
 }
 
 impl Finding {

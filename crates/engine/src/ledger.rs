@@ -3,18 +3,13 @@
 //! of a chain of messages), and hashes each node's events for the run's digest. [`NullObserver`] ignores everything.
 
 use crate::actor::{MessageKind, MessagePurpose};
+use crate::additions::OutcomeAdditions;
 use crate::hint::cold_path;
 use crate::histogram::Histogram;
-use crate::id::{NodeId, OpId};
-use crate::meter::MeteredLoad;
-use crate::monitoring::Sample;
-use crate::observations::Observations;
-use crate::outcome::JudgingRecord;
 use crate::queue::Key;
 use crate::random::mix;
 pub use crate::rivals::ContestedAnswer;
-use crate::time::{Nanos, Time};
-use std::collections::BTreeMap;
+use crate::time::Nanos;
 use std::iter::Sum;
 
 #[doc(hidden)]
@@ -218,75 +213,13 @@ pub struct Ledger {
     pub forced_writes: u64,
     /// The length of the longest causal chain of messages.
     pub depth_max: u16,
-    pub(crate) first_leader: Option<(NodeId, Time)>,
     /// The number of hops on which a node relayed another replica's message. The other counts include these hops.
     pub relayed: u64,
-    pub(crate) host_load: MeteredLoad,
-    pub(crate) signature_load: MeteredLoad,
-    pub(crate) link_load: MeteredLoad,
-    pub(crate) protocol_load: MeteredLoad,
-    pub(crate) late_responses: BTreeMap<OpId, Time>,
-    pub(crate) contested_answers: Vec<ContestedAnswer>,
-    pub(crate) observations: Observations,
-    pub(crate) samples: Vec<Sample>,
-    /// Kept here because [`crate::outcome::Outcome`] is released, and cannot gain a field.
-    pub(crate) judging: JudgingRecord,
+    /// Only `compat::outcome` uses this.
+    pub(crate) carried: OutcomeAdditions,
 }
 
 impl Ledger {
-    /// The intervals of a finished run with [`crate::setup::Settings::monitoring`], in order of time.
-    pub fn samples(&self) -> &[Sample] {
-        &self.samples
-    }
-
-    /// The values that handlers passed to [`crate::Context::observe`]. Empty until the run is finished.
-    pub fn observations(&self) -> &Observations {
-        &self.observations
-    }
-
-    /// Lists these marks in [`Observations::marks`], even if the run did not reach them.
-    #[doc(hidden)]
-    pub fn declare_marks(&mut self, marks: &[&'static str]) {
-        marks.iter().for_each(|mark| _ = self.observations.count_of(mark));
-    }
-
-    /// The answers that a leader gave while another running node also led, in order of time. Includes only each leader's first
-    /// answer after a node became leader, or resumed as one.
-    pub fn contested_answers(&self) -> &[ContestedAnswer] {
-        &self.contested_answers
-    }
-
-    /// The first node that announced itself as a leader, and when it did.
-    pub fn first_leader(&self) -> Option<(NodeId, Time)> {
-        self.first_leader
-    }
-
-    /// The load on hosts with a service time, within [`crate::setup::Settings::metered_periods`].
-    pub fn host_load(&self) -> &MeteredLoad {
-        &self.host_load
-    }
-
-    /// Like [`Ledger::host_load`], for the time that hosts spend on signing and verifying, which has a queue of its own.
-    pub fn signature_load(&self) -> &MeteredLoad {
-        &self.signature_load
-    }
-
-    /// Like [`Ledger::host_load`], for links and network interfaces with a limited bandwidth.
-    pub fn link_load(&self) -> &MeteredLoad {
-        &self.link_load
-    }
-
-    /// Like [`Ledger::host_load`], for the queues that the protocol keeps itself.
-    #[doc(hidden)]
-    pub fn protocol_load(&self) -> &MeteredLoad {
-        &self.protocol_load
-    }
-
-    /// For each operation that got a response after its client had given up, the time of the first such response.
-    pub fn late_responses(&self) -> &BTreeMap<OpId, Time> {
-        &self.late_responses
-    }
-
     /// The counts of each kind of message over all links except loopback.
     pub fn by_kind(&self) -> impl Iterator<Item = (MessageKind, MessageCounts)> + '_ {
         self.kinds.iter().enumerate().map(|(index, kind)| {
@@ -395,17 +328,8 @@ impl Observer for Ledger {
             kinds,
             forced_writes: 0,
             depth_max: 0,
-            first_leader: None,
             relayed: 0,
-            host_load: MeteredLoad::default(),
-            signature_load: MeteredLoad::default(),
-            link_load: MeteredLoad::default(),
-            protocol_load: MeteredLoad::default(),
-            late_responses: BTreeMap::new(),
-            contested_answers: Vec::new(),
-            observations: Observations::default(),
-            samples: Vec::new(),
-            judging: JudgingRecord::default(),
+            carried: OutcomeAdditions::default(),
         }
     }
 

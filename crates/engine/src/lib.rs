@@ -11,6 +11,7 @@
 pub mod actions;
 mod activations;
 pub mod actor;
+mod additions;
 mod branch;
 mod choices;
 pub mod clock;
@@ -30,6 +31,8 @@ pub mod finding;
 mod hint;
 pub mod histogram;
 pub mod id;
+#[doc(hidden)]
+pub mod internal;
 pub mod latency;
 mod leaders;
 pub mod ledger;

@@ -1,6 +1,6 @@
 //! The result of a run, as plain data for reports and checkers. The same setup and seed always give the same result.
 
-use crate::collections::ChunkMap;
+use crate::additions::HasAdditions;
 use crate::convergence::ConvergenceOutcome;
 use crate::fault::timeline::FaultTimeline;
 use crate::fault::{Fault, ScheduledFault};
@@ -72,19 +72,6 @@ pub struct Outcome {
     pub record: Option<Box<Record>>,
 }
 
-/// The parts of an [`Outcome`] that its methods return.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub(crate) struct JudgingRecord {
-    pub(crate) faults: FaultTimeline,
-    /// Facts without a kind have the name "".
-    pub(crate) fact_counts: Vec<(&'static str, u64)>,
-    pub(crate) other_responders: ChunkMap<OpId, NodeId>,
-    /// Ordered by operation, and then by time.
-    pub(crate) former_targets: Vec<FormerTarget>,
-    pub(crate) last_timer: Option<Time>,
-    pub(crate) findings: Vec<Finding>,
-}
-
 /// A replica that a client contacted before a redirect or a retry took it to another one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -106,28 +93,28 @@ impl FormerTarget {
 impl Outcome {
     /// Who was down, paused, slow or cut off from whom, and when.
     pub fn faults(&self) -> &FaultTimeline {
-        &self.ledger.judging.faults
+        &self.additions().faults
     }
 
     /// How often the nodes announced each kind of fact, including the facts that the run does not keep.
     pub fn fact_counts(&self) -> &[(&'static str, u64)] {
-        &self.ledger.judging.fact_counts
+        &self.additions().fact_counts
     }
 
     /// The replica whose response the client took. After a retry, that may not be [`OperationOutcome::to`], which is the result for
     /// an operation without a response.
     pub fn responder(&self, operation: OpId) -> NodeId {
-        self.ledger.judging.other_responders.get(&operation).copied().unwrap_or(self.operations[operation.index()].to)
+        self.additions().other_responders.get(&operation).copied().unwrap_or(self.operations[operation.index()].to)
     }
 
     /// The replicas that the client contacted before [`OperationOutcome::to`], in order of time.
     pub fn former_targets(&self, operation: OpId) -> &[FormerTarget] {
-        FormerTarget::of(&self.ledger.judging.former_targets, operation)
+        FormerTarget::of(&self.additions().former_targets, operation)
     }
 
     /// The latest deadline of the timers that running nodes had armed when the run ended.
     pub fn last_timer(&self) -> Option<Time> {
-        self.ledger.judging.last_timer
+        self.additions().last_timer
     }
 
     /// Whether a disk lost durable records, by a wipe or by corruption.
@@ -137,12 +124,12 @@ impl Outcome {
 
     /// The results of the checks. Empty until the run is judged.
     pub fn findings(&self) -> &[Finding] {
-        &self.ledger.judging.findings
+        &self.additions().findings
     }
 
     #[doc(hidden)]
     pub fn findings_mut(&mut self) -> &mut Vec<Finding> {
-        &mut self.ledger.judging.findings
+        &mut self.additions_mut().findings
     }
 }
 

@@ -3,4 +3,6 @@
 pub use crate::compat::hosted::{is_machine_error, machine_error};
 pub use crate::compat::inquiry::entry_outside_registry;
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
+pub use crate::compat::verdict_text::finding_behind;
 pub use crate::entry::{Entry, find_entry, registered_entry};
+pub use crate::judge::verdict::{WORDING, Wording};

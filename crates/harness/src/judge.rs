@@ -4,12 +4,12 @@
 //!
 //! This file has the history checks of all protocols that replicate the standard state machine ([`crate::machine`]).
 
-mod adapter;
 mod cases;
 mod convergence;
 mod locks;
 mod report;
 mod rules;
+pub(crate) mod verdict;
 
 use super::machine::{Access, Object, Request, Response};
 use crate::history::{self, HistoryAdapter};
@@ -21,7 +21,7 @@ use quorate_check::{Verdict, checks, durable, linearizable, sessions};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::{Actor, OpId, Time};
 
-pub use adapter::{IntoFinding, status_of, unpromised_violation, verdict_of};
+pub use crate::compat::verdict_text::{finding_of, status_of, unpromised_violation};
 pub use cases::{Cases, CasesOfChecks};
 #[doc(hidden)]
 pub use convergence::check_published_convergence;
@@ -30,9 +30,10 @@ pub use locks::{LockInterval, lock_intervals_before};
 pub use quorate_engine::finding::{Finding, Status};
 #[doc(hidden)]
 pub use report::monitored;
-pub use report::{CheckName, byzantine_node, finding_of, first_reason, lost_disk, overdue, require};
+pub use report::{CheckName, byzantine_node, first_reason, lost_disk, overdue, require};
 #[doc(hidden)]
 pub use rules::{DeclaredChecks, apply_rules};
+pub use verdict::{IntoFinding, verdict_of};
 
 pub const LINEARIZABLE: CheckInfo = CheckInfo::new(
     "linearizable",

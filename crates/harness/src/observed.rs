@@ -2,6 +2,7 @@
 
 use crate::declaration::Declaration;
 use crate::registry::{MetricInfo, Report};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::observations::Summary;
 use quorate_engine::time::SECOND;
 
@@ -15,7 +16,7 @@ const STATISTICS: usize = 8;
 pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
     let empty = Summary::default();
     for metrics in declared.iter().copied().flatten() {
-        let summary = report.outcome.ledger.observations().get(metrics[0].name).unwrap_or(&empty);
+        let summary = report.outcome.additions().observations.get(metrics[0].name).unwrap_or(&empty);
         let [p50, p90, p99, p999, max] = [500, 900, 990, 999, 1_000].map(|permille| summary.quantile(permille));
         let values = [summary.mean(), p50, p90, p99, p999, max, Some(summary.count() as f64), Some(summary.sum())];
         for (metric, value) in metrics.iter().zip(values) {

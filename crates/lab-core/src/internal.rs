@@ -1,9 +1,16 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
 use crate::plan::Plan;
+use crate::report::cases::Case;
+use crate::run::MultiRunReport;
 use quorate_harness::internal::Entry;
 
 /// The entry of the plan's protocol.
 pub fn entry_of(plan: &Plan) -> &Entry {
     plan.entry()
+}
+
+/// The cases as a page shows them.
+pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
+    report.cases_for_page()
 }

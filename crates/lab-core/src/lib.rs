@@ -9,6 +9,7 @@ pub mod arithmetic;
 mod escape;
 pub mod metrics;
 mod numbers;
+mod seed_additions;
 pub mod statistics;
 mod suggest;
 pub mod units;

@@ -3,11 +3,12 @@
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
+use crate::additions::{HasAdditions, OutcomeAdditions};
 use crate::description::RunDescription;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{Ledger, Observer};
-use crate::outcome::{Digest, JudgingRecord, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
+use crate::outcome::{Digest, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
 use crate::queue::{Entry, Key, Payload, Tag};
 use crate::random::{Purpose, RandomStreams, mix};
 use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, partition_epoch, timer_index};
@@ -332,19 +333,9 @@ impl<A: Actor> Simulation<A, Ledger> {
         }
         self.world.check_all_clock_bounds();
         self.world.links.degradation_stats().into_iter().for_each(|stats| self.world.record_degradation(stats));
-        self.world.observer.contested_answers = std::mem::take(&mut self.world.rivals.contested_answers);
-        self.world.observer.first_leader = self.world.leaders.first;
-        self.world.observer.host_load = self.world.hosts.finish_metering(self.world.now);
-        self.world.observer.signature_load = self.world.signatures.meter.finish();
-        self.world.observer.link_load = self.world.links.meter().finish();
-        let protocol_queues = self.world.observations.queues.take();
-        self.world.observer.protocol_load = protocol_queues.map(|mut queues| queues.meter.finish()).unwrap_or_default();
-        self.world.observer.late_responses = std::mem::take(&mut self.world.operations.late_responses);
         // A quiet system stays as it is for the rest of the duration, during which an alert may still fire.
         let end = if self.stop_reason == Some(StopReason::Quiet) { Time::NEVER } else { self.world.now + 1 };
-        self.world.observer.samples = self.world.finish_sampling(end.min(Time(self.world.run.duration)));
-        self.world.observer.observations = std::mem::take(&mut self.world.observations);
-        self.world.observer.judging = self.take_judging_record();
+        let additions = self.take_additions(end);
         let digest = self.digest();
         // The remaining events will not happen. Free their memory.
         drop(std::mem::replace(&mut self.world.schedule, TimedSchedule::new()));
@@ -359,7 +350,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let busiest = (0..nodes.len())
             .max_by_key(|&node| (u64::from(totals_of(node).sent) + u64::from(totals_of(node).received), usize::MAX - node))
             .expect("a run has at least one node");
-        let outcome = Outcome {
+        let mut outcome = Outcome {
             digest,
             ended: *now,
             stopped: self.stop_reason.unwrap_or(StopReason::Duration),
@@ -386,6 +377,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             mismatches: std::mem::take(&mut self.world.mismatches),
             record: self.world.active_script.take().and_then(|script| script.record).map(Box::new),
         };
+        *outcome.additions_mut() = additions;
         let exchanges = std::mem::take(&mut self.world.operations.exchanges);
         let facts = std::mem::take(&mut self.world.facts);
         let fact_depths = std::mem::take(&mut self.world.fact_depths);
@@ -394,14 +386,23 @@ impl<A: Actor> Simulation<A, Ledger> {
         Run { outcome, replicas, answers: exchanges, facts, depths: fact_depths, monitor }
     }
 
-    fn take_judging_record(&mut self) -> JudgingRecord {
+    fn take_additions(&mut self, end: Time) -> OutcomeAdditions {
         let world = &mut self.world;
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
         let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
         links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
-        JudgingRecord {
+        OutcomeAdditions {
+            contested_answers: std::mem::take(&mut world.rivals.contested_answers),
+            first_leader: world.leaders.first,
+            host_load: world.hosts.finish_metering(world.now),
+            signature_load: world.signatures.meter.finish(),
+            link_load: world.links.meter().finish(),
+            protocol_load: world.observations.queues.take().map(|mut queues| queues.meter.finish()).unwrap_or_default(),
+            late_responses: std::mem::take(&mut world.operations.late_responses),
+            samples: world.finish_sampling(end.min(Time(world.run.duration))),
+            observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),
             fact_counts: fact_names.zip(world.fact_counts.iter().copied()).collect(),

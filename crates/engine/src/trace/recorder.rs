@@ -9,6 +9,7 @@ use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
 use crate::actor::{Actor, Fact, Message};
+use crate::additions::HasAdditions;
 use crate::collections::ChunkMap;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
@@ -486,7 +487,7 @@ impl<A: Actor> Recording<A> {
             blamed_operations: Vec::new(),
             details: Rc::new(EventDetails {
                 given_up,
-                former_targets: outcome.ledger.judging.former_targets.clone(),
+                former_targets: outcome.additions().former_targets.clone(),
                 messages: LazyTexts::of_messages(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),
                 fact_summaries: self.facts.iter().map(Fact::summary).collect(),

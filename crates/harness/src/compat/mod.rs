@@ -5,3 +5,4 @@ pub(crate) mod inquiry;
 mod metric_nature;
 mod option_types;
 pub(crate) mod values;
+pub(crate) mod verdict_text;

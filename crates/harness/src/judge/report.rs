@@ -1,8 +1,9 @@
 //! How a protocol adds its findings to a report.
 
-use super::{IntoFinding, verdict_of};
+use super::{IntoFinding, finding_of, verdict_of};
 use crate::registry::{Check, CheckInfo, Report};
 use quorate_engine::finding::{Finding, Status};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::{PropertyViolation, Violation};
@@ -83,7 +84,7 @@ impl Report {
             }
             findings.push(finding);
         }
-        *self.outcome.findings_mut() = findings;
+        self.outcome.additions_mut().findings = findings;
     }
 
     fn store(&mut self, mut finding: Finding) {
@@ -93,16 +94,10 @@ impl Report {
             Some(listed) => *listed = check,
             None => self.checks.push(check),
         }
-        let findings = self.outcome.findings_mut();
+        let findings = &mut self.outcome.additions_mut().findings;
         findings.retain(|other| other.check != finding.check);
         findings.push(finding);
     }
-}
-
-/// The finding behind a check. If a protocol has written the check itself, the adapter makes one.
-pub fn finding_of(check: &Check, outcome: &Outcome) -> Finding {
-    let stored = outcome.findings().iter().find(|finding| finding.check == check.name && verdict_of(finding) == check.verdict);
-    stored.cloned().unwrap_or_else(|| check.clone().into_finding())
 }
 
 /// The finding on something that must happen within `allowed` ns after `since`. `evidence` says what has not happened when the run `ended`.

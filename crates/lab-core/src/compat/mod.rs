@@ -1,3 +1,7 @@
 //! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
 
+mod failure_kind;
+mod mean_method;
 mod plan;
+mod seed_result;
+mod summaries;

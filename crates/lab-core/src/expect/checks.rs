@@ -2,9 +2,12 @@
 
 use super::RunResults;
 use quorate_check::Verdict;
-use quorate_harness::judge::{Status, status_of};
+use quorate_engine::internal::HasAdditions;
+use quorate_harness::internal::finding_behind;
+use quorate_harness::judge::{Finding, Status};
 use quorate_harness::registry::CheckInfo;
 use quorate_harness::run::CONVERGES;
+use std::borrow::Cow;
 
 pub(crate) const ANSWERED: CheckInfo = CheckInfo::new(
     "answered",
@@ -25,15 +28,17 @@ pub(crate) fn is_assertion(check: &str) -> bool {
     message_of(check).is_some()
 }
 
-/// Whether a check is undecided because the run ended too soon.
-pub(crate) fn is_too_short(verdict: &Verdict) -> bool {
-    status_of(verdict) == Status::TooShort
+/// `None` if the check was not evaluated in this run.
+pub(crate) fn finding_in<'r>(run: &'r impl RunResults, check: &'static str) -> Option<Cow<'r, Finding>> {
+    run.check(check).map(|verdict| finding_behind(check, verdict, run.known_findings()))
+}
+
+pub(crate) fn has_status(run: &impl RunResults, check: &'static str, status: Status) -> bool {
+    finding_in(run, check).is_some_and(|finding| finding.status == status)
 }
 
 /// The checks of a program whose violation ends the run.
 const PROGRAM_CONDUCT: [&str; 5] = ["well-formed", "initialises", "keeps-running", "yields", "no-flood"];
-
-pub(crate) const CLIENTS_KEY: &str = "workload.clients";
 
 /// Returns the reason why a missed bound is undecided: a program has ended the run, or the metric describes the replicas' agreement
 /// at the end, but they were still converging because clients sent until then.
@@ -48,10 +53,7 @@ pub(crate) fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults
         return Some("not measured: a program needs a set, a broadcast or a counter, and a final read of every node");
     }
     let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten()?;
-    if is_of_program && matches!(verdict, Verdict::Unknown(_)) {
-        return verdict.evidence().lines().next();
-    }
-    let verdict = Some(verdict).filter(|verdict| is_too_short(verdict))?;
-    // Stored runs keep only the verdict, so the remedy has to tell whether clients were still sending.
-    verdict.evidence().lines().next().filter(|remedy| remedy.contains(CLIENTS_KEY))
+    let finding = finding_in(run, CONVERGES.name)?;
+    let is_premature = matches!(verdict, Verdict::Unknown(_)) && (is_of_program || finding.additions().needs_quiet_clients);
+    verdict.evidence().lines().next().filter(|_| is_premature)
 }

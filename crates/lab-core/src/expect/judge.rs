@@ -8,12 +8,13 @@
 //! Likewise, a run in which the condition of a rate is undecided counts against the rate. The exception is a run whose
 //! replicas were still converging because clients sent until its end: it leaves a bound on convergence undecided.
 
+use super::checks::finding_in;
 use super::format::format_value;
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
 use crate::metrics::Unit;
 use quorate_check::Verdict;
-use quorate_harness::judge::{IntoFinding, Status};
+use quorate_harness::judge::{Finding, Status};
 
 impl Expectation {
     pub fn judge_one(&self, run: &impl RunResults) -> ExpectationVerdict {
@@ -167,19 +168,20 @@ impl Comparison {
 pub(super) const NO_ANSWERED_OPERATION: &str = "no operation was answered, which counts as a failure";
 
 /// Returns the status of a check in a run, together with the evidence for a violation or the reason why it is undecided.
-fn judge_check(name: &str, run: &impl RunResults) -> (VerdictStatus, String) {
-    match run.check(name) {
-        Some(Verdict::Ok) => (VerdictStatus::Held, "ok".to_string()),
-        Some(Verdict::Violation(evidence)) => (VerdictStatus::Failed, evidence.clone()),
-        Some(Verdict::Unknown(reason)) => (VerdictStatus::Undecided, reason.clone()),
+fn judge_check(name: &'static str, run: &impl RunResults) -> (VerdictStatus, String) {
+    let Some((verdict, finding)) = run.check(name).zip(finding_in(run, name)) else {
+        return (VerdictStatus::Undecided, format!("{name} was not evaluated in this run"));
+    };
+    match verdict {
+        Verdict::Ok => (VerdictStatus::Held, "ok".to_string()),
+        Verdict::Violation(evidence) => (VerdictStatus::Failed, evidence.clone()),
+        Verdict::Unknown(reason) => (VerdictStatus::Undecided, reason.clone()),
         // A skipped check normally counts as held, but must not satisfy an expectation that explicitly asks for it.
-        Some(Verdict::NotJudged(reason)) => (VerdictStatus::Undecided, describe_unjudged(reason)),
-        None => (VerdictStatus::Undecided, format!("{name} was not evaluated in this run")),
+        Verdict::NotJudged(text) => (VerdictStatus::Undecided, describe_unjudged(&finding, text)),
     }
 }
 
-/// Describes a check that was not judged, given the text of its verdict.
-pub(crate) fn describe_unjudged(text: &str) -> String {
-    let finding = Verdict::NotJudged(text.to_string()).into_finding();
+/// Describes a check that was not judged. `text` is that of its verdict.
+pub(crate) fn describe_unjudged(finding: &Finding, text: &str) -> String {
     format!("not judged: {}", if finding.status == Status::NothingSeen { &finding.reason } else { text })
 }

@@ -33,6 +33,7 @@ pub(crate) use parse::{
 pub use sequential_test::SequentialTest;
 pub use stored::Intern;
 pub(crate) use tally::ExpectationTally;
+pub(crate) use verdict::IN_THE_FIRST;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
 use crate::arithmetic::Parameters;

@@ -3,9 +3,9 @@
 
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, EventCounts, Expectation, MetricRef, Statistic, Subject};
-use crate::expect::checks::is_assertion;
+use crate::expect::checks::{has_status, is_assertion};
 use crate::statistics::{Latencies, LatencyScope};
-use quorate_harness::judge::{Status, status_of};
+use quorate_harness::judge::Status;
 use std::borrow::Cow;
 
 pub(crate) struct ExpectationTally<'p> {
@@ -45,7 +45,7 @@ impl<'p> ExpectationTally<'p> {
         let saw_nothing = match claim.check() {
             // A run that does not reach an assertion counts against its rate.
             Some(check) if is_assertion(check) => matches!(claim, Claim::Check(_)),
-            check => check.and_then(|check| run.check(check)).is_some_and(|verdict| status_of(verdict) == Status::NothingSeen),
+            check => check.is_some_and(|check| has_status(run, check, Status::NothingSeen)),
         };
         let occurrences = match claim.judge_run(run) {
             VerdictStatus::Held => None,
@@ -106,9 +106,8 @@ impl<'p> ExpectationTally<'p> {
     fn judge_each_run(&self) -> ExpectationVerdict {
         let ExpectationTally { runs, failed, idle, .. } = self;
         let undecided = if idle.count == *runs as u64 { idle } else { &self.undecided };
-        let describe = |status: VerdictStatus, count: u64, first_run: &str| {
-            (status, format!("{} in {count} of {runs} runs; in the first: {first_run}", status.name()))
-        };
+        let describe =
+            |status: VerdictStatus, count: u64, first_run: &str| (status, status.with_example(count, *runs as u64, first_run));
         let (standing, observed) = match (&failed.first, &undecided.first) {
             (Some((_, first_run)), _) => describe(VerdictStatus::Failed, failed.count, first_run),
             (None, Some(_)) if idle.count > 0 && self.expectation.claim.check().is_some_and(is_assertion) => {
@@ -131,5 +130,15 @@ impl<'p> ExpectationTally<'p> {
             worst: first_failed,
             ..ExpectationVerdict::default()
         }
+    }
+}
+
+impl ExpectationVerdict {
+    /// For a claim that did not hold: `observed` without the example that [`ExpectationTally::judge_each_run`] gives.
+    pub(crate) fn without_example(&self, claim: &Claim, runs: u64) -> String {
+        let is_of_each_run = matches!(claim, Claim::Compare(comparison) if matches!(comparison.subject, Subject::EachRun(_)));
+        let count = if self.standing == VerdictStatus::Failed { self.failed } else { self.undecided };
+        let has_example = runs > 1 && count > 0 && (is_of_each_run || self.value.is_none());
+        if has_example { self.standing.in_runs(count, runs) } else { self.observed.clone() }
     }
 }

@@ -80,7 +80,7 @@ fn the_interval_decides_only_if_a_confidence_is_given() {
         ),
         ("max(convergence.time) <= 100s", "held", "max is 100s over 100 runs"),
         ("min(convergence.time) >= 2s", "failed", "min is 1s over 100 runs"),
-        ("convergence.time <= 98s", "failed", "failed in 2 of 100 runs; in the first: 99s"),
+        ("convergence.time <= 98s", "failed", &format!("failed in 2 of 100 runs; {IN_THE_FIRST}99s")),
         ("convergence.time <= 100s", "held", "held in all 100 runs"),
     ] {
         check(text, &runs, standing, observed);
@@ -236,9 +236,9 @@ fn a_check_must_hold_in_every_run() {
         (
             vec![Some(Verdict::Ok), Some(violation()), Some(undecided())],
             "failed",
-            "failed in 1 of 3 runs; in the first: node 3 lacks n0#1",
+            &format!("failed in 1 of 3 runs; {IN_THE_FIRST}node 3 lacks n0#1"),
         ),
-        (vec![Some(undecided()), Some(Verdict::Ok)], "undecided", "undecided in 1 of 2 runs; in the first: no updates"),
+        (vec![Some(undecided()), Some(Verdict::Ok)], "undecided", &format!("undecided in 1 of 2 runs; {IN_THE_FIRST}no updates")),
         (vec![None], "undecided", "converges was not evaluated in this run"),
         (vec![], "undecided", "no runs"),
     ] {

@@ -3,7 +3,11 @@
 
 use crate::statistics::{Interval, Latencies};
 use quorate_check::Verdict;
+use quorate_harness::judge::Finding;
 use std::borrow::Cow;
+
+/// Introduces the example that follows a count of runs.
+pub(crate) const IN_THE_FIRST: &str = "in the first: ";
 
 /// The view of a run that expectations are evaluated on.
 pub trait RunResults {
@@ -12,6 +16,11 @@ pub trait RunResults {
 
     /// Returns the verdict of a check, or `None` if the check was not evaluated in this run.
     fn check(&self, name: &str) -> Option<&Verdict>;
+
+    /// The findings behind the verdicts, as far as the run has kept them.
+    fn known_findings(&self) -> &[Finding] {
+        &[]
+    }
 
     /// The latencies of the answered operations.
     fn latencies(&self) -> Cow<'_, Latencies> {
@@ -36,6 +45,16 @@ impl VerdictStatus {
             VerdictStatus::Failed => "failed",
             VerdictStatus::Undecided => "undecided",
         }
+    }
+
+    /// Such as `failed in 2 of 100 runs`.
+    pub(crate) fn in_runs(self, count: u64, runs: u64) -> String {
+        format!("{} in {count} of {runs} runs", self.name())
+    }
+
+    /// Like [`VerdictStatus::in_runs`], with the description of the first such run.
+    pub(crate) fn with_example(self, count: u64, runs: u64, first_run: &str) -> String {
+        format!("{}; {IN_THE_FIRST}{first_run}", self.in_runs(count, runs))
     }
 
     pub(super) fn from_bool(holds: bool) -> VerdictStatus {

@@ -3,7 +3,6 @@
 use super::{Figure, figure, labels, latency, legend_entry, scale_for};
 use crate::metrics::Unit;
 use crate::numbers::format_count;
-use crate::run::Unanswered;
 use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
 
@@ -96,7 +95,7 @@ pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> 
     let mut figure = figure(labels::capitalise(report.summary.trim_end_matches('.')), note, panels);
     let omissions = rows.iter().flat_map(|row| {
         row.cells.iter().zip(&report.columns).filter_map(|(cell, column)| {
-            let percentage = cell.notes.iter().find_map(|note| Unanswered::percentage_in(note))?;
+            let percentage = cell.unanswered_percentage()?;
             Some(format!("{percentage} in {}, {column}", row.name))
         })
     });

@@ -11,6 +11,7 @@ use crate::expect::VerdictStatus;
 use crate::plan::{Plan, branch_off};
 use crate::run::{MarkTally, ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use features::FeatureTable;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
 use quorate_engine::setup::Branch;
 use quorate_engine::time::Time;
@@ -79,7 +80,7 @@ impl Trial {
         plan.set_branches(self.branches.clone());
         plan.settings_mut().records_features = true;
         let report = run_seed_with_detail(&plan, self.seed, verify, ReportDetail::Metrics)?;
-        let observations = report.outcome.ledger.observations();
+        let observations = &report.outcome.additions().observations;
         let (features, marks) = (observations.features().to_vec(), observations.marks().to_vec());
         Ok(TrialResult { verdict: report.verdict_without_statistics(), features, marks })
     }

@@ -19,6 +19,7 @@ use crate::numbers::round_slice_length;
 use crate::plan::{Plan, PlanScope};
 use fault_periods::{FaultPeriods, fault_periods};
 use quorate_check::Verdict;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::monitoring::{Monitoring, Sample};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time};
@@ -62,7 +63,7 @@ pub(crate) struct SampledRun<'r> {
 
 impl<'r> SampledRun<'r> {
     pub(crate) fn samples(&self) -> &'r [Sample] {
-        self.outcome.ledger.samples()
+        &self.outcome.additions().samples
     }
 
     pub(crate) fn end(&self) -> Time {

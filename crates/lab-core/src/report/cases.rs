@@ -21,12 +21,24 @@ pub struct Case {
     pub seed: Option<u64>,
 }
 
+/// Takes a check and the number of runs.
+type DescribeCheck = fn(&CheckSummary, u64) -> String;
+
 impl MultiRunReport<'_> {
     /// Returns a case for each expectation, in file order, followed by the checks that no expectation refers to.
     pub fn cases(&self) -> Vec<Case> {
+        self.cases_with(describe_check)
+    }
+
+    /// Like [`MultiRunReport::cases`], but the checks of a single run do not count runs.
+    pub(crate) fn cases_for_page(&self) -> Vec<Case> {
+        if self.seeds > 1 { self.cases() } else { self.cases_with(|check, _| check.evidence.clone()) }
+    }
+
+    fn cases_with(&self, describe_check: DescribeCheck) -> Vec<Case> {
         let expectations = self.plan.expectations.iter().zip(&self.expectations);
         let mut cases: Vec<Case> =
-            expectations.map(|(expectation, verdict)| self.expectation_case(expectation, verdict)).collect();
+            expectations.map(|(expectation, verdict)| self.expectation_case(expectation, verdict, describe_check)).collect();
         let has_expectation =
             |name: &str| self.plan.expectations.iter().any(|expectation| expectation.claim.check() == Some(name));
         // Skip checks that were not evaluated in any run.
@@ -41,7 +53,7 @@ impl MultiRunReport<'_> {
         cases
     }
 
-    fn expectation_case(&self, expectation: &Expectation, verdict: &ExpectationVerdict) -> Case {
+    fn expectation_case(&self, expectation: &Expectation, verdict: &ExpectationVerdict, describe_check: DescribeCheck) -> Case {
         let observed = match &expectation.claim {
             Claim::Check(name) => match self.checks.iter().find(|check| check.name == *name) {
                 Some(check) if verdict.standing == VerdictStatus::Held => describe_check(check, self.seeds),
@@ -86,7 +98,6 @@ fn describe_check(check: &CheckSummary, run_count: u64) -> String {
             let runs = count_with_noun(judged_runs, "run");
             format!("0 failures in {runs}: probability < {} (95 % confidence){}", format_number(failure_rate_max), check.caveat())
         }
-        None if check.failed > 0 => format!("failed in {} of {judged_runs} runs; in the first: {}", check.failed, check.evidence),
-        None => format!("undecided in {} of {judged_runs} runs; in the first: {}", check.undecided, check.evidence),
+        None => check.describe_with_example(judged_runs),
     }
 }

@@ -57,7 +57,7 @@ impl<'p> RunAccumulator<'p> {
     ///
     /// # Errors
     /// If the file cannot be written. The accumulator must then be discarded.
-    pub fn add_run(&mut self, run: SeedResult) -> io::Result<()> {
+    pub fn add_run(&mut self, mut run: SeedResult) -> io::Result<()> {
         if self.seeds == 0 {
             self.first_seed = run.seed;
         }
@@ -81,7 +81,7 @@ impl<'p> RunAccumulator<'p> {
             }
         }
         self.digests.push(run.digest, &mut self.store)?;
-        self.latencies.push(run.latencies, &mut self.store)
+        self.latencies.push(run.take_latencies(), &mut self.store)
     }
 
     /// Returns the digest of one run.
@@ -141,9 +141,10 @@ impl<'p> RunAccumulator<'p> {
         };
         let parts = self.parts.iter().map(|(name, unit, column)| (*name, summarise_values(column.iter(store), name, *unit)));
         report.metrics.extend(parts);
-        if plan.window_margins().is_some() {
-            let window = OperationLatencies::of(latencies.map(|run| LatencyScope::Window.select(run)));
-            report.slices.extend(window.iter().flat_map(OperationLatencies::to_summaries));
+        if plan.window_margins().is_some()
+            && let Some(window) = OperationLatencies::of(latencies.map(|run| LatencyScope::Window.select(run)))
+        {
+            report.add_window_latencies(&window);
         }
         add_latency_remarks(plan, LatencyScope::ALL.map(|scope| report.unanswered_in(scope)), &mut report.expectations);
         report

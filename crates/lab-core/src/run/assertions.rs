@@ -5,22 +5,19 @@ use super::CheckSummary;
 use crate::expect::VerdictStatus;
 use crate::expect::checks::{is_assertion, message_of};
 use crate::numbers::format_count;
-use quorate_check::Verdict;
-use quorate_harness::judge::IntoFinding;
 
 /// A sentence names at most this many assertions.
 const NAMED_MAX: usize = 3;
 
-/// Fails the assertions that none of several runs has reached.
-pub(super) fn fail_unreached(checks: &mut [CheckSummary], runs: u64) {
-    for check in checks.iter_mut().filter(|check| runs > 1 && check.not_judged == runs && is_assertion(check.name)) {
-        let lack = Verdict::NotJudged(std::mem::take(&mut check.evidence)).into_finding().reason;
-        check.evidence = format!("in all {} runs, {lack}", format_count(runs));
-        (check.standing, check.not_judged) = (VerdictStatus::Failed, 0);
-    }
-}
-
 impl CheckSummary {
+    /// Fails an assertion that none of several runs has reached. `lack` is the reason why a run has not judged it.
+    pub(super) fn fail_if_unreached(&mut self, runs: u64, lack: &str) {
+        if runs > 1 && self.not_judged == runs && is_assertion(self.name) {
+            self.evidence = format!("in all {} runs, {lack}", format_count(runs));
+            (self.standing, self.not_judged) = (VerdictStatus::Failed, 0);
+        }
+    }
+
     /// Whether this is an assertion that fails because no run has reached it. No single seed fails then.
     pub(crate) fn is_unreached(&self) -> bool {
         self.standing == VerdictStatus::Failed && self.failed == 0

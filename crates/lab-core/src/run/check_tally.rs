@@ -1,11 +1,10 @@
 //! Counts how often each check failed, over runs that arrive one at a time.
 
 use super::SeedResult;
-use super::assertions::fail_unreached;
-use crate::expect::checks::is_assertion;
-use crate::expect::{RunResults, VerdictStatus};
+use crate::expect::checks::{finding_in, is_assertion};
+use crate::expect::{Claim, Expectation, ExpectationVerdict, RunResults, VerdictStatus};
 use quorate_check::Verdict;
-use quorate_harness::judge::{Finding, IntoFinding, Status, status_of};
+use quorate_harness::judge::{Finding, Status};
 
 /// The result of one check over many runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -31,11 +30,18 @@ pub struct CheckSummary {
 }
 
 impl CheckSummary {
-    /// The first violation, if the check counts as held although a run violated it, because the protocol did not promise it there.
-    pub fn unpromised_violation(&self) -> Option<Finding> {
-        let mut finding = Verdict::NotJudged(self.evidence.clone()).into_finding();
-        finding.check = self.name;
-        (finding.status == Status::Unpromised).then_some(finding)
+    /// Counts the runs in which the check did not hold, and quotes the first.
+    pub(crate) fn describe_with_example(&self, runs: u64) -> String {
+        self.standing.with_example(if self.failed > 0 { self.failed } else { self.undecided }, runs, &self.evidence)
+    }
+
+    /// Presents a check that did not hold as an expectation. Unlike a real one, it ignores the runs that did not judge the check.
+    pub(crate) fn to_expectation(&self, first_seed: u64, runs: u64) -> (Expectation, ExpectationVerdict) {
+        let CheckSummary { name, standing, failed, undecided, .. } = *self;
+        let observed = self.describe_reach(runs).unwrap_or_else(|| self.describe_with_example(runs));
+        let first_failed = self.first_failed_seed.map(|seed| (seed - first_seed) as usize);
+        let verdict = ExpectationVerdict { standing, observed, failed, undecided, first_failed, ..ExpectationVerdict::default() };
+        (Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) }, verdict)
     }
 
     /// Qualifies a statement that the check never failed; empty if that needs no qualification.
@@ -58,7 +64,8 @@ struct CheckTally {
     failed: Occurrences,
     undecided: Occurrences,
     not_judged: Occurrences,
-    first_unpromised_violation: Option<(u64, String)>,
+    /// The finding that `not_judged` quotes: the first unpromised violation, or else the first of all.
+    quoted: Finding,
 }
 
 /// The runs with one kind of verdict.
@@ -86,9 +93,11 @@ impl CheckTallies {
                 }
                 Some(Verdict::Violation(evidence)) => (&mut tally.failed, evidence),
                 Some(Verdict::Unknown(reason)) => (&mut tally.undecided, reason),
-                Some(verdict @ Verdict::NotJudged(reason)) => {
-                    if status_of(verdict) == Status::Unpromised {
-                        tally.first_unpromised_violation.get_or_insert_with(|| (run.seed, reason.clone()));
+                Some(Verdict::NotJudged(reason)) => {
+                    let finding = finding_in(run, name).expect("the run has this check");
+                    if tally.not_judged.count == 0 || finding.status == Status::Unpromised && !tally.is_unpromised() {
+                        tally.quoted = finding.into_owned();
+                        tally.not_judged.first = None;
                     }
                     (&mut tally.not_judged, reason)
                 }
@@ -105,24 +114,32 @@ impl CheckTallies {
     /// Like [`CheckTallies::summaries`], for runs that are all there will be: some run must have reached each assertion.
     pub(super) fn final_summaries(&self) -> Vec<CheckSummary> {
         let mut summaries = self.summaries();
-        fail_unreached(&mut summaries, self.runs);
+        for (summary, (_, tally)) in summaries.iter_mut().zip(&self.checks) {
+            summary.fail_if_unreached(self.runs, &tally.quoted.reason);
+        }
         summaries
+    }
+
+    /// Whether some run violated the check where the protocol did not promise it.
+    pub(super) fn is_unpromised(&self, check: &str) -> bool {
+        self.checks.iter().any(|(name, tally)| *name == check && tally.is_unpromised())
     }
 }
 
 impl CheckTally {
+    fn is_unpromised(&self) -> bool {
+        self.quoted.status == Status::Unpromised
+    }
+
     fn summary(&self, name: &'static str, runs: u64) -> CheckSummary {
-        let CheckTally { held, failed, undecided, not_judged, first_unpromised_violation } = self;
+        let CheckTally { held, failed, undecided, not_judged, .. } = self;
         // A program without a catalogue does not report the assertions that it has not reached.
         let must_be_reached = is_assertion(name) && not_judged.count > 0;
         let judged_runs = if must_be_reached { held + failed.count } else { runs - not_judged.count };
         let (standing, evidence_run) = match (&failed.first, &undecided.first) {
             (Some(first), _) => (VerdictStatus::Failed, Some(first)),
             (None, Some(first)) => (VerdictStatus::Undecided, Some(first)),
-            (None, None) => (
-                VerdictStatus::Held,
-                first_unpromised_violation.as_ref().or(not_judged.first.as_ref().filter(|_| judged_runs == 0)),
-            ),
+            (None, None) => (VerdictStatus::Held, not_judged.first.as_ref().filter(|_| judged_runs == 0 || self.is_unpromised())),
         };
         CheckSummary {
             name,
@@ -185,6 +202,21 @@ mod tests {
         let summaries = summarise_checks(&runs);
         let summaries: Vec<_> = summaries.iter().map(|check| (check.name, check.failed, check.first_failed_seed)).collect();
         assert_eq!(summaries, [("usual", 0, None), ("rare", 1, Some(4))]);
+    }
+
+    #[test]
+    fn a_finding_goes_before_the_words_of_its_verdict_until_a_caller_edits_them() {
+        let finding = Finding::not_judged(format!("{}a quote", quorate_harness::internal::WORDING.unpromised));
+        let mut result = run(1, &[("", Verdict::NotJudged(finding.reason.clone()))]);
+        result.additions_mut().findings.push(finding);
+        result.take_latencies();
+        assert_eq!(result.latencies, Latencies::default());
+        let mut tallies = CheckTallies::default();
+        tallies.add_run(&result);
+        assert!(!tallies.is_unpromised(""));
+        result.checks[0].1 = quorate_harness::judge::not_promised(&Verdict::Violation("lost".into()), "wiped");
+        tallies.add_run(&result);
+        assert!(tallies.is_unpromised(""));
     }
 
     #[test]

@@ -6,6 +6,7 @@ use crate::expect::checks::ANSWERED;
 use crate::expect::{Claim, Expectation};
 use crate::plan::Plan;
 use quorate_check::checks::find_check;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
 use quorate_harness::registry::{Job, Report, ReportDetail};
@@ -33,6 +34,7 @@ pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
     let is_pending = |finding: &&Finding| finding.status == Status::TooShort && finding.has_time_left;
     let pending: Vec<Finding> = report.outcome.findings().iter().filter(is_pending).cloned().collect();
     for mut finding in pending {
+        finding.additions_mut().needs_quiet_clients = reruns::has_busy_clients(plan);
         finding.reason.extend(reruns::settings_that_stop_clients(plan).map(|setting| format!(", with {setting}")));
         if !plan.expectations.is_empty() && !has_expectation_on(plan, finding.check) {
             let reason = format!("{}; {}", finding.evidence, finding.reason);
@@ -47,7 +49,7 @@ fn decide(plan: &Plan, job: &Job<'_>, finding: Finding, outcome: &Outcome) -> Fi
     match finding.status {
         Status::Unpromised => {
             let reason = format!("the scenario expects this check, although it is not promised because {}", finding.reason);
-            finding.because(Status::Violated, reason)
+            fail_despite(finding, reason)
         }
         Status::HeldUnpromised => finding.because(Status::Held, ""),
         Status::NotJudged => {
@@ -61,11 +63,17 @@ fn decide(plan: &Plan, job: &Job<'_>, finding: Finding, outcome: &Outcome) -> Fi
     }
 }
 
+/// Fails an expected check, although its violation has an excuse.
+fn fail_despite(mut finding: Finding, excuse: String) -> Finding {
+    finding.additions_mut().is_excused = true;
+    finding.because(Status::Violated, excuse)
+}
+
 /// An expectation on liveness fails even under a lasting fault, and then names it.
 fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
     let is_unexplained = finding.status == Status::Violated && finding.is_liveness && finding.reason.is_empty();
     match is_unexplained.then(|| outcome.faults().obstacle()).flatten() {
-        Some(obstacle) => finding.because(Status::Violated, obstacle.to_string()),
+        Some(obstacle) => fail_despite(finding, obstacle.to_string()),
         None => finding,
     }
 }
@@ -84,7 +92,7 @@ pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'s
         judge(&plan, job, report);
         reruns::withdraw_premature_violations(&plan, job, report);
         finding = report.finding(name);
-        (report.checks, *report.outcome.findings_mut()) = (checks, findings);
+        (report.checks, report.outcome.additions_mut().findings) = (checks, findings);
     }
     match finding?.status {
         Status::Held => Some(1.0),

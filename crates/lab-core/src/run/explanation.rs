@@ -1,23 +1,18 @@
 //! Puts the failures of a run into sentences, for stories and the titles of diagrams.
 
 use super::RunReport;
-use crate::expect::{Claim, Comparison, Expectation, RunResults, Subject};
+use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResults, Subject};
 use crate::metrics::{self, Unit};
 
 impl RunReport<'_> {
     /// Like [`RunReport::failures`], but a missed bound has a sentence where that has only the measured value.
     pub fn explained_failures(&self) -> Vec<(String, String)> {
-        let explain = |(name, evidence): (String, String)| {
-            let mut expectations = self.plan.expectations.iter().zip(&self.expectations);
-            let failed = expectations.find(|(expectation, result)| expectation.name == name && result.observed == evidence);
-            let sentence = failed.and_then(|(expectation, _)| self.explain_bound(expectation, &evidence));
-            (name, sentence.unwrap_or(evidence))
-        };
-        self.failures().into_iter().map(explain).collect()
+        self.describe_failures(|expectation, result| self.explain_bound(expectation, result))
     }
 
     /// Returns `None` if the expectation is not a bound.
-    fn explain_bound(&self, expectation: &Expectation, observed: &str) -> Option<String> {
+    fn explain_bound(&self, expectation: &Expectation, result: &ExpectationVerdict) -> Option<String> {
+        let observed = result.observed.as_str();
         let Claim::Compare(Comparison { subject, .. }) = &expectation.claim else { return None };
         let measured = expectation.claim.metric().and_then(|metric| Some((metric, self.metric(&metric.name)?)));
         let finding = match (measured, subject) {
@@ -34,7 +29,7 @@ impl RunReport<'_> {
                     return Some(format!("{name} is {observed}, expected {text}; {name} measures {meaning}"));
                 }
             }
-            (None, Subject::Operations(quantile)) if observed.starts_with(|first: char| first.is_ascii_digit()) => {
+            (None, Subject::Operations(quantile)) if result.value.is_some_and(f64::is_finite) => {
                 format!("the {quantile} of the operations' latencies is {observed}")
             }
             (None, _) => observed.to_string(),

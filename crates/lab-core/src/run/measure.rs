@@ -9,6 +9,7 @@ use crate::plan::Plan;
 use crate::statistics::{Quantile, Summary, Support};
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
@@ -104,7 +105,7 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Op
         "bytes.per_op" => per_operation(messages.bytes, outcome),
         "links.wait_mean" => Some(outcome.link_waits.mean_s().unwrap_or(0.0)),
         "links.wait_max" => Some(seconds(outcome.link_waits.longest)),
-        "links.utilisation" => window.utilisation(outcome.ledger.link_load()),
+        "links.utilisation" => window.utilisation(&outcome.additions().link_load),
         "hosts.utilisation" => window.utilisation(window.host_load()),
         "hosts.wait_mean" => Some(outcome.host_waits.mean_s().unwrap_or(0.0)),
         "hosts.wait_max" => Some(seconds(outcome.host_waits.longest)),

@@ -49,7 +49,7 @@ pub(crate) use stored_runs::{Judgement, StoredRuns};
 pub use unanswered::Unanswered;
 pub(crate) use window::{WindowedRun, busiest_queue};
 
-use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
+use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::launch::run_protocol;
 use crate::monitoring::{SampledRun, alert_metric_values};
 use crate::plan::Plan;
@@ -58,6 +58,7 @@ use quorate_check::Verdict;
 use quorate_check::history::History;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
+use quorate_engine::internal::{HasAdditions, OutcomeAdditions};
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
@@ -67,6 +68,7 @@ use quorate_harness::judge::{Finding, Status, finding_of};
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, Job, JobError, Report};
 use std::borrow::Cow;
+use std::mem::take;
 use std::sync::Arc;
 
 #[doc(hidden)]
@@ -250,9 +252,11 @@ fn meter_final_window(plan: &Plan, job: &Job<'_>, report: &mut Report) -> Result
     if are_loads_wrong || has_window_metrics && run.periods != MeteredPeriod::union(&settings.metered_periods) {
         let setup = job.setup.clone().with_settings(settings.clone().with_metered_periods(run.window.periods));
         let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
-        let repeated = run_protocol(plan, || (plan.protocol.run)(&job))?;
+        let mut repeated = run_protocol(plan, || (plan.protocol.run)(&job))?;
         if are_loads_wrong {
-            report.outcome.ledger = repeated.outcome.ledger;
+            // Only the protocol has judged the repeated run.
+            let findings = take(&mut report.outcome.additions_mut().findings);
+            *report.outcome.additions_mut() = OutcomeAdditions { findings, ..take(repeated.outcome.additions_mut()) };
         }
         if has_window_metrics {
             report.metrics = repeated.metrics;
@@ -360,14 +364,20 @@ impl RunReport<'_> {
 
     /// The checks and expectations that failed, as (name, evidence).
     pub fn failures(&self) -> Vec<(String, String)> {
+        self.describe_failures(|_, _| None)
+    }
+
+    /// `explain` may replace the observation of a failed expectation.
+    fn describe_failures(&self, explain: impl Fn(&Expectation, &ExpectationVerdict) -> Option<String>) -> Vec<(String, String)> {
         let checks = self.checks.iter().filter_map(|check| match &check.verdict {
             Verdict::Violation(evidence) => Some((check.name.to_string(), evidence.clone())),
             _ => None,
         });
         let expectations = self.plan.expectations.iter().zip(&self.expectations);
-        let failed_expectations = expectations
-            .filter(|(_, result)| result.standing == VerdictStatus::Failed)
-            .map(|(expectation, result)| (expectation.name.to_string(), result.observed.clone()));
+        let failed_expectations =
+            expectations.filter(|(_, result)| result.standing == VerdictStatus::Failed).map(|(expectation, result)| {
+                (expectation.name.to_string(), explain(expectation, result).unwrap_or_else(|| result.observed.clone()))
+            });
         checks.chain(failed_expectations).collect()
     }
 
@@ -375,7 +385,7 @@ impl RunReport<'_> {
     pub fn brief(&self) -> SeedResult {
         let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
         let single_run_claims = claims.filter(|claim| claim.needs_several_runs().is_none());
-        SeedResult {
+        let mut result = SeedResult {
             seed: self.seed,
             digest: self.outcome.digest,
             verdict: self.combined_verdict(single_run_claims.map(|claim| claim.judge_run(self))),
@@ -383,7 +393,9 @@ impl RunReport<'_> {
             metrics: self.metrics.clone(),
             slices: self.slices.clone(),
             latencies: self.latencies().into_owned(),
-        }
+        };
+        result.additions_mut().findings = self.findings().filter(|finding| finding.status != Status::Held).collect();
+        result
     }
 }
 
@@ -394,6 +406,10 @@ impl RunResults for RunReport<'_> {
 
     fn check(&self, name: &str) -> Option<&Verdict> {
         self.checks.iter().find(|check| check.name == name).map(|check| &check.verdict)
+    }
+
+    fn known_findings(&self) -> &[Finding] {
+        self.outcome.findings()
     }
 
     fn latencies(&self) -> Cow<'_, Latencies> {
@@ -413,6 +429,10 @@ impl RunResults for SeedResult {
 
     fn check(&self, name: &str) -> Option<&Verdict> {
         self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+    }
+
+    fn known_findings(&self) -> &[Finding] {
+        &self.additions().findings
     }
 
     fn latencies(&self) -> Cow<'_, Latencies> {

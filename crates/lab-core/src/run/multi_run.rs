@@ -4,7 +4,7 @@ use super::{CheckSummary, Overloaded, RunAccumulator, SeedResult, Unanswered, co
 use crate::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
 use crate::metrics::{self, Unit, is_censored};
 use crate::plan::Plan;
-use crate::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary, Support};
+use crate::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use std::borrow::Cow;
@@ -59,14 +59,6 @@ impl MultiRunReport<'_> {
     /// The overloaded runs, if there are any.
     pub fn overloaded(&self) -> Option<Overloaded> {
         self.summary_of(Overloaded::METRIC).and_then(|summary| Overloaded::from_mean(summary.mean, summary.count))
-    }
-
-    /// Like [`MultiRunReport::operations`], for the operations that were requested in the measurement window.
-    pub fn window_latencies(&self) -> Option<OperationLatencies> {
-        if self.plan.window_margins().is_none() {
-            return self.operations.clone();
-        }
-        OperationLatencies::from_summaries(self.slices.get(self.plan.slices.len()..)?)
     }
 }
 
@@ -148,30 +140,14 @@ pub(super) fn summarise_values(values: impl Iterator<Item = Option<f64>> + Clone
     Summary::in_passes(values.flatten(), present, censored, metrics::support(name, unit))
 }
 
-const POOLED_QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
-
 impl OperationLatencies {
-    /// One summary for each quantile, with the quantile as its mean. [`MultiRunReport`] is released and cannot gain a field, so
-    /// it carries the latencies of the window in this form.
-    pub(super) fn to_summaries(&self) -> Vec<Option<Summary>> {
-        let summary = |&(_, value, ci95): &(Quantile, f64, Interval)| {
-            Some(Summary { count: self.answered, max: self.longest, ci95, ..Summary::of(&[value], Support::NonNegative)? })
-        };
-        self.quantiles.iter().map(summary).collect()
-    }
-
-    fn from_summaries(summaries: &[Option<Summary>]) -> Option<OperationLatencies> {
-        let first = summaries.first()?.as_ref()?;
-        let quantiles = POOLED_QUANTILES.into_iter().zip(summaries.iter().flatten());
-        let quantiles = quantiles.map(|(quantile, summary)| (quantile, summary.mean, summary.ci95)).collect();
-        Some(OperationLatencies { answered: first.count, quantiles, longest: first.max })
-    }
+    pub(crate) const QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
 
     pub(super) fn of<'r>(runs: impl Iterator<Item = Cow<'r, Latencies>> + Clone) -> Option<OperationLatencies> {
         let merged = MergedLatencies::of(runs.clone());
         let estimate =
             |quantile: Quantile| Some((quantile, merged.all.quantile(quantile)?, merged.interval(runs.clone(), quantile, 0.95)));
-        let quantiles = POOLED_QUANTILES.into_iter().map(estimate).collect::<Option<Vec<_>>>()?;
+        let quantiles = Self::QUANTILES.into_iter().map(estimate).collect::<Option<Vec<_>>>()?;
         Some(OperationLatencies { answered: merged.all.count(), quantiles, longest: merged.all.longest()? })
     }
 }

@@ -6,6 +6,7 @@
 use super::window::{WindowedRun, busiest_queue};
 use crate::expect::RunResults;
 use crate::numbers::{count_with_noun, format_count};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, Time};
@@ -48,11 +49,11 @@ pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
     if period.requests().count() < REQUESTS_MIN {
         return None;
     }
-    let (operations, ledger) = (&run.outcome.operations, &run.outcome.ledger);
+    let (operations, additions) = (&run.outcome.operations, run.outcome.additions());
     let responses = operations.iter().filter_map(|operation| operation.invoked().zip(operation.completed()));
-    let late_responses = ledger.late_responses().iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
+    let late_responses = additions.late_responses.iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
     let response_times = responses.chain(late_responses).map(|(requested, answered)| (answered, answered.since(requested)));
-    let ([links, signatures, hosts], services) = (run.loads(), ledger.protocol_load());
+    let ([links, signatures, hosts], services) = (run.loads(), &additions.protocol_load);
     // The shorter stretches find an overload that begins late.
     let growth_sign = [1, 2, 4].into_iter().find_map(|divisor| {
         let stretch = period.last_part(divisor);
@@ -101,7 +102,7 @@ impl<'w> Stretch<'w> {
 
     /// The busiest queue of a host, a link or the protocol, with its utilisation.
     fn bottleneck(self) -> Option<(&'w QueueLoad, f64)> {
-        let services = self.run.outcome.ledger.protocol_load();
+        let services = &self.run.outcome.additions().protocol_load;
         let service = busiest_queue(services).zip(self.run.utilisation(services));
         self.run.bottleneck().into_iter().chain(service).max_by_key(|(queue, _)| queue.busy)
     }
@@ -154,7 +155,7 @@ impl<'w> Stretch<'w> {
         let operations = &self.run.outcome.operations;
         let served = operations.iter().filter(|operation| operation.status == OperationStatus::Ok);
         let responses = served.filter_map(|operation| operation.invoked().zip(operation.completed()));
-        let late_responses = self.run.outcome.ledger.late_responses().iter();
+        let late_responses = self.run.outcome.additions().late_responses.iter();
         let late_responses = late_responses.filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
         let responses = responses.chain(late_responses).filter(|(requested, _)| (self.from..=self.until).contains(requested));
         let timely_count = responses.clone().filter(|(_, answered)| *answered <= self.until).count();
@@ -230,9 +231,9 @@ pub struct Overloaded {
     runs: u64,
 }
 
-const PHRASE_START: &str = "overloaded in ";
-
 impl Overloaded {
+    pub(crate) const PHRASE_START: &str = "overloaded in ";
+
     /// The metric that is 1 in an overloaded run.
     pub const METRIC: &'static str = "ops.overloaded";
 
@@ -251,11 +252,6 @@ impl Overloaded {
         2 * self.count >= self.runs
     }
 
-    /// Whether [`fmt::Display`] wrote this text. The cells of a table keep only such notes.
-    pub(crate) fn is_note(note: &str) -> bool {
-        note.starts_with(PHRASE_START)
-    }
-
     /// `7 of 10 runs`.
     pub(crate) fn counts(self) -> String {
         format!("{} of {}", format_count(self.count), count_with_noun(self.runs, "run"))
@@ -265,6 +261,6 @@ impl Overloaded {
 /// `overloaded in 7 of 10 runs`.
 impl fmt::Display for Overloaded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{PHRASE_START}{}", self.counts())
+        write!(f, "{}{}", Self::PHRASE_START, self.counts())
     }
 }

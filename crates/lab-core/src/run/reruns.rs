@@ -8,16 +8,17 @@
 
 use super::repairs::Repairs;
 use super::{answered, answered_operations, has_expectation_on, run_with_checks};
-use crate::expect::checks::{ANSWERED, CLIENTS_KEY};
+use crate::expect::checks::ANSWERED;
 use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_engine::fault::ScheduledFault;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::workload::{LoadModel, RequestTrace};
 use quorate_harness::judge::{
-    Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, status_of, verdict_of,
+    Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of, verdict_of,
 };
 use quorate_harness::options::{OptionValue, Value, Values};
 use quorate_harness::registry::{CheckInfo, Job, Report, ReportDetail};
@@ -82,10 +83,9 @@ fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
             || check == ANSWERED.name && answered::has_timeout_expired(job, outcome)
     };
     // The checks of programs judge only reads that came late enough.
-    let open = report.checks.iter().filter(|check| matches!(status_of(&check.verdict), Status::Violated | Status::Undecided));
-    open.filter(|check| !plan.entry().capabilities.is_opaque && !is_final(check.name))
-        .filter_map(|check| report.finding(check.name))
-        .collect()
+    let findings = report.checks.iter().map(|check| finding_of(check, outcome));
+    let open = findings.filter(|finding| matches!(finding.status, Status::Violated | Status::Undecided));
+    open.filter(|finding| !plan.entry().capabilities.is_opaque && !is_final(finding.check)).collect()
 }
 
 /// Returns the suspects that longer runs do not confirm, each with the way to decide it.
@@ -106,15 +106,17 @@ fn try_longer_runs(
     while suspects.iter().any(Finding::is_refuted) {
         let Some(longer) = run_longer(plan, job, quiet, repairs) else { break };
         let settings = settings_for_longer_run(plan, outcome, quiet);
+        let with_settings = |finding: &Finding, remedy: String| {
+            let mut finding = finding.clone();
+            finding.additions_mut().needs_quiet_clients = has_busy_clients(plan);
+            (finding, remedy)
+        };
         let later = |finding: &Finding| longer.finding(finding.check);
         let is_cured = |finding: &mut Finding| {
             later(finding).is_some_and(|later| matches!(later.status, Status::Held | Status::NothingSeen))
         };
-        unconfirmed.extend(
-            suspects
-                .extract_if(.., is_cured)
-                .map(|finding| (finding.clone(), format!("{} holds with {settings}", finding.check))),
-        );
+        let cured = suspects.extract_if(.., is_cured);
+        unconfirmed.extend(cured.map(|finding| with_settings(&finding, format!("{} holds with {settings}", finding.check))));
 
         let current =
             (Progress::of(&longer.outcome), suspects.iter().filter_map(later).map(|later| verdict_of(&later)).collect());
@@ -129,18 +131,17 @@ fn try_longer_runs(
         let next_work = work(&longer.outcome).saturating_sub(work(outcome)).saturating_mul(GROWTH);
         let is_affordable = next_work <= work_budget && quiet < duration.max(timer).saturating_mul(QUIET_DURATIONS_MAX);
         if has_waited && quiet > duration && !is_affordable {
-            // A scenario may turn a timer off by making it long, and still expect the check.
-            let remedy = |finding: &Finding| match (quiet < timer && !has_expectation_on(plan, finding.check), has_backlog) {
-                (true, _) => {
-                    Some(format!("the protocol has a timer of {}; raise the duration well beyond it", format_duration(timer)))
+            for finding in suspects.into_iter().filter(Finding::is_refuted) {
+                // A scenario may turn a timer off by making it long, and still expect the check.
+                if quiet < timer && !has_expectation_on(plan, finding.check) {
+                    let timer = format_duration(timer);
+                    unconfirmed
+                        .push((finding, format!("the protocol has a timer of {timer}; raise the duration well beyond it")));
+                } else if has_backlog {
+                    let remedy = format!("a backlog remains even with {settings}; lower the load, or raise the duration further");
+                    unconfirmed.push(with_settings(&finding, remedy));
                 }
-                (_, true) => {
-                    Some(format!("a backlog remains even with {settings}; lower the load, or raise the duration further"))
-                }
-                _ => None,
-            };
-            let refuted = suspects.into_iter().filter(Finding::is_refuted);
-            unconfirmed.extend(refuted.filter_map(|finding| remedy(&finding).map(|remedy| (finding, remedy))));
+            }
             break;
         }
         (previous, quiet) = (current, quiet.saturating_mul(GROWTH));
@@ -182,6 +183,11 @@ pub(super) fn settings_for_longer_run(plan: &Plan, outcome: &Outcome, quiet: Nan
     settings.join(", ")
 }
 
+/// Whether some clients send until the run ends, however long it is.
+pub(super) fn has_busy_clients(plan: &Plan) -> bool {
+    settings_that_stop_clients(plan).next().is_some()
+}
+
 /// The settings that keep clients from sending for longer if the run is.
 pub(super) fn settings_that_stop_clients(plan: &Plan) -> impl Iterator<Item = String> {
     let populations = plan.populations.iter().map(|entry| &entry.population).enumerate();
@@ -192,7 +198,7 @@ pub(super) fn settings_that_stop_clients(plan: &Plan) -> impl Iterator<Item = St
                 && !matches!(population.load_model, LoadModel::Listed { .. })
                 && !plan.request_trace(population).is_some_and(ends_by_itself)
         })
-        .map(|(index, _)| format!("{CLIENTS_KEY}[{index}].until={}", format_duration(plan.duration)))
+        .map(|(index, _)| format!("workload.clients[{index}].until={}", format_duration(plan.duration)))
 }
 
 /// Counts that grow while a protocol works off a backlog, and that stand still in a livelock or after a lasting divergence.

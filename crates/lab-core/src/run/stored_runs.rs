@@ -29,6 +29,8 @@ pub(crate) struct Judgement {
     pub(crate) expectations: Vec<ExpectationVerdict>,
     /// The checks that must hold in every run.
     pub(crate) checks: Vec<CheckSummary>,
+    /// Those of `checks` that count as held although a run violated them.
+    pub(crate) anomalies: Vec<&'static str>,
     pub(crate) window_latencies: Option<OperationLatencies>,
 }
 
@@ -65,7 +67,7 @@ impl<'e> StoredRuns<'e> {
         for (name, column) in &mut self.metrics {
             column.push(run.metric(name), &mut self.store)?;
         }
-        self.latencies.iter_mut().try_for_each(|column| column.push(run.latencies.clone(), &mut self.store))
+        self.latencies.iter_mut().try_for_each(|column| column.push(run.clone_latencies(), &mut self.store))
     }
 
     pub(crate) fn judge(&self, first_seed: u64) -> io::Result<Judgement> {
@@ -81,6 +83,8 @@ impl<'e> StoredRuns<'e> {
         let mut checks = if self.is_sample { self.checks.summaries() } else { self.checks.final_summaries() };
         let (verdict, first_failed_seed) = overall_verdict(expectations, |index| first_seed + index as u64, &verdicts, &checks);
         checks.retain(|check| !has_only_rate_expectations(expectations, check.name));
-        Ok(Judgement { verdict, first_failed_seed, expectations: verdicts, checks, window_latencies })
+        let held = checks.iter().filter(|check| check.standing == VerdictStatus::Held);
+        let anomalies = held.map(|check| check.name).filter(|check| self.checks.is_unpromised(check)).collect();
+        Ok(Judgement { verdict, first_failed_seed, expectations: verdicts, checks, anomalies, window_latencies })
     }
 }

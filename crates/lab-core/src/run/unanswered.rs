@@ -11,8 +11,6 @@ use std::fmt;
 /// A smaller share is not reported. The end of a run usually cuts off a few operations.
 const LARGE_SHARE: f64 = 0.05;
 
-const PHRASE_END: &str = "), which got no answer";
-
 /// A large share of operations, 5 % or more, whose clients never learned the result.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Unanswered {
@@ -22,6 +20,8 @@ pub struct Unanswered {
 }
 
 impl Unanswered {
+    pub(crate) const PHRASE_END: &str = "), which got no answer";
+
     /// The metrics from which the share is computed.
     pub const METRICS: [&'static str; 3] = ["ops.unknown", "ops.ok", "ops.refused"];
 
@@ -76,11 +76,6 @@ impl Unanswered {
         format!("{} %", format_number((u128::from(self.count) * 1_000 / u128::from(self.requested)) as f64 / 10.0))
     }
 
-    /// Finds the percentage in a text that [`fmt::Display`] wrote. The cells of a table keep only such notes.
-    pub(crate) fn percentage_in(note: &str) -> Option<&str> {
-        Some(note.strip_suffix(PHRASE_END)?.rsplit_once('(')?.1)
-    }
-
     /// Adds the share to the verdict on an expectation, if the expectation bounds a latency.
     pub(crate) fn add_remark(self, protocol: Option<&Protocol>, claim: &Claim, verdict: &mut ExpectationVerdict) {
         if latency_scope(protocol, claim) == Some(self.scope) {
@@ -106,6 +101,6 @@ impl fmt::Display for Unanswered {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (count, requested) = (format_count(self.count), count_with_noun(self.requested, "operation"));
         let scope = if self.scope == LatencyScope::Window { " of the window" } else { "" };
-        write!(f, "excludes {count} of {requested}{scope} ({}{PHRASE_END}", self.percentage())
+        write!(f, "excludes {count} of {requested}{scope} ({}{}", self.percentage(), Self::PHRASE_END)
     }
 }

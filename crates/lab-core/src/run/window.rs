@@ -4,6 +4,7 @@ use super::answered::population_index;
 use super::goodput::goodput;
 use super::overload::{OverloadSign, find_overload};
 use crate::plan::{Plan, Window};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, MeteredPeriod, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
@@ -74,8 +75,8 @@ impl<'r> WindowedRun<'r> {
     }
 
     pub(super) fn loads(&self) -> [&'r MeteredLoad; 3] {
-        let ledger = &self.outcome.ledger;
-        [ledger.link_load(), ledger.signature_load(), ledger.host_load()]
+        let additions = self.outcome.additions();
+        [&additions.link_load, &additions.signature_load, &additions.host_load]
     }
 
     /// The load on the hosts' inboxes, or that of their signatures if it is higher.

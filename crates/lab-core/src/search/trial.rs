@@ -5,7 +5,7 @@ use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSo
 use crate::measure::Measure;
 use crate::plan::Plan;
 use crate::run::{Judgement, SeedResult, StoredRuns, Unanswered};
-use crate::statistics::{Latencies, LatencyScope};
+use crate::statistics::LatencyScope;
 use crate::text::Override;
 use std::io;
 
@@ -66,7 +66,7 @@ impl Trial {
         run.metrics.shrink_to_fit();
         let pools_latencies = plan.expectations.iter().any(|expectation| expectation.claim.pools_latencies());
         if !pools_latencies && self.measure.as_ref().and_then(Measure::latency_scope).is_none() {
-            run.latencies = Latencies::default();
+            run.take_latencies();
         }
         self.runs.push(run);
     }
@@ -88,20 +88,8 @@ impl Trial {
                 .for_each(|(expectation, verdict)| unanswered.add_remark(None, &expectation.claim, verdict));
         }
         for check in judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held) {
-            let claim = Claim::Check(check.name);
-            if plan.expectations.iter().all(|expectation| expectation.claim != claim) {
-                let expectation = Expectation { name: check.name.to_string(), text: check.name.to_string(), claim };
-                // Unlike an expectation, the summary of a check ignores the runs in which the check does not apply.
-                let count = if check.failed > 0 { check.failed } else { check.undecided };
-                let verdict = ExpectationVerdict {
-                    standing: check.standing,
-                    observed: format!("{} in {count} of {seeds} runs; in the first: {}", check.standing.name(), check.evidence),
-                    failed: check.failed,
-                    undecided: check.undecided,
-                    first_failed: check.first_failed_seed.map(|seed| (seed - first_seed) as usize),
-                    ..ExpectationVerdict::default()
-                };
-                report.findings.push((expectation, verdict));
+            if plan.expectations.iter().all(|expectation| expectation.claim != Claim::Check(check.name)) {
+                report.findings.push(check.to_expectation(first_seed, seeds));
             }
         }
         TrialReport { verdict: judgement.verdict, ..report }

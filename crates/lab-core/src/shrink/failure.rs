@@ -8,6 +8,7 @@ use crate::expect::{Claim, Expectation, VerdictStatus};
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
 use quorate_check::Verdict;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
@@ -196,11 +197,10 @@ fn check_of<'a>(plan: &'a Plan, property: &'a str) -> &'a str {
     expectation.and_then(|expectation| expectation.claim.check()).unwrap_or(property)
 }
 
-/// A violation has a reason only if the check is not promised, or if a lasting fault prevents progress.
 fn is_excused(report: &RunReport<'_>, property: &str) -> bool {
     let check = check_of(report.plan, property);
     let mut findings = report.outcome.findings().iter();
-    findings.any(|finding| finding.check == check && finding.status == Status::Violated && !finding.reason.is_empty())
+    findings.any(|finding| finding.check == check && finding.status == Status::Violated && finding.additions().is_excused)
 }
 
 fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {

@@ -1,8 +1,5 @@
 //! Names the method behind the 95 % interval of a mean, so that every output marks the same intervals in the same words.
 
-use super::moments::is_binary;
-use super::{Interval, Summary, hoeffding_interval, share_interval};
-
 /// How [`super::Moments::interval`] computed a 95 % interval.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum MeanMethod {
@@ -17,26 +14,6 @@ pub(crate) enum MeanMethod {
 }
 
 impl MeanMethod {
-    /// Recognises the method by its result, because the released summaries have no field for it. `is_rough` says whether Student's
-    /// t would be rough. Returns `None` for a single value or an infinite mean.
-    pub(crate) fn of(interval: Interval, count: u64, mean: f64, [min, max]: [f64; 2], is_rough: bool) -> Option<MeanMethod> {
-        if count < 2 || !mean.is_finite() {
-            return None;
-        }
-        let hits = libm::round(mean * count as f64) as u64;
-        Some(if is_binary(min) && is_binary(max) && interval == share_interval(hits, count, 0.95) {
-            MeanMethod::Exact
-        } else if min == max {
-            MeanMethod::EqualValues
-        } else if min >= 0.0 && max <= 1.0 && interval == hoeffding_interval(mean, count, 0.95) {
-            MeanMethod::Hoeffding
-        } else if is_rough {
-            MeanMethod::RoughStudent
-        } else {
-            MeanMethod::Student
-        })
-    }
-
     /// The name in JSON.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -58,16 +35,10 @@ impl MeanMethod {
     }
 }
 
-impl Summary {
-    pub(crate) fn method(&self) -> Option<MeanMethod> {
-        MeanMethod::of(self.ci95, self.count + self.censored, self.mean, [self.min, self.max], self.runs_needed.is_some())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::statistics::Support;
+    use crate::statistics::{Moments, Summary, Support};
 
     #[test]
     fn wider_methods_are_used_only_where_the_values_need_them() {
@@ -82,6 +53,7 @@ mod tests {
         ] {
             let summary = Summary::of(values, Support::Share).unwrap();
             assert_eq!(summary.method(), Some(method), "{values:?}");
+            assert_eq!(Moments::in_passes(values.iter().copied()).1.method(Support::Share), Some(method), "{values:?}");
             assert_eq!(summary.runs_needed.is_some(), method == MeanMethod::RoughStudent, "{values:?}");
             assert!((summary.ci95.low - low).abs() < 1e-3 && (summary.ci95.high - high).abs() < 1e-3, "{summary:?}");
         }

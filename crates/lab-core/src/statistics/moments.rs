@@ -96,20 +96,30 @@ impl Moments {
     /// The confidence interval shown in reports: exact for a share that is 0 or 1 in each run, and otherwise Student's t. Shares
     /// get Hoeffding's interval only if a few runs lie so far from the others that Student's would reach beyond 0 or 1.
     pub fn interval(&self, support: Support, level: f64) -> Interval {
-        let interval = self.interval_ignoring_skew(support, level);
-        let is_share = support == Support::Share && self.min >= 0.0 && self.max <= 1.0;
-        if !is_share || self.count < 2 || (interval.low >= 0.0 && interval.high <= 1.0) {
-            interval
-        } else if self.values_needed().is_some() && self.max - self.min >= HOEFFDING_SPREAD_MIN {
-            hoeffding_interval(self.mean, self.count, level)
-        } else {
-            Interval { low: interval.low.max(0.0), high: interval.high.min(1.0) }
-        }
+        self.interval_and_method(support, level).0
     }
 
-    /// The method of [`Moments::interval`] at 95 %.
+    /// The method of [`Moments::interval`] at 95 %. `None` for a single value or an infinite mean.
     pub(crate) fn method(&self, support: Support) -> Option<MeanMethod> {
-        MeanMethod::of(self.interval(support, 0.95), self.count, self.mean, [self.min, self.max], self.rough_below().is_some())
+        (self.count > 1 && self.mean.is_finite()).then(|| self.interval_and_method(support, 0.95).1)
+    }
+
+    fn interval_and_method(&self, support: Support, level: f64) -> (Interval, MeanMethod) {
+        let interval = self.interval_ignoring_skew(support, level);
+        let is_share = support == Support::Share && self.min >= 0.0 && self.max <= 1.0;
+        let method = match self.rough_below() {
+            _ if is_share && self.is_binary => MeanMethod::Exact,
+            _ if self.all_equal() => MeanMethod::EqualValues,
+            Some(_) => MeanMethod::RoughStudent,
+            None => MeanMethod::Student,
+        };
+        if !is_share || self.count < 2 || (interval.low >= 0.0 && interval.high <= 1.0) {
+            (interval, method)
+        } else if self.values_needed().is_some() && self.max - self.min >= HOEFFDING_SPREAD_MIN {
+            (hoeffding_interval(self.mean, self.count, level), MeanMethod::Hoeffding)
+        } else {
+            (Interval { low: interval.low.max(0.0), high: interval.high.min(1.0) }, method)
+        }
     }
 
     /// The confidence interval used for verdicts. Falls back to a distribution-free interval if the sample is too skewed for

@@ -2,14 +2,12 @@
 //! expectations, the verdicts of the checks in each run and, if an expectation pools them or the scenario has a
 //! `[window]`, the latencies of each run.
 
-use super::message_kind::kind_of;
+use super::checks::{Checks, Kind};
 use crate::expect::{Expectation, Intern};
 use crate::plan::Plan;
 use crate::run::SeedResult;
 use crate::statistics::{Latencies, LatencyScope};
-use quorate_check::Verdict;
 use quorate_engine::collections::ChunkMap;
-use quorate_harness::judge::{Status, status_of};
 use quorate_harness::options::OptionValue;
 use serde_json::{Value, json};
 use std::borrow::Cow;
@@ -23,9 +21,6 @@ pub struct Evidence {
     points: Vec<PointEvidence>,
 }
 
-/// The verdict of each check in one run.
-pub(super) type Checks = Vec<(&'static str, Verdict)>;
-
 /// The evidence of consecutive rows of one point.
 #[derive(Clone, Debug)]
 pub(super) struct PointEvidence {
@@ -37,8 +32,8 @@ pub(super) struct PointEvidence {
     pub(super) node_names: Option<Vec<String>>,
     /// The distinct combinations of verdicts. Each keeps the explanations of its first run, because reports quote no later run.
     pub(super) outcomes: Vec<Checks>,
-    /// Finds an outcome by its [`essence`] while runs are added.
-    outcome_indices: ChunkMap<Vec<(&'static str, Status, String)>, usize>,
+    /// Finds an outcome by its [`Checks::essence`] while runs are added.
+    outcome_indices: ChunkMap<Vec<(&'static str, Kind, String)>, usize>,
     /// For each run, an index into `outcomes`.
     pub(super) runs: Vec<usize>,
     /// Empty unless the latencies are pooled. If no expectation does that, they cover only the measurement window.
@@ -47,7 +42,7 @@ pub(super) struct PointEvidence {
 
 impl Evidence {
     /// Adds the run of the next row.
-    pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, run: SeedResult) {
+    pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, mut run: SeedResult) {
         let expectations = &plan.expectations;
         if self.points.last().is_none_or(|last| last.point != point) {
             let (outcomes, outcome_indices, runs, latencies) = Default::default();
@@ -69,12 +64,12 @@ impl Evidence {
             });
         }
         let current = self.points.last_mut().expect("the point was just added");
-        let outcome = current.outcome_index(run.checks);
+        let outcome = current.outcome_index(Checks::new(std::mem::take(&mut run.checks), &run.additions().findings));
         current.runs.push(outcome);
         if expectations.iter().any(|expectation| expectation.claim.pools_latencies()) {
-            current.latencies.push(run.latencies);
+            current.latencies.push(run.take_latencies());
         } else if plan.window_margins().is_some() {
-            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.latencies)).into_owned());
+            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.take_latencies())).into_owned());
         }
     }
 
@@ -123,12 +118,10 @@ impl PointEvidence {
     fn outcome_index(&mut self, checks: Checks) -> usize {
         let names = self.node_names.as_deref().unwrap_or_default();
         // Most runs have the outcome of the run before, which spares them the look-up.
-        if let Some(previous) =
-            self.runs.last().filter(|index| essence(&self.outcomes[**index], names).eq(essence(&checks, names)))
-        {
+        if let Some(previous) = self.runs.last().filter(|index| self.outcomes[**index].essence(names).eq(checks.essence(names))) {
             return *previous;
         }
-        let key = essence(&checks, names).map(|(name, kind, reason)| (name, kind, reason.into_owned())).collect();
+        let key = checks.essence(names).map(|(name, kind, reason)| (name, kind, reason.to_string())).collect();
         *self.outcome_indices.entry(key).or_insert_with(|| {
             self.outcomes.push(checks);
             self.outcomes.len() - 1
@@ -136,21 +129,20 @@ impl PointEvidence {
     }
 
     fn to_json(&self) -> Value {
-        let outcome = |checks: &Checks| checks.iter().map(check_json).collect::<Value>();
         let repetitions = self.runs.chunk_by(usize::eq).map(|same| (same[0] as u64, same.len() as u64));
         json!({
             "point": self.point,
             "first_row": self.first_row,
             "expectations": self.expectations.iter().map(Expectation::to_stored).collect::<Value>(),
             "node_names": self.node_names,
-            "outcomes": self.outcomes.iter().map(outcome).collect::<Value>(),
+            "outcomes": self.outcomes.iter().map(Checks::to_json).collect::<Value>(),
             "runs": format_pairs(repetitions),
             "latencies": self.latencies.iter().map(latencies_json).collect::<Value>(),
         })
     }
 
     fn from_json(stored: &Value, rows_left: &mut usize, intern: Intern) -> Option<PointEvidence> {
-        let outcomes = parse_list(&stored["outcomes"], |checks| parse_list(checks, |check| parse_check(check, intern)))?;
+        let outcomes = parse_list(&stored["outcomes"], |checks| Checks::from_json(checks, intern))?;
         let mut runs = Vec::new();
         for (outcome, count) in parse_pairs(&stored["runs"])? {
             *rows_left = rows_left.checked_sub(count as usize).filter(|_| outcome < outcomes.len() as u64)?;
@@ -167,37 +159,6 @@ impl PointEvidence {
             latencies: parse_list(&stored["latencies"], parse_latencies)?,
         })
     }
-}
-
-/// What verdicts on expectations and groups of failures can depend on: the kind of each check's verdict, the first line of the
-/// reason why a check is undecided, and the kind of message of a violation.
-fn essence<'c>(checks: &'c Checks, node_names: &[String]) -> impl Iterator<Item = (&'static str, Status, Cow<'c, str>)> {
-    checks.iter().map(|(name, verdict)| match verdict {
-        Verdict::Unknown(reason) => (*name, status_of(verdict), reason.lines().next().unwrap_or_default().into()),
-        Verdict::Violation(message) => (*name, status_of(verdict), kind_of(message, node_names).into()),
-        _ => (*name, status_of(verdict), "".into()),
-    })
-}
-
-fn check_json((name, verdict): &(&'static str, Verdict)) -> Value {
-    match verdict {
-        Verdict::Ok => json!([name, "ok", ""]),
-        Verdict::Violation(text) => json!([name, "violation", text]),
-        Verdict::Unknown(text) => json!([name, "unknown", text]),
-        Verdict::NotJudged(text) => json!([name, "not-judged", text]),
-    }
-}
-
-fn parse_check(stored: &Value, intern: Intern) -> Option<(&'static str, Verdict)> {
-    let text = stored[2].as_str()?.to_string();
-    let verdict = match stored[1].as_str()? {
-        "ok" => Verdict::Ok,
-        "violation" => Verdict::Violation(text),
-        "unknown" => Verdict::Unknown(text),
-        "not-judged" => Verdict::NotJudged(text),
-        _ => return None,
-    };
-    Some((intern(stored[0].as_str()?), verdict))
 }
 
 /// One histogram, or a list of that of the run and that of its measurement window.

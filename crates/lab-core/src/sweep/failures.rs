@@ -1,12 +1,13 @@
 //! Groups the runs of a sweep that failed or are undecided, by their check and the kind of its message.
 
-use super::evidence::{Checks, PointEvidence};
-use super::message_kind::kind_of;
+use super::checks::{Checks, Kind, Pattern, kind_of};
+use super::evidence::PointEvidence;
 use super::{Evidence, Manifest, Rows};
 use crate::expect::{Claim, Expectation, RunResults, VerdictStatus};
 use crate::run::{has_only_rate_expectations, status_of_check};
 use quorate_check::Verdict;
 use quorate_engine::collections::{ChunkMap, CompactSort};
+use quorate_harness::judge::{Finding, Status};
 use std::cmp::Reverse;
 
 /// Bounds the memory. Further kinds of message share one group for each check.
@@ -32,7 +33,7 @@ pub struct FailureGroup {
 pub struct FailureGroups {
     groups: Vec<FailureGroup>,
     /// Finds a group by its verdict, its check and, unless it is mixed, the kind of its message.
-    indices: ChunkMap<(VerdictStatus, String, Option<String>), usize>,
+    indices: ChunkMap<(VerdictStatus, String, Option<Kind>), usize>,
     /// The runs that did not hold, and that an earlier release has stored without their checks.
     pub ungrouped_count: u64,
 }
@@ -44,7 +45,7 @@ struct Problem<'e> {
     check: &'e str,
     message: &'e str,
     /// `None` if the message may be that of an earlier run.
-    kind: Option<String>,
+    kind: Option<Kind>,
 }
 
 impl FailureGroups {
@@ -72,10 +73,9 @@ impl FailureGroups {
             for (expectation, _) in expected.into_iter().filter(|(_, verdict)| *verdict == worst) {
                 let observed = expectation.judge_one(&run).observed;
                 let message = format!("{observed}; expected {}", expectation.text.trim());
-                self.add(
-                    row,
-                    Problem { verdict: worst, check: &expectation.name, message: &message, kind: Some(kind_of(&observed, &[])) },
-                );
+                let status = if worst == VerdictStatus::Failed { Status::Violated } else { Status::Undecided };
+                let kind = Some((status, Pattern::of(&observed, &[])));
+                self.add(row, Problem { verdict: worst, check: &expectation.name, message: &message, kind });
             }
         }
     }
@@ -104,16 +104,13 @@ impl FailureGroups {
 
 /// Leaves out the checks that the scenario allows to fail at some rate.
 fn problems_of_checks<'e>(evidence: &'e PointEvidence, checks: &'e Checks) -> Vec<Problem<'e>> {
-    let binding = checks.iter().filter(|(name, _)| !has_only_rate_expectations(&evidence.expectations, name));
-    let problem = |(check, verdict): &'e (&'static str, Verdict)| {
-        let (message, kind) = match verdict {
-            Verdict::Violation(message) => (message, evidence.node_names.as_deref().map(|names| kind_of(message, names))),
-            Verdict::Unknown(message) => (message, Some(kind_of(message, evidence.node_names.as_deref().unwrap_or_default()))),
-            Verdict::Ok | Verdict::NotJudged(_) => return None,
-        };
-        Some(Problem { verdict: status_of_check(verdict), check, message, kind })
-    };
-    binding.filter_map(problem).collect()
+    let problems = checks.verdicts.iter().zip(&checks.findings).map(|((check, verdict), finding)| {
+        let has_kind = evidence.node_names.is_some() || finding.status != Status::Violated;
+        let kind = has_kind.then(|| kind_of(finding, evidence.node_names.as_deref().unwrap_or_default()));
+        Problem { verdict: status_of_check(verdict), check, message: verdict.evidence(), kind }
+    });
+    let binding = problems.filter(|problem| !has_only_rate_expectations(&evidence.expectations, problem.check));
+    binding.filter(|problem| problem.verdict != VerdictStatus::Held).collect()
 }
 
 struct StoredRun<'r> {
@@ -129,6 +126,10 @@ impl RunResults for StoredRun<'_> {
     }
 
     fn check(&self, name: &str) -> Option<&Verdict> {
-        self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+        self.checks.verdicts.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+    }
+
+    fn known_findings(&self) -> &[Finding] {
+        &self.checks.findings
     }
 }

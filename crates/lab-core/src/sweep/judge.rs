@@ -1,6 +1,5 @@
 //! Judges a point of a sweep from its stored rows and evidence, as `quorate run --seeds` judges the same runs.
 
-use super::evidence::Checks;
 use super::{Cells, Evidence, Manifest, PointSummary, Rows};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, Subject, VerdictStatus};
 use crate::run::{Caveat, CheckSummary, OperationLatencies, Overloaded, SeedResult, SpillFile, StoredRuns, Unanswered};
@@ -117,9 +116,10 @@ impl<'e> PointJudge<'e> {
             });
             if let Some((evidence, outcome, run_index)) = stored {
                 if current_outcome.replace(outcome) != Some(outcome) {
-                    self.run.checks.clone_from(&evidence.outcomes[outcome]);
+                    self.run.checks.clone_from(&evidence.outcomes[outcome].verdicts);
+                    self.run.additions_mut().findings.clone_from(&evidence.outcomes[outcome].findings);
                 }
-                self.run.latencies = evidence.latencies.get(run_index).cloned().unwrap_or_default();
+                self.run.replace_latencies(evidence.latencies.get(run_index).cloned().unwrap_or_default());
             } else {
                 self.lacks_evidence = true;
                 self.run.checks = self.infer_checks(*verdict);
@@ -131,7 +131,7 @@ impl<'e> PointJudge<'e> {
     }
 
     /// Infers the checks of a run from the verdict of its row, which combines them with the bounds that one run can decide.
-    fn infer_checks(&self, row_verdict: VerdictStatus) -> Checks {
+    fn infer_checks(&self, row_verdict: VerdictStatus) -> Vec<(&'static str, Verdict)> {
         let claims = || self.expectations.iter().map(|expectation| &expectation.claim);
         let may_explain_failure = |claim: &Claim| {
             let is_missed_bound = claim.metric().is_some() && claim.judge_run(&self.run) == VerdictStatus::Failed;
@@ -180,25 +180,13 @@ impl<'e> PointJudge<'e> {
             window_unanswered: None,
             overloaded: None,
             caveat: None,
-            anomalies: judgement.checks.iter().filter_map(CheckSummary::unpromised_violation).map(|found| found.check).collect(),
+            anomalies: judgement.anomalies,
             has_judged_check: judgement.checks.iter().any(|check| check.not_judged < self.run.seed.wrapping_sub(self.first_seed)),
         })
     }
 
     fn finding_of_check(&self, check: &CheckSummary) -> Finding {
-        let CheckSummary { name, standing, failed, undecided, ref evidence, .. } = *check;
-        let (count, runs) = (if failed > 0 { failed } else { undecided }, self.run.seed.wrapping_sub(self.first_seed));
-        let verdict = ExpectationVerdict {
-            standing,
-            observed: check
-                .describe_reach(runs)
-                .unwrap_or_else(|| format!("{} in {count} of {runs} runs; in the first: {evidence}", standing.name())),
-            failed,
-            undecided,
-            first_failed: check.first_failed_seed.map(|seed| (seed - self.first_seed) as usize),
-            ..ExpectationVerdict::default()
-        };
-        let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
+        let (expectation, verdict) = check.to_expectation(self.first_seed, self.run.seed.wrapping_sub(self.first_seed));
         Finding { expectation, is_declared: false, verdict }
     }
 }

@@ -6,6 +6,7 @@
 //! This module uses no files or threads.
 
 mod cells;
+pub(crate) mod checks;
 mod column_totals;
 mod columns;
 mod dictionary;
@@ -14,7 +15,6 @@ mod failures;
 mod grid;
 mod judge;
 mod manifest;
-mod message_kind;
 mod partitioning;
 mod print;
 mod quantities;

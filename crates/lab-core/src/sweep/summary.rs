@@ -5,7 +5,7 @@ use super::column_totals::{ColumnTotals, Ranks};
 use super::{Cells, Manifest, Rows};
 use crate::expect::VerdictStatus;
 use crate::run::{Overloaded, Unanswered};
-use crate::statistics::{Interval, LatencyScope, MeanMethod, Moments, Quantile};
+use crate::statistics::{Interval, LatencyScope, Quantile};
 use quorate_engine::collections::ChunkMap;
 
 const QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
@@ -39,17 +39,6 @@ pub struct MetricSummary {
     /// The median, the 90th and the 99th percentile by nearest rank, with their confidence intervals.
     /// [`PointSummariser::with_quantile`] replaces the median.
     pub quantiles: [(f64, Interval); 3],
-}
-
-impl MetricSummary {
-    /// The method of `interval`. A summary lacks the third moment, so the two extreme runs stand in for it.
-    pub(crate) fn method(&self) -> Option<MeanMethod> {
-        let MetricSummary { values: count, mean, min, max, .. } = *self;
-        let sum_of_squares = self.stddev.map_or(0.0, |stddev| stddev * stddev * (count as f64 - 1.0));
-        let sum_of_cubes = [min - mean, max - mean].map(|deviation| deviation * deviation * deviation).iter().sum();
-        let moments = Moments { count, mean, sum_of_squares, sum_of_cubes, min, max, is_binary: false };
-        MeanMethod::of(self.interval, count, mean, [min, max], moments.rough_below().is_some())
-    }
 }
 
 /// Summarises the rows of one point at a time. Reusing a summariser for the next point keeps its cache of ranks.

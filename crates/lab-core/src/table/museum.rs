@@ -10,7 +10,6 @@ use crate::explore::{ExploreRequest, Explored, explore};
 use crate::metrics::Unit;
 use crate::run::{RunFailure, SeedResult, Verify, run_seed};
 use crate::shrink::shrink;
-use crate::statistics::Latencies;
 use crate::text::Override;
 
 /// The columns of a museum, as `(JSON name, heading)`.
@@ -82,7 +81,7 @@ impl TablePlan {
             let verdicts = expectations.iter().map(|expectation| expectation.judge_one(&*result).standing);
             result.verdict = verdicts.max().unwrap_or(VerdictStatus::Held);
         }
-        result.latencies = Latencies::default();
+        result.take_latencies();
     }
 
     /// The first run that found each bug, given the results of [`TablePlan::jobs`]. Bugs that no run found are left out.

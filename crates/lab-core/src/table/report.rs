@@ -106,13 +106,6 @@ pub struct Provenance {
     pub digest: Digest,
 }
 
-impl Cell {
-    /// Whether at least half of the cell's runs are overloaded.
-    pub fn is_overloaded(&self) -> bool {
-        self.notes.iter().any(|note| Overloaded::is_note(note))
-    }
-}
-
 impl CellVerdict {
     pub fn name(self) -> &'static str {
         match self {

@@ -8,8 +8,8 @@ use quorate_engine::trace::Trace;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind, draw};
+use quorate_lab::internal::cases_for_page;
 use quorate_lab::plan::Plan;
-use quorate_lab::report::cases::Case;
 use quorate_lab::report::html::{self, Source, verdicts};
 use quorate_lab::report::section::Section;
 use quorate_lab::report::text::describe_setting;
@@ -56,8 +56,7 @@ pub(crate) fn page(
     threads: Option<u16>,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<String, CliError> {
-    let cases: Vec<Case> =
-        report.cases().into_iter().map(|case| Case { observed: describe_observation(report.seeds, &case), ..case }).collect();
+    let cases = cases_for_page(report);
     let failed_cases = cases.iter().filter(|case| case.standing == VerdictStatus::Failed);
     let failing_run = failed_cases.map(|case| Reproduction::of_case(report, case)).find(|runs| runs.seeds == 1);
     let failing_seed = failing_run.as_ref().map(|run| run.seed);
@@ -129,15 +128,6 @@ pub(crate) fn page(
     };
     let subtitle = format!("{} {}", plan.summary, describe_setting(&drawn_plan, Some(seed)));
     Ok(render_page(&plan.name, subtitle.trim(), &above, &(below + &source.to_html()), Some(&traced_run)))
-}
-
-/// Returns the observed value of an expectation or check. For a single seed, strips the phrases that count runs.
-fn describe_observation(seeds: u64, case: &Case) -> String {
-    match (seeds, case.observed.split_once("in the first: ")) {
-        (1, Some((_, evidence))) => evidence.to_string(),
-        (1, None) if case.observed.starts_with("0 failures") => String::new(),
-        _ => case.observed.clone(),
-    }
 }
 
 /// A run with its trace, for the diagram on the page.

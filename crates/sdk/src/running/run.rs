@@ -17,6 +17,7 @@ use crate::terminal::{
     CliError, Format, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style,
 };
 use quorate_check::history::write;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Digest;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
@@ -153,7 +154,7 @@ fn run_many(
         if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        Ok((report.brief(), history, report.outcome.ledger.observations().marks().to_vec()))
+        Ok((report.brief(), history, report.outcome.additions().observations.marks().to_vec()))
     };
     let mut results = spill::accumulator(plan);
     let mut marks = MarkTally::default();

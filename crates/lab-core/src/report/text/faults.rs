@@ -26,7 +26,7 @@ pub(super) fn sections(plan: &Plan, outcome: &Outcome) -> Vec<Section> {
     let mut rows = network_changes(plan, outcome);
     let merged_faults = merge_equal_faults(&effective, outcome.ended, plan.protocol.facts);
     if merged_faults.len() <= FAULTS_LISTED_MAX {
-        rows.extend(merged_faults.iter().map(|(description, totals)| describe_faults(description, totals)));
+        rows.extend(merged_faults.iter().map(|(description, totals, _)| describe_faults(description, totals)));
     } else {
         rows.extend(totals_by_kind(effective, outcome.ended).iter().map(|(kind, totals)| describe_faults(kind, totals)));
     }
@@ -48,11 +48,12 @@ pub(super) fn summary(plan: &Plan, outcome: &Outcome) -> Option<String> {
     let mut changes = network_changes(plan, outcome);
     let merged_faults = merge_equal_faults(&effective, outcome.ended, plan.protocol.facts);
     let fits_summary = merged_faults.len() + changes.len() <= SUMMARY_FAULTS_MAX;
-    let injected: Vec<String> = if fits_summary && merged_faults.iter().all(|(_, totals)| totals.injections == 1) {
-        changes.extend(merged_faults.iter().map(|(description, totals)| {
+    let injected: Vec<String> = if fits_summary && merged_faults.iter().all(|(_, totals, _)| totals.injections == 1) {
+        changes.extend(merged_faults.iter().map(|(_, totals, record)| {
             // Drop the trigger, whose description is too long for the summary.
-            let without_trigger = description.split(" when ").next().unwrap_or(description);
-            (totals.first.unwrap_or(Time::ZERO), without_trigger.to_string())
+            let mut record = FaultRecord::clone(record);
+            record.planned.trigger = None;
+            (totals.first.unwrap_or(Time::ZERO), fault_text::describe_injected(&record, plan.protocol.facts))
         }));
         changes.compact_sort_by_key(|(at, _)| *at);
         changes.into_iter().map(|(at, text)| format!("at {} {text}", format_time(at))).collect()
@@ -98,8 +99,12 @@ fn format_time(at: Time) -> String {
 
 /// Merges faults with the same description, such as the repeated partitions of a flapping link. Returns each description with its
 /// totals.
-fn merge_equal_faults(records: &[&FaultRecord], ended: Time, facts: &[FactKind]) -> Vec<(String, FaultTotals)> {
-    let mut groups: Vec<(String, FaultTotals)> = Vec::new();
+fn merge_equal_faults<'r>(
+    records: &[&'r FaultRecord],
+    ended: Time,
+    facts: &[FactKind],
+) -> Vec<(String, FaultTotals, &'r FaultRecord)> {
+    let mut groups: Vec<(String, FaultTotals, &'r FaultRecord)> = Vec::new();
     let mut indices = ChunkMap::new();
     for record in records {
         let description = fault_text::describe_injected(record, facts);
@@ -111,17 +116,17 @@ fn merge_equal_faults(records: &[&FaultRecord], ended: Time, facts: &[FactKind])
         };
         let index = *indices.entry((description.clone(), fault_id)).or_insert(groups.len());
         if index == groups.len() {
-            groups.push((description, FaultTotals::default()));
+            groups.push((description, FaultTotals::default(), record));
         }
         groups[index].1.add(record, ended);
     }
-    let mut merged: Vec<(String, FaultTotals)> = Vec::new();
+    let mut merged: Vec<(String, FaultTotals, &'r FaultRecord)> = Vec::new();
     let mut indices = ChunkMap::new();
-    for (description, totals) in groups {
+    for (description, totals, record) in groups {
         let index = *indices.entry((description.clone(), totals.first, totals.last)).or_insert(merged.len());
         match merged.get_mut(index) {
-            Some((_, existing)) => existing.merge(&totals),
-            None => merged.push((description, totals)),
+            Some((_, existing, _)) => existing.merge(&totals),
+            None => merged.push((description, totals, record)),
         }
     }
     merged

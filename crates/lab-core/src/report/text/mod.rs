@@ -30,6 +30,7 @@ use crate::run::Caveat;
 use layout::{WIDTH, heading, indent_lines, paragraph, wrap_after};
 use quorate_engine::setup::StopCondition;
 use quorate_engine::time::format_duration;
+use quorate_harness::judge::Finding;
 use quorate_harness::options::{OptionValue, table_keys};
 
 /// Formats the first line of a report: the verdict, the scenario and seeds, and the reason for the verdict.
@@ -194,8 +195,8 @@ pub(crate) fn expectation_line(style: Style, status: VerdictStatus, text: &str) 
     wrap_after(&verdict_mark(style, status), 8, text.lines().next().unwrap_or_default())
 }
 
-fn unjudged_line(name: &str, reason: &str) -> String {
-    marked_line("  -     ".to_string(), name, &describe_unjudged(reason))
+fn unjudged_line(finding: &Finding, text: &str) -> String {
+    marked_line("  -     ".to_string(), finding.check, &describe_unjudged(finding, text))
 }
 
 /// Formats a [`verdict_mark`], a name and the evidence on one line. Evidence that does not fit is indented below.

@@ -74,7 +74,7 @@ impl MultiRunReport<'_> {
         });
         let checks = self.checks.iter().map(|check| {
             if check.not_judged == self.seeds {
-                unjudged_line(check.name, &check.evidence)
+                unjudged_line(&check.unjudged_finding(), &check.evidence)
             } else {
                 verdict_line(style, check.standing, check.name, &self.describe_check(check))
             }

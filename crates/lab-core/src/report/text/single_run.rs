@@ -7,7 +7,7 @@ use super::{
     qualified_headline, replay_line, scenario_lines, unjudged_line, verdict_line, verdict_section, window,
 };
 use crate::escape::one_line;
-use crate::expect::checks::is_too_short;
+use crate::expect::checks::has_status;
 use crate::expect::{RunResults, VerdictStatus};
 use crate::metrics::{self, Unit};
 use crate::numbers::{self, count_with_noun, format_count, format_nanos};
@@ -20,7 +20,7 @@ use quorate_check::Verdict;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::Access;
-use quorate_harness::judge::finding_of;
+use quorate_harness::judge::Status;
 use quorate_harness::registry::Check;
 use serde_json::Value;
 
@@ -142,7 +142,7 @@ impl RunReport<'_> {
         match self.check("converges") {
             None if self.plan.entry().capabilities.is_opaque => "never",
             None | Some(Verdict::NotJudged(_)) => "never, which the protocol does not promise",
-            Some(verdict) if is_too_short(verdict) => "not yet, because the run is too short",
+            Some(_) if has_status(self, "converges", Status::TooShort) => "not yet, because the run is too short",
             Some(_) => "never",
         }
     }
@@ -207,10 +207,10 @@ impl RunReport<'_> {
             };
             verdict_line(style, result.standing, &expectation.name, &observation)
         });
-        let checks = self.checks.iter().map(|check| match &check.verdict {
-            Verdict::NotJudged(reason) => unjudged_line(check.name, reason),
+        let checks = self.checks.iter().zip(self.findings()).map(|(check, finding)| match &check.verdict {
+            Verdict::NotJudged(reason) => unjudged_line(&finding, reason),
             Verdict::Ok => {
-                let cases = finding_of(check, &self.outcome).cases.map(|count| count_with_noun(count, "case"));
+                let cases = finding.cases.map(|count| count_with_noun(count, "case"));
                 verdict_line(style, VerdictStatus::Held, check.name, &cases.unwrap_or_default())
             }
             verdict => verdict_line(style, status_of_check(verdict), check.name, verdict.evidence()),

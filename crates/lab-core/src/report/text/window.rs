@@ -5,6 +5,7 @@ use crate::numbers::{count_with_noun, format_interval, format_nanos, format_numb
 use crate::plan::Plan;
 use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
 use crate::statistics::{Interval, LatencyScope, Quantile};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 
 const CONSEQUENCE: &str = "latencies are not those of a steady state";
@@ -25,7 +26,7 @@ impl RunReport<'_> {
             Some(QueueLoad { node, .. }) => format!(" ({node})"),
             None => String::new(),
         };
-        let busiest = [run.host_load(), self.outcome.ledger.link_load()].map(name_busiest);
+        let busiest = [run.host_load(), &self.outcome.additions().link_load].map(name_busiest);
         let gaps = if run.periods.len() > 1 { ", while clients are active" } else { "" };
         let load = describe_load(|name| self.metric(name), busiest);
         let mut text = format!("{} to {}{gaps}: {load}", format_nanos(from.0), format_nanos(until.0));

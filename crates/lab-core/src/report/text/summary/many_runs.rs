@@ -5,7 +5,7 @@ use super::{
     describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, truncate_at_word, unpromised_fact,
 };
 use crate::escape::one_line;
-use crate::expect::{Claim, Comparison, Subject, VerdictStatus};
+use crate::expect::{Claim, Comparison, IN_THE_FIRST, Subject, VerdictStatus};
 use crate::numbers;
 use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{KeyMetric, harm_fact, key_metrics, shorten, without_harm};
@@ -173,7 +173,7 @@ impl MultiRunReport<'_> {
             let runs = format_count(if self.verdict == VerdictStatus::Failed { check.failed } else { check.undecided });
             let judged_runs = format_count(self.seeds - check.not_judged);
             let problem = format!("{} {} in {runs} of {judged_runs} runs", check.name, describe_status(self.verdict));
-            let seed = check.first_failed_seed.map_or_else(|| "in the first: ".to_string(), |seed| format!("seed {seed}: "));
+            let seed = check.first_failed_seed.map_or_else(|| IN_THE_FIRST.to_string(), |seed| format!("seed {seed}: "));
             Cause { check: Some(check.name), problem, evidence: format!("{seed}{}", check.evidence) }
         };
         let mut findings: Vec<Cause> = checks.into_iter().map(finding).collect();
@@ -207,10 +207,7 @@ impl MultiRunReport<'_> {
                     }),
                 ) => result.value.map(|value| numbers::format_value(value, subject.unit())),
                 (VerdictStatus::Held, _) => None,
-                _ => {
-                    let without_example = result.observed.split("; in the first: ").next();
-                    without_example.map(|observed| truncate_at_word(observed, FURTHER_EVIDENCE_CHARS_MAX))
-                }
+                (_, claim) => Some(truncate_at_word(&result.without_example(claim, self.seeds), FURTHER_EVIDENCE_CHARS_MAX)),
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
             let line = format!("{}{observation}", one_line(expectation.text.trim()));

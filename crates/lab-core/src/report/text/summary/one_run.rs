@@ -4,7 +4,7 @@ use super::{
     Cause, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol, describe_status,
     expectation_finding, latency_fact, lines_max, locate, refusals_fact, unpromised_fact,
 };
-use crate::expect::checks::{is_assertion, is_too_short, premature_metric_reason};
+use crate::expect::checks::{has_status, is_assertion, premature_metric_reason};
 use crate::expect::{RunResults, VerdictStatus};
 use crate::numbers;
 use crate::report::access::OperationCounts;
@@ -16,6 +16,7 @@ use crate::run::{RunReport, assertions, status_of_check};
 use numbers::{count_with_noun, format_nanos};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::FaultRecord;
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::judge::Status;
@@ -72,7 +73,7 @@ impl RunReport<'_> {
             let period = outage.until.map_or_else(|| "the end".to_string(), |until| format_nanos(until.0));
             ("Outage", format!("no {} succeeded from {} to {period}", outage.of, format_nanos(outage.from.0)))
         }));
-        let is_still_spreading = self.check(CONVERGES.name).is_some_and(is_too_short);
+        let is_still_spreading = has_status(self, CONVERGES.name, Status::TooShort);
         facts.extend(harm_fact(self.plan, parts, |name, unit| {
             let is_premature = premature_metric_reason(name, self).is_some() || is_still_spreading && name == "updates.lost";
             let value = self.metric(name).filter(|value| *value > 0.0 && !is_premature)?;
@@ -122,7 +123,7 @@ impl RunReport<'_> {
 
     /// Says where the first leader was, and whether the scenario wanted it elsewhere.
     fn describe_first_leader(&self) -> String {
-        let first = self.outcome.ledger.first_leader().map(|(node, _)| node);
+        let first = self.outcome.additions().first_leader.map(|(node, _)| node);
         let missed = self.plan.settings().first_leader.filter(|placed| Some(*placed) != first);
         match (first.map(|node| locate(self.plan, node)), missed.map(|node| locate(self.plan, node))) {
             (Some(first), None) => format!("; first leader {first}"),

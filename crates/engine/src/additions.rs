@@ -1,0 +1,64 @@
+//! What the results of a run have gained beside their released fields.
+
+use crate::collections::ChunkMap;
+use crate::fault::timeline::FaultTimeline;
+use crate::finding::Finding;
+use crate::id::{NodeId, OpId};
+use crate::meter::MeteredLoad;
+use crate::monitoring::Sample;
+use crate::observations::Observations;
+use crate::outcome::FormerTarget;
+use crate::rivals::ContestedAnswer;
+use crate::time::Time;
+use std::collections::BTreeMap;
+
+/// A released type with data that only quorate's own crates see.
+pub trait HasAdditions {
+    type Additions;
+
+    fn additions(&self) -> &Self::Additions;
+    fn additions_mut(&mut self) -> &mut Self::Additions;
+}
+
+/// The further fields of an [`Outcome`](crate::outcome::Outcome). Its methods and those of its ledger describe them.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct OutcomeAdditions {
+    pub findings: Vec<Finding>,
+    pub faults: FaultTimeline,
+    /// Facts without a kind have the name "".
+    pub fact_counts: Vec<(&'static str, u64)>,
+    pub first_leader: Option<(NodeId, Time)>,
+    pub last_timer: Option<Time>,
+    pub other_responders: ChunkMap<OpId, NodeId>,
+    /// Ordered by operation, and then by time.
+    pub former_targets: Vec<FormerTarget>,
+    pub late_responses: BTreeMap<OpId, Time>,
+    pub contested_answers: Vec<ContestedAnswer>,
+    pub host_load: MeteredLoad,
+    pub signature_load: MeteredLoad,
+    pub link_load: MeteredLoad,
+    pub protocol_load: MeteredLoad,
+    pub observations: Observations,
+    pub samples: Vec<Sample>,
+}
+
+/// The further fields of a [`Finding`].
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct FindingAdditions {
+    /// The violation fails the run only because the scenario expects the check: it is not promised, or a fault prevents progress.
+    pub is_excused: bool,
+    /// The run is too short, and a longer one decides the check only if the clients stop before its end.
+    pub needs_quiet_clients: bool,
+}
+
+impl HasAdditions for Finding {
+    type Additions = FindingAdditions;
+
+    fn additions(&self) -> &FindingAdditions {
+        &self.additions
+    }
+
+    fn additions_mut(&mut self) -> &mut FindingAdditions {
+        &mut self.additions
+    }
+}

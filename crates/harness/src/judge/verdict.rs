@@ -1,0 +1,100 @@
+//! Makes findings from the results of checks, and puts them into words.
+
+use crate::registry::Check;
+use quorate_check::Verdict;
+use quorate_check::checks::Judgement;
+use quorate_engine::OpId;
+use quorate_engine::finding::{Finding, Status};
+
+/// The words around the reason and the evidence of a finding.
+pub struct Wording {
+    pub unpromised: &'static str,
+    pub before_evidence: &'static str,
+    pub held_unpromised: &'static str,
+    pub nothing_seen: &'static str,
+    pub too_short: &'static str,
+    pub at_end: &'static str,
+}
+
+pub const WORDING: Wording = Wording {
+    unpromised: "violated, but not promised because ",
+    before_evidence: ": ",
+    held_unpromised: "held, but not promised because ",
+    nothing_seen: "nothing to judge: ",
+    too_short: "the run is too short: ",
+    at_end: "\nwhen it ended: ",
+};
+
+/// The result of a check in any of the forms that checks return.
+pub trait IntoFinding: Sized {
+    /// The result as a finding.
+    fn into_finding(self) -> Finding;
+}
+
+impl IntoFinding for Finding {
+    fn into_finding(self) -> Finding {
+        self
+    }
+}
+
+/// The first violation that a search found, if any.
+impl IntoFinding for Option<Finding> {
+    fn into_finding(self) -> Finding {
+        self.unwrap_or_default()
+    }
+}
+
+/// The evidence of a violation, if there is one.
+impl IntoFinding for Option<String> {
+    fn into_finding(self) -> Finding {
+        self.map(Finding::violated).into_finding()
+    }
+}
+
+/// The error is the evidence of a violation.
+impl IntoFinding for Result<(), String> {
+    fn into_finding(self) -> Finding {
+        self.err().into_finding()
+    }
+}
+
+/// The result of a checker of histories, in which an operation's id is its number.
+impl IntoFinding for Judgement {
+    fn into_finding(self) -> Finding {
+        let operations = self.operations().into_iter().filter_map(|id| u32::try_from(id).ok().map(OpId));
+        operations.fold(self.verdict.into_finding(), Finding::about)
+    }
+}
+
+impl From<&Finding> for Check {
+    fn from(finding: &Finding) -> Check {
+        Check { name: finding.check, verdict: verdict_of(finding) }
+    }
+}
+
+/// The verdict that states a finding.
+pub fn verdict_of(finding: &Finding) -> Verdict {
+    let (make, pieces) = pieces_of(finding);
+    make(pieces.concat())
+}
+
+/// Whether `verdict_of(finding) == *verdict`. A sweep asks for every row, so this does not allocate.
+pub(crate) fn states(verdict: &Verdict, finding: &Finding) -> bool {
+    let (make, pieces) = pieces_of(finding);
+    make(String::new()).name() == verdict.name() && pieces.into_iter().try_fold(verdict.evidence(), str::strip_prefix) == Some("")
+}
+
+fn pieces_of(finding: &Finding) -> (fn(String) -> Verdict, [&str; 4]) {
+    let Finding { status, reason, evidence, .. } = finding;
+    let newline_before = |text: &str| if text.is_empty() { "" } else { "\n" };
+    match status {
+        Status::Held => (|_| Verdict::Ok, [""; 4]),
+        Status::Violated => (Verdict::Violation, ["", evidence, newline_before(reason), reason]),
+        Status::Undecided => (Verdict::Unknown, ["", reason, newline_before(evidence), evidence]),
+        Status::TooShort => (Verdict::Unknown, [WORDING.too_short, reason, WORDING.at_end, evidence]),
+        Status::NothingSeen => (Verdict::NotJudged, [WORDING.nothing_seen, reason, "", ""]),
+        Status::Unpromised => (Verdict::NotJudged, [WORDING.unpromised, reason, WORDING.before_evidence, evidence]),
+        Status::HeldUnpromised => (Verdict::NotJudged, [WORDING.held_unpromised, reason, "", ""]),
+        _ => (Verdict::NotJudged, ["", reason, "", ""]),
+    }
+}
