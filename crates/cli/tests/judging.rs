@@ -5,6 +5,7 @@ use quorate::checkers::Verdict;
 use quorate::harness::judge::{Finding, Status};
 use quorate::harness::options::OptionType;
 use quorate::harness::registry::{Nature, Protocol};
+use quorate_harness::internal::WORDING;
 use quorate_lab::expect::{RunResults, VerdictStatus};
 use quorate_lab::run::{Caveat, RunReport, Unanswered, Verify, run_seed};
 use quorate_lab::text::{Files, Source, parse_with};
@@ -149,8 +150,8 @@ fn reports_say_what_a_verdict_rests_on() {
         (&format!("{converges} --set expect.c=converges"), 1, &["converges is violated", "{2..4} at 2s lasts until the end"]),
         (&format!("{converges} --set expect.c=convergence.time<=1s"), 1, &["Obstacle the partition {0..2} | {2..4} at 2s"]),
         (&format!("{converges} --set expect.c=convergence.time<=1s --seeds 3"), 1, &["{2..4} at 2s lasts until the end"]),
-        ("task-long", 3, &["the run is too short: tasks-complete holds with duration="]),
-        ("outbox-slow-batch", 3, &["the run is too short"]),
+        ("task-long", 3, &[&format!("{}tasks-complete holds with duration=", WORDING.too_short)]),
+        ("outbox-slow-batch", 3, &[WORDING.too_short]),
         ("archive-short-timeout --set duration=3.95s", 0, &[]),
         ("archive-short-timeout --set duration=4s", 0, &[]),
         ("archive-short-timeout", 0, &[]),

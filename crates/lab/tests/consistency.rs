@@ -3,6 +3,7 @@
 
 use crate::common::load_variant;
 use quorate_effort::{effort, sample};
+use quorate_engine::finding::Status;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::report::text::Style;
 use quorate_lab::run::{RunReport, Verify, run_seed};
@@ -44,8 +45,7 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
     let has_diverged = !has_converged && convergence["replicated"] == true;
     require(verdict("converges") != Some("ok") || !has_diverged, "check `converges` held, but the run did not converge");
     require(verdict("converges") != Some("violation") || !has_converged, "check `converges` failed, but the run converged");
-    let is_too_short =
-        run.checks.iter().any(|check| check.name == "converges" && check.verdict.evidence().starts_with("the run is too short"));
+    let is_too_short = run.findings().any(|finding| finding.check == "converges" && finding.status == Status::TooShort);
     let denial = if is_too_short { " Convergence not yet" } else { " Convergence never" };
     require(
         unwrapped_text.contains(denial) != (has_converged || convergence["replicated"] == false),

@@ -1,6 +1,7 @@
 //! Tests how text and JSON reports show faults, and the availability on each side of a partition.
 
 use crate::common::{parse_scenario, parse_valid};
+use quorate_harness::internal::WORDING;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
@@ -205,7 +206,7 @@ fn a_check_that_does_not_apply_is_reported_as_not_judged() {
     let check = |name: &str| report.checks.iter().find(|check| check.name == name).unwrap().verdict.clone();
     assert_eq!((check("linearizable").name(), check("nothing-lost").name()), ("not-judged", "not-judged"));
     let report_text = report.to_text(Style::Plain, "");
-    let not_judged = "  -     nothing-lost\n          not judged: violated, but not promised because asynchronous mode";
+    let not_judged = &format!("  -     nothing-lost\n          not judged: {}asynchronous mode", WORDING.unpromised);
     assert!(report_text.contains(not_judged), "{report_text}");
     let summary = summarise(&plan, &[report.brief()], StoppingRule::FixedSample).to_json();
     let nothing_lost = summary["checks"].as_array().unwrap().iter().find(|check| check["name"] == "nothing-lost").unwrap();

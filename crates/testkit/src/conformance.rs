@@ -14,7 +14,7 @@ use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::random::Probability;
-use quorate_harness::judge::{Cases, Status, status_of};
+use quorate_harness::judge::{Cases, Status, finding_of};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, JobError, Protocol, Report, SharedTest, Variant};
 use quorate_lab::expect::RunResults;
@@ -32,7 +32,7 @@ fn assert_report_is_correct(suite: &Suite, protocol: &Protocol, world: World, se
     for check in &report.checks {
         // With its default options, a protocol must pass every check, except checks that need other options, a fault-free
         // world or a rare event. In the remaining cases a check may also be "not-judged".
-        let may_not_apply = suite.is_conditional(check.name) || status_of(&check.verdict) == Status::NothingSeen;
+        let may_not_apply = suite.is_conditional(check.name) || finding_of(check, &report.outcome).status == Status::NothingSeen;
         let must_pass = *options == suite.default_options(protocol) && !may_not_apply;
         let must_be_ok = must_pass || !matches!(check.verdict, Verdict::NotJudged(_));
         // Other options may put a deadline that the protocol states beyond the end of the run.

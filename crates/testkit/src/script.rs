@@ -7,7 +7,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_harness::judge::{Status, status_of};
+use quorate_harness::judge::{Status, finding_of};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
 use std::ops::Range;
@@ -117,8 +117,9 @@ pub fn setup_with_faults(node_count: u32, mut faults: Vec<ScheduledFault>) -> Se
 /// Asserts that every check has the verdict "ok". Unlike [`assert_no_violation`], rejects "not-judged" and "unknown".
 #[track_caller]
 pub fn assert_passed(report: &Report, case: impl std::fmt::Display) {
-    assert!(report.checks.iter().any(|check| status_of(&check.verdict) == Status::Held), "{case}: no check saw anything");
-    for check in report.checks.iter().filter(|check| status_of(&check.verdict) != Status::NothingSeen) {
+    let status = |check| finding_of(check, &report.outcome).status;
+    assert!(report.checks.iter().any(|check| status(check) == Status::Held), "{case}: no check saw anything");
+    for check in report.checks.iter().filter(|check| status(check) != Status::NothingSeen) {
         assert_eq!(check.verdict.name(), "ok", "{case}: {}: {}", check.name, check.verdict.evidence());
     }
 }
@@ -133,6 +134,12 @@ pub fn assert_no_violation(report: &Report) {
 pub fn verdict(report: &Report, check: &str) -> String {
     let check = report.checks.iter().find(|entry| entry.name == check).expect("the report must contain the check");
     format!("{}: {}", check.verdict.name(), check.verdict.evidence())
+}
+
+/// The finding of a check as `status: reason: evidence`, without the words that its verdict adds.
+pub fn finding(report: &Report, check: &'static str) -> String {
+    let finding = report.finding(check).expect("the report must contain the check");
+    format!("{}: {}: {}", finding.status.name(), finding.reason, finding.evidence)
 }
 
 pub fn statuses(report: &Report) -> Vec<OperationStatus> {

@@ -31,11 +31,11 @@ fn the_wait_overlaps_the_forced_write() {
 #[test]
 fn reads_are_fresh_at_the_bound_and_stale_just_beyond_it() {
     for (uncertainty, read_ms) in [("commit-wait", 1_201), ("read-restart", 1_001)] {
-        for (offset_ms, stale, expected) in [(-100, 0.0, "ok"), (-102, 1.0, "not-judged: violated")] {
+        for (offset_ms, stale, expected) in [(-100, 0.0, "held: "), (-102, 1.0, "unpromised: ")] {
             let setup = with_offsets(&[100, offset_ms], 2);
             let report = run(&[("uncertainty", Choice(uncertainty))], &setup, &write_then_read(1_000, read_ms));
             assert_eq!(metric(&report, "timestamp.stale_reads"), stale, "{uncertainty}");
-            assert!(verdict(&report, "linearizable").starts_with(expected), "{}", verdict(&report, "linearizable"));
+            assert!(finding(&report, "linearizable").starts_with(expected), "{}", finding(&report, "linearizable"));
         }
     }
 }
@@ -90,8 +90,8 @@ fn a_read_after_the_alarm_waits_for_a_write_that_was_stamped_in_the_future() {
     let setup = Setup { faults: vec![jump(100, 5_000), jump(1_500, -5_000)], ..with_offsets(&[0, 0, 0], 8) };
     for reaction in ["stop", "correct"] {
         let mut report = run(&[("on-violation", Choice(reaction))], &setup, &write_then_read(200, 1_100));
-        let stamps = verdict(&report, "stamps-bound-time");
-        assert!(stamps.starts_with("not-judged: violated") && stamps.contains("off by 5s"), "{stamps}");
+        let stamps = finding(&report, "stamps-bound-time");
+        assert!(stamps.starts_with("unpromised: ") && stamps.contains("off by 5s"), "{stamps}");
         report.checks.retain(|check| check.name != "stamps-bound-time");
         assert_passed(&report, reaction);
         assert_eq!(report.outcome.operations[1].completed().unwrap().0 / MILLISECOND, 5_410, "{reaction}");

@@ -30,7 +30,7 @@ fn each_clock_stamps_a_message_and_its_answer() {
     ] {
         let report = run(&[("clock", Choice(clock))], &with_offsets(&[100, 0], 1), &[(100, 0), (120, 1)]);
         assert_eq!(stamps(&report), expected);
-        assert_eq!(verdict(&report, "clock-condition").contains("violated, but not promised"), clock == "physical");
+        assert_eq!(finding(&report, "clock-condition").starts_with("unpromised: "), clock == "physical");
     }
 }
 

@@ -99,8 +99,8 @@ fn a_false_bound_names_the_broken_assumption() {
         (run(&[], &drifting(1_000, 60)), "drift-ppm = 200"),
         (run(&[("min-delay", ms(15))], &Setup { faults, ..with_offsets(&[0, 0], 1) }), "min-delay"),
     ] {
-        let verdict = verdict(&report, "error-bounded");
-        assert!(verdict.starts_with("not-judged: violated") && verdict.contains(reason), "{verdict}");
+        let verdict = finding(&report, "error-bounded");
+        assert!(verdict.starts_with("unpromised: ") && verdict.contains(reason), "{verdict}");
     }
 }
 

@@ -60,8 +60,8 @@ fn reports_describe_the_effects_of_a_lasting_partition() {
     // The check "specified" compares each read with the CRDT's specification.
     assert_eq!(verdict(&report, "specified"), "ok: ", "every read must match the operations that its replica has seen");
     assert_eq!(
-        verdict(&report, "nothing-lost"),
-        "not-judged: violated, but not promised because the partition {0..2} | {2..5} at 1s lasts until the end: n2 is missing \
+        finding(&report, "nothing-lost"),
+        "unpromised: the partition {0..2} | {2..5} at 1s lasts until the end: n2 is missing \
          operation n0#1, which was acknowledged to a client"
     );
 }

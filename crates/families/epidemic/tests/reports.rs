@@ -41,8 +41,8 @@ fn reports_describe_the_effects_of_a_lasting_partition() {
     let sides = vec![NodeSet::range(0, 2), NodeSet::range(2, 5)];
     let setup = Setup { faults: vec![fault_at(1_000, Fault::Partition(0, Partition::Groups(sides)))], ..fault_free_setup(5) };
     let report = SUITE.run_protocol("gossip", &[], &setup, &[update_at(2_000, ToNode(0), 1)]);
-    let text = verdict(&report, "converges");
-    assert!(text.starts_with("not-judged: violated, but not promised because the partition"), "{text}");
+    let text = finding(&report, "converges");
+    assert!(text.starts_with("unpromised: the partition"), "{text}");
     assert!(text.contains("lasts until the end: 5 live replicas are in 2 different states: n2, n3, n4 | n0, n1"), "{text}");
     assert!(text.contains("missing at some live replicas: ") && text.contains("n0#1 (operation 0 Write(1, 1)) (only "), "{text}");
 }

@@ -57,6 +57,6 @@ fn a_run_that_ends_within_a_lease_is_too_short() {
     let options = [("lease", Value::Duration(3_600 * SECOND)), ("scheduling", Value::Choice("random"))];
     let setup = setup_with_faults(2, vec![crash_at(50, 1), restart_at(200, 1)]);
     let report = SUITE.run_protocol("task-scheduler", &options, &setup, &[read_at(100, ToNode(0), Key(0))]);
-    let text = verdict(&report, "tasks-complete");
-    assert!(text.starts_with("unknown: the run is too short"), "{text}");
+    let text = finding(&report, "tasks-complete");
+    assert!(text.starts_with("too-short: "), "{text}");
 }

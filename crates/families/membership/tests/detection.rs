@@ -26,8 +26,8 @@ fn a_crash_that_is_not_yet_detected_leaves_no_detection_time() {
     for protocol in DETECTORS {
         let report = run_minute(protocol, &[], 1, &[crash_at(1_000, 4), crash_at(59_000, 5)]);
         assert!(!has_metric(&report, "detection.time") && !has_metric(&report, "membership.settled"), "{protocol}");
-        let text = verdict(&report, "completeness");
-        assert!(text.starts_with("unknown: the run is too short") && text.contains("n0 still lists n5"), "{protocol}: {text}");
+        let text = finding(&report, "completeness");
+        assert!(text.starts_with("too-short: ") && text.contains("n0 still lists n5"), "{protocol}: {text}");
     }
 }
 

@@ -8,7 +8,7 @@ use quorate_engine::time::SECOND;
 use quorate_harness::options::Value;
 use quorate_harness::registry::Report;
 use quorate_testkit::effort;
-use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_passed, fault_at, metric, read_at, verdict};
+use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_passed, fault_at, finding, metric, read_at};
 
 fn lookup_count() -> u32 {
     effort(100, 2_000)
@@ -57,6 +57,6 @@ fn only_zaves_chord_stays_split_after_a_partition() {
         assert_eq!(metric(&healed, "lookup.correct"), 1.0, "{protocol}");
     }
     let split = run("chord", &[("merge-every", Value::Integer(0))], 16, 70, faults());
-    assert!(verdict(&split, "ring-converges").starts_with("not-judged: violated, but not promised"));
+    assert!(finding(&split, "ring-converges").starts_with("unpromised: "));
     assert!(metric(&split, "lookup.correct") < 0.7);
 }

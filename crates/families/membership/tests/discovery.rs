@@ -4,7 +4,7 @@ use crate::SUITE;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::Value;
-use quorate_testkit::script::{FaultFree, Key, ToNode, assert_passed, crash_at, metric, read_at, verdict};
+use quorate_testkit::script::{FaultFree, Key, ToNode, assert_passed, crash_at, finding, metric, read_at};
 
 #[test]
 fn a_dead_instance_stays_listed_until_its_last_announcement_expires() {
@@ -27,6 +27,6 @@ fn a_time_to_live_below_the_interval_hides_live_instances() {
     let setup = FaultFree { seed: 1, node_count: 6, duration_sec: 60, latency_ms: 1 }.setup();
     let lookups: Vec<_> = (100..550).map(|tenth| read_at(tenth * 100, ToNode(1), Key(0))).collect();
     let report = SUITE.run_protocol("service-discovery", &[("ttl", Value::Duration(2 * SECOND))], &setup, &lookups);
-    let text = verdict(&report, "live-instances-listed");
-    assert!(text.starts_with("not-judged: violated") && text.contains("exceeds the time to live"), "{text}");
+    let text = finding(&report, "live-instances-listed");
+    assert!(text.starts_with("unpromised: ") && text.contains("exceeds the time to live"), "{text}");
 }

@@ -7,8 +7,8 @@ use quorate_harness::options::OptionValue;
 use quorate_harness::options::Value::{Choice, Flag, Integer};
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::{
-    Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, fault_at, job, metric, read_at, restart_at,
-    setup_with_faults, single_node, statuses, verdict, write_at,
+    Key, Overrides, ToNode, assert_no_violation, assert_passed, crash_at, fault_at, finding, job, metric, read_at, restart_at,
+    setup_with_faults, single_node, statuses, write_at,
 };
 
 fn run(protocol: &str, options: &Overrides, nodes: u32, faults: Vec<ScheduledFault>, workload: &[ScheduledOperation]) -> Report {
@@ -35,7 +35,7 @@ fn each_attack_on_a_channel_succeeds_exactly_without_its_defence() {
         assert_eq!(metric(&defended, name), 0.0, "{attack:?}");
         let open = run("secure-channel", &[attack.clone(), defence], 3, Vec::new(), &workload);
         assert_eq!(metric(&open, name), 3.0, "{attack:?}");
-        assert!(verdict(&open, check).starts_with("not-judged: violated, but not promised"), "{attack:?}");
+        assert!(finding(&open, check).starts_with("unpromised: "), "{attack:?}");
     }
 }
 

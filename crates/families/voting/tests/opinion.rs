@@ -4,7 +4,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::OptionValue;
 use quorate_testkit::effort;
-use quorate_testkit::script::{metric, verdict};
+use quorate_testkit::script::{finding, metric};
 
 fn setup(seed: u64, nodes: u32) -> Setup {
     Setup::plain(seed, nodes, SECOND, Distribution::Constant { ns: 1_000 })
@@ -30,8 +30,8 @@ fn unanimous_nodes_decide_their_opinion_after_beta_polls() {
 
 #[test]
 fn agreement_is_not_promised_with_weak_thresholds_or_too_many_liars() {
-    let agreement = |options: &[_]| verdict(&run("opinion-dynamics", options, &setup(1, 40), &[]).unwrap(), "agreement");
+    let agreement = |options: &[_]| finding(&run("opinion-dynamics", options, &setup(1, 40), &[]).unwrap(), "agreement");
     let hasty = ["k", "alpha-preference", "alpha-confidence", "beta"].map(|name| (name, integer(1)));
-    assert!(agreement(&hasty).starts_with("not-judged: violated, but not promised because with these k"));
-    assert!(agreement(&[("liars", integer(36))]).starts_with("not-judged: violated"));
+    assert!(agreement(&hasty).starts_with("unpromised: with these k"));
+    assert!(agreement(&[("liars", integer(36))]).starts_with("unpromised: "));
 }

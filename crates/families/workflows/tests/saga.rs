@@ -46,11 +46,11 @@ fn only_an_orchestrator_gives_up_and_never_on_a_credit() {
 
 #[test]
 fn semantic_locks_refuse_the_read_that_would_be_dirty() {
-    for (has_locks, status, expected) in [(false, Ok, "violated, but not promised"), (true, Refused, "nothing to judge")] {
+    for (has_locks, status, expected) in [(false, Ok, "unpromised: "), (true, Refused, "nothing-seen: ")] {
         let options = [("object", Choice("list-append")), ("semantic-locks", Flag(has_locks))];
         let report = run(&options, &[crash_at(50, 1), restart_at(5_000, 1)], &[order([1; 3]), read_at(200, ToNode(0), Key(0))]);
         assert_eq!(statuses(&report), [Refused, status]);
-        assert!(verdict(&report, "read-committed").contains(expected), "{}", verdict(&report, "read-committed"));
+        assert!(finding(&report, "read-committed").starts_with(expected), "{}", finding(&report, "read-committed"));
     }
 }
 
@@ -58,6 +58,6 @@ fn semantic_locks_refuse_the_read_that_would_be_dirty() {
 fn a_saga_that_waits_for_a_dead_service_is_not_judged() {
     let report = run(&[], &[crash_at(50, 2)], &[order([1; 3])]);
     assert_eq!(statuses(&report), [Unknown]);
-    assert!(verdict(&report, "all-or-compensated").starts_with("not-judged: violated, but not promised because n2 is down"));
+    assert!(finding(&report, "all-or-compensated").starts_with("unpromised: n2 is down"));
     assert_eq!(verdict(&report, "money-conserved"), "ok: ");
 }

@@ -51,8 +51,8 @@ fn a_sleep_survives_a_restart_and_ends_on_a_signal() {
 #[test]
 fn a_sleep_beyond_the_run_is_undecided() {
     let report = run(&[("sleep", Duration(3_600 * SECOND))], &[], None);
-    let text = verdict(&report, "workflows-close");
-    assert!(text.starts_with("unknown: the run is too short") && text.contains("workflow 0 has waited for its timer"), "{text}");
+    let text = finding(&report, "workflows-close");
+    assert!(text.starts_with("too-short: ") && text.contains("workflow 0 has waited for its timer"), "{text}");
 }
 
 #[test]
