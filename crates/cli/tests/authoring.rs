@@ -1,8 +1,8 @@
 //! Tests the commands for scenario authors: `validate`, `show`, `describe` and `new`.
 
 use crate::common::{
-    self, TestFolder, assert_fits_80_columns, check, collapse_whitespace, effort, is_thorough, items, json, root, run, sample,
-    scenario, scenarios, select, tables,
+    self, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, is_thorough, items, json,
+    root, run, sample, scenario, scenarios, select, tables,
 };
 use quorate_lab::describe::{TopicKind, find};
 use quorate_lab::plan::Plan;
@@ -315,6 +315,17 @@ fn new_scenarios_are_valid_and_hold_for_every_protocol() {
         let lines = text.lines().map(|line| if is_option(line) { line.trim_start_matches("# ") } else { line });
         assert_eq!(parse_plan(&lines.collect::<Vec<_>>().join("\n")), parse_plan(&text), "{}", protocol.name);
     }
+}
+
+#[test]
+fn show_and_describe_give_the_defaults_of_both_schemas() {
+    let text = "schema = 2\nname = 'x'\nduration = '1s'\nnodes = 1\nprotocol.program.command = 'true'";
+    let difference = "protocol.program.start-spread: \"0s\" and \"1s\"";
+    let shown = TestFolder::with("x.toml", text).run(&["show", "x.toml"]).success();
+    assert_contains(&shown, &["schema = 2", "start-spread = \"1s\"", "file-system = \"ext4\"", difference]);
+    assert_contains(&run(&["describe", "schema"]).success(), &[difference, "retries.refusals: false and true"]);
+    let option = &run(&["describe", "start-spread", "--format", "json"]).json()[0];
+    assert_eq!([&option["default"], &option["default_in_schema_2"]], ["0s", "1s"]);
 }
 
 #[test]

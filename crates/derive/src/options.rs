@@ -10,6 +10,9 @@ use syn::{Data, DeriveInput, Error, Field, Fields, Result, Type};
 struct OptionAttribute {
     name: Option<String>,
     default: Option<Argument>,
+    /// `schema_2` and `added` are only for built-in protocols; see CONTRIBUTING.md.
+    schema_2: Option<Argument>,
+    is_added: bool,
     range: Option<Argument>,
     condition: Option<TokenStream>,
     preset: Option<TokenStream>,
@@ -57,10 +60,11 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
             _ => {
                 let name = attribute.name.clone().unwrap_or_else(|| kebab_case(ident));
                 names.add(&name, ident)?;
-                let option = ScenarioOption::new(&name, field, &attribute)?;
+                let option = ScenarioOption::new(&name, field, &attribute, attribute.default.as_ref())?;
                 let (declared, path) = (option.field, table.as_ref().map(|table| format!("{table}.{name}")));
                 let full_name = path.as_ref().unwrap_or(&name);
                 rules.extend(attribute.condition.iter().map(|condition| quote! { rules.require(#full_name, #condition); }));
+                rules.extend(schema_rules(full_name, field, &attribute)?);
                 if let Some(preset) = &attribute.preset {
                     if table.is_none() {
                         return Err(Error::new_spanned(preset, "only the options of a named table can have a preset"));
@@ -108,6 +112,19 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     Ok(implement(input, "Options", items))
 }
 
+/// The statements of `declare_rules` for `added` and `schema_2`.
+fn schema_rules(name: &str, field: &Field, attribute: &OptionAttribute) -> Result<TokenStream> {
+    let mut rules = TokenStream::new();
+    if attribute.is_added {
+        rules.extend(quote! { ::quorate::internal::mark_added(rules, #name); });
+    }
+    if let Some(default) = &attribute.schema_2 {
+        let improved = ScenarioOption::new(name, field, attribute, Some(default))?.field;
+        rules.extend(quote! { ::quorate::internal::improve_default(rules, #name, #improved.default_value()); });
+    }
+    Ok(rules)
+}
+
 /// Parses `#[options(…)]` into the statement that finalizes the options, and the pattern of their named tables.
 fn parse_struct_attribute(input: &DeriveInput) -> Result<(Option<TokenStream>, Option<String>)> {
     let (mut finalize, mut table) = (None, None);
@@ -128,6 +145,8 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
         match argument.name.as_str() {
             "name" => attribute.name = literal_text(&argument.value.to_string()),
             "default" => attribute.default = Some(argument),
+            "schema_2" => attribute.schema_2 = Some(argument),
+            "added" => attribute.is_added = true,
             "range" => attribute.range = Some(argument),
             "when" => attribute.condition = Some(argument.value),
             "preset" => attribute.preset = Some(argument.value),
@@ -137,6 +156,9 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
                     .error("expected `default`, `range`, `name`, `when`, `preset`, `mistake`, `group`, `roles` or `computed`"));
             }
         }
+    }
+    if attribute.role.is_some() && (attribute.is_added || attribute.schema_2.is_some()) {
+        return Err(Error::new_spanned(field, "write `added` and `schema_2` at each single option"));
     }
     Ok(attribute)
 }
@@ -161,8 +183,8 @@ enum ValueType {
 }
 
 impl ScenarioOption {
-    fn new(name: &str, field: &Field, attribute: &OptionAttribute) -> Result<ScenarioOption> {
-        let Some(default) = &attribute.default else {
+    fn new(name: &str, field: &Field, attribute: &OptionAttribute, default: Option<&Argument>) -> Result<ScenarioOption> {
+        let Some(default) = default else {
             return Err(Error::new_spanned(field, "an option needs a default: `#[option(default = …)]`"));
         };
         let (field_type, value, doc) = (&field.ty, &default.value, required_doc_comment(&field.attrs, field)?);

@@ -6,3 +6,4 @@ pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_
 pub use crate::compat::verdict_text::finding_behind;
 pub use crate::entry::{Entry, find_entry, registered_entry};
 pub use crate::judge::verdict::{WORDING, Wording};
+pub use crate::options::schemas::{Schema, improve_default, mark_added, mark_added_choice};

@@ -3,6 +3,7 @@
 pub mod conditions;
 mod join;
 mod rules;
+pub(crate) mod schemas;
 mod tables;
 mod types;
 

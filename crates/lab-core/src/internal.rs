@@ -1,5 +1,8 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
+
 use crate::plan::Plan;
 use crate::report::cases::Case;
 use crate::run::MultiRunReport;

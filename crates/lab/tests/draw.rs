@@ -16,7 +16,7 @@ use quorate_lab::text::{Files, Override, Source, parse_with, warnings, with_defa
 use serde_json::Value as Json;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-struct Node;
+pub(crate) struct Node;
 
 impl Actor for Node {
     type Options = ();
@@ -97,15 +97,15 @@ fn scenario(top: &str, options: &str) -> String {
     )
 }
 
-fn source(text: &str) -> Source<'_> {
+pub(crate) fn source(text: &str) -> Source<'_> {
     Source { name: "x.toml".to_string(), bytes: text.as_bytes() }
 }
 
-fn overrides(sets: &[&str]) -> Vec<Override> {
+pub(crate) fn overrides(sets: &[&str]) -> Vec<Override> {
     sets.iter().map(|set| Override::parse(set).unwrap()).collect()
 }
 
-fn try_parse(protocol: &'static [Protocol], text: &str, sets: &[&str]) -> Result<Plan, String> {
+pub(crate) fn try_parse(protocol: &'static [Protocol], text: &str, sets: &[&str]) -> Result<Plan, String> {
     let parsed = parse_with(&Registry::new().and(protocol), &source(text), &overrides(sets), &Files::default());
     parsed.map_err(|errors| errors.plain(&source(text), &Files::default()))
 }

@@ -32,7 +32,7 @@ const INVALID_KEYS: &[Case] = &[
 
 #[rustfmt::skip]
 const INVALID_VALUES: &[Case] = &[
-    Case("schema = 1", "schema = 2"),
+    Case("schema = 1", "schema = 3"),
     Case("gossip-push-pull-100", "Gossip 100"),
     Case("seed = 42", "seed = -1"),
     Case("seed = 42", "seed = \"42\""),

@@ -1,6 +1,8 @@
 //! Integration tests of the library, from scenario files to reports. They share one test binary, because every binary has to link
 //! all protocols.
 
+extern crate quorate_harness as quorate;
+
 mod accepted;
 mod branches;
 mod clients;
@@ -28,6 +30,7 @@ mod released_actor;
 mod reports;
 mod scaling;
 mod schedule;
+mod schemas;
 mod shrink;
 mod spill;
 mod table;

@@ -11,8 +11,9 @@ use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
+use quorate_harness::internal::improve_default;
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off};
-use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules};
+use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules, OptionValue, Value};
 use quorate_harness::registry::Job;
 use std::time::Duration;
 
@@ -62,6 +63,7 @@ const fn duration(name: &'static str, low: Nanos, default: Nanos, doc: &'static 
 }
 
 const MACHINES: &str = "machines";
+const START_SPREAD: &str = "start-spread";
 
 #[rustfmt::skip]
 pub(crate) const FIELDS: &[Field] = &[
@@ -78,7 +80,7 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("probe-every", MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that an operation's `converges` names."),
     Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
     Field::integer("first-node-number", 0, 1, 0, "The number in the name of the first node. Without --node-count, Maelstrom begins with n1."),
-    duration("start-spread", 0, 0,
+    duration(START_SPREAD, 0, 0,
         "Nodes start at random times within this span, and time 0 is when the last one is ready, as in Maelstrom. With 0, they start within 1 ms after time 0."),
     Field::flag("like-maelstrom", false,
         "Whether every echo must succeed, a reply's msg_id must be an integer, consumers of kafka also ask for no key and for several, and services ignore unknown types."),
@@ -164,6 +166,7 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
         "first-node-number",
         custom("nodes without node-names", |scope| scope.job.options.words("node-names").is_empty()),
     );
+    improve_default(rules, START_SPREAD, OptionValue::Basic(Value::Duration(SECOND)));
     rules.require("compute-limit", is_off(REAL_TIME));
     rules.require(
         MACHINES,
@@ -260,7 +263,7 @@ impl Options {
             settle: values.duration("settle"),
             lease_ttl: values.duration("lease-ttl"),
             node_names: node_names(values.words("node-names"), values.integer("first-node-number"), job.setup.nodes)?,
-            start_spread: values.duration("start-spread"),
+            start_spread: values.duration(START_SPREAD),
             is_like_maelstrom: values.flag("like-maelstrom"),
             compute_limit: Duration::from_nanos(values.duration("compute-limit")),
             lines_per_second_max: values.integer("lines-per-second"),

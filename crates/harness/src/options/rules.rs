@@ -1,6 +1,7 @@
 //! The conditions, presets, warnings and promises of a protocol's options, which [`Field`] has no room for.
 
 use super::conditions::{Condition, Scope};
+use super::schemas::SchemaRules;
 use super::{Field, OptionError, OptionValue, Options, Values, fields_of_table};
 use crate::hosted::intern;
 use crate::registry::Job;
@@ -21,6 +22,7 @@ pub struct OptionRules {
     promises: Vec<Promise>,
     undrawn: Vec<&'static str>,
     runs_on_any_topology: bool,
+    pub(super) schemas: SchemaRules,
 }
 
 /// A combination of options, sizes and faults that the protocol needs in order to keep its guarantees.
@@ -69,7 +71,8 @@ impl OptionRules {
         self.presets.push((option, preset));
     }
 
-    /// Declares values that get a warning. The warning names an option, and appears only if the scenario sets that option.
+    /// Declares values that get a warning. The warning names an option, and appears only if the scenario sets that option,
+    /// or if a later schema has a better default for it.
     pub fn add_caution(&mut self, caution: Caution) {
         self.cautions.push(caution);
     }

@@ -1,15 +1,20 @@
 //! Serializes the help topics of `quorate describe` as JSON, for use by other programs.
 
+use super::defaults::rules_of_topic;
 use super::example::{fault_example, latency_example, nemesis_example, topology_example};
 use super::keys;
 use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
 use crate::text::schema::Key;
+use crate::text::schema::improved::improved_default;
 use quorate_check::checks::CHECKS;
-use quorate_harness::internal::{Entry, registered_entry};
-use quorate_harness::options::{Field, FieldKind};
+use quorate_harness::internal::{Entry, Schema, registered_entry};
+use quorate_harness::options::{Field, FieldKind, OptionRules};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Registry, Variant};
 use serde_json::{Value, json};
+
+/// Present only where it differs from `default`.
+const IMPROVED_DEFAULT: &str = "default_in_schema_2";
 
 impl Topic {
     /// Returns the topic's name, summary and kind, followed by the fields specific to that kind.
@@ -47,7 +52,7 @@ impl Topic {
             }
             Topic::Key(entry) => key_json(&entry.path, entry.key),
             Topic::Option(field, protocols) => {
-                let mut option = option_json(field);
+                let mut option = option_json(field, rules_of_topic(registry, protocols));
                 option["protocols"] = json!(protocols);
                 option
             }
@@ -55,17 +60,21 @@ impl Topic {
     }
 }
 
-fn option_json(field: &Field) -> Value {
+fn option_json(field: &Field, rules: Option<&OptionRules>) -> Value {
     let choices = if let FieldKind::Choice(choices) = field.kind { choices } else { &[] };
     let unit = if matches!(field.kind, FieldKind::Duration(..)) { "s" } else { "" };
-    json!({
+    let mut option = json!({
         "name": field.name,
         "summary": field.doc,
         "takes": option_takes(field),
         "unit": unit,
         "default": super::option_text(&field.default_value()),
         "choices": choices.iter().map(|choice| json!({ "name": choice.name, "summary": choice.doc })).collect::<Vec<_>>(),
-    })
+    });
+    if let Some(default) = rules.and_then(|rules| Schema::LATEST.improved_default(rules, field.name)) {
+        option[IMPROVED_DEFAULT] = super::option_text(default).into();
+    }
+    option
 }
 
 fn protocol_json(protocol: &Entry) -> Value {
@@ -75,7 +84,7 @@ fn protocol_json(protocol: &Entry) -> Value {
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
     let rules = protocol.rules();
     let option = |field: &Field| {
-        let mut option = option_json(field);
+        let mut option = option_json(field, Some(rules));
         option["needs"] = json!(rules.condition(field.name).map(ToString::to_string));
         option
     };
@@ -112,5 +121,9 @@ fn key_tree_json(name: &str, key: &Key, ancestors: &mut Vec<Vec<&'static str>>) 
         child_keys(key).iter().map(|key| key_tree_json(key.name, key, ancestors)).collect()
     };
     ancestors.pop();
-    json!({ "name": name, "summary": meaning, "takes": key.takes, "required": key.required, "default": default, "keys": keys })
+    let mut entry = json!({ "name": name, "summary": meaning, "takes": key.takes, "required": key.required, "default": default, "keys": keys });
+    if let Some(default) = improved_default(key, Schema::LATEST) {
+        entry[IMPROVED_DEFAULT] = default.into();
+    }
+    entry
 }

@@ -1,6 +1,7 @@
 //! Generates a JSON Schema (draft 2020-12) for each file format from the key declarations and the protocol registry, for
 //! completion and validation in editors. The schema rejects unknown keys, but is more lenient about values than the parser.
 
+use super::defaults::{key_schema_note, option_schema_note};
 use super::keys::table_identity;
 use super::option::option_default;
 use super::shared_schemas::share_repeated;
@@ -9,7 +10,8 @@ use crate::text::CHOICE_KEY;
 use crate::text::schema::types::ValueType;
 use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use quorate_engine::fault::FAULTS;
-use quorate_harness::options::{Field, OptionType, fields_of_table, table_keys};
+use quorate_harness::internal::registered_entry;
+use quorate_harness::options::{Field, OptionRules, OptionType, fields_of_table, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use serde_json::{Map, Value, json};
 
@@ -177,7 +179,7 @@ impl<'r> TableIndex<'r> {
 
     /// Returns the schema of a key's value, annotated with the key's description and default.
     fn key_schema(&self, key: &'static Key) -> Value {
-        let mut schema = json!({ "description": key.doc });
+        let mut schema = json!({ "description": format!("{}{}", key.doc, key_schema_note(key)) });
         if let Some(default) = meaning_and_default(key).1.and_then(|default| serde_json::from_str::<Value>(default).ok()) {
             schema["default"] = default;
         }
@@ -316,7 +318,10 @@ fn type_schema(value_type: ValueType) -> Value {
 
 /// Returns the schema of `protocol`: a name, one `[protocol.NAME]` table, or any number of them and the choice of one.
 fn protocol_schema(registry: &Registry) -> Value {
-    let named_options = |protocol: &Protocol| (protocol.name.to_string(), protocol_options_schema(protocol));
+    let named_options = |protocol: &'static Protocol| {
+        let rules = registered_entry(registry, protocol).rules();
+        (protocol.name.to_string(), options_schema(protocol.options, rules, protocol.summary))
+    };
     let name = json!({ "enum": registry.names().collect::<Vec<_>>() });
     let table = json!({
         "type": "object",
@@ -328,15 +333,11 @@ fn protocol_schema(registry: &Registry) -> Value {
     json!({ "anyOf": [name, table] })
 }
 
-fn protocol_options_schema(protocol: &Protocol) -> Value {
-    options_schema(protocol.options, protocol.summary)
-}
-
-fn options_schema(fields: &[Field], description: &str) -> Value {
+fn options_schema(fields: &[Field], rules: &OptionRules, description: &str) -> Value {
     let own_fields = fields.iter().filter(|field| field.table_key().is_none());
-    let mut options: Map<String, Value> = own_fields.map(|field| (field.name.to_string(), option_schema(field))).collect();
+    let mut options: Map<String, Value> = own_fields.map(|field| (field.name.to_string(), option_schema(field, rules))).collect();
     for key in table_keys(fields) {
-        let table = options_schema(&fields_of_table(fields, key), &format!("The options of one {key}."));
+        let table = options_schema(&fields_of_table(fields, key), &OptionRules::default(), &format!("The options of one {key}."));
         let description = format!("One table for each {key}, under its name.");
         options.insert(key.to_string(), json!({ "type": "object", "description": description, "additionalProperties": table }));
     }
@@ -344,10 +345,11 @@ fn options_schema(fields: &[Field], description: &str) -> Value {
 }
 
 /// Returns the schema of a protocol option: a single value, or an `any` list from which each seed draws a value.
-fn option_schema(field: &Field) -> Value {
+fn option_schema(field: &Field, rules: &OptionRules) -> Value {
+    let note = option_schema_note(rules, field.name);
     let default = crate::resolved::option_json(&field.default_value());
     let mut schema = json!({
-        "description": format!("{} Takes {}. Default: {}.", field.doc, option_takes(field), option_default(field)),
+        "description": format!("{} Takes {}. Default: {}.{note}", field.doc, option_takes(field), option_default(field)),
         "default": default,
     });
     let value = match field.option_type() {

@@ -1,5 +1,6 @@
 //! Enumerates the help topics of each kind. An option, check, metric or variant that protocols share becomes a single topic.
 
+use super::defaults::group_by_default;
 use super::keys::keys;
 use super::topic::{CheckMeaning, Topic};
 use crate::expect::checks::ANSWERED;
@@ -89,7 +90,10 @@ impl TopicKind {
             TopicKind::Option => {
                 let identity = |field: &Field| (field.name, (field.kind, field.default, field.doc));
                 let options = distinct_items(registry, |protocol| protocol.options, identity);
-                options.map(|(field, protocols)| Topic::Option(field, protocols)).collect()
+                let topics = options.flat_map(|(field, protocols)| {
+                    group_by_default(registry, field.name, protocols).into_iter().map(move |group| Topic::Option(field, group))
+                });
+                topics.collect()
             }
         }
     }

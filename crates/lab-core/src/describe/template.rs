@@ -2,16 +2,17 @@
 //! on one of the protocol's own scenarios, or else on a partition of five replicas. Trial runs select the base and the checks, so
 //! that the generated scenario passes.
 
-use super::option::option_default;
 use super::option_takes;
 use crate::expect::VerdictStatus;
 use crate::plan::Plan;
-use crate::resolved::layout::{format_pair, format_scenario, format_tables, format_text};
+use crate::resolved::layout::{format_inline, format_pair, format_scenario, format_tables, format_text};
+use crate::resolved::option_json;
 use crate::run::{Verify, run_seed};
 use crate::scenario::{parse_with, warnings};
 use crate::text::{Errors, Files, Source, scenario_as_written};
 use quorate_figure::wrap;
-use quorate_harness::options::{Field, FieldKind, table_keys};
+use quorate_harness::internal::{Schema, registered_entry};
+use quorate_harness::options::{Field, FieldKind, OptionRules, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_harness::run::CONVERGES;
 use serde_json::{Map, Value};
@@ -162,7 +163,7 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
          # Seeds:  quorate run {file_name}.toml --seeds 100\n\
          # Change: quorate run {file_name}.toml --set network.loss=0.1\n"
     );
-    let _ = write!(text, "schema = 1\nname = {quoted_name}\n{}", base.head);
+    let _ = write!(text, "schema = {}\nname = {quoted_name}\n{}", Schema::LATEST.number(), base.head);
     for variant in protocol.variants {
         text.push('\n');
         write_comment(&mut text, "", &format!("Deliberate mistake: {}; {} finds it.", variant.summary, variant.caught_by));
@@ -170,7 +171,8 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
     }
     let _ = writeln!(text, "\n[protocol.{}]", protocol.name);
     let own_fields = protocol.options.iter().filter(|field| field.table_key().is_none());
-    text += &own_fields.map(|field| format_option(field, base.options.get(field.name))).collect::<Vec<_>>().join("\n");
+    let rules = registered_entry(template.registry, protocol).rules();
+    text += &own_fields.map(|field| format_option(field, rules, base.options.get(field.name))).collect::<Vec<_>>().join("\n");
     for key in table_keys(protocol.options) {
         let _ = writeln!(text, "\n# For the tables [protocol.{0}.{key}.NAME]:\n#     quorate describe {0}", protocol.name);
         if let Some(Value::Object(tables)) = base.options.get(key) {
@@ -190,7 +192,7 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
 }
 
 /// Formats an option with its documentation. Without a value, its default is commented out.
-fn format_option(field: &Field, value: Option<&Value>) -> String {
+fn format_option(field: &Field, rules: &OptionRules, value: Option<&Value>) -> String {
     let mut text = String::new();
     write_comment(&mut text, "", &format!("{} Takes {}.", field.doc, option_takes(field)));
     if let FieldKind::Choice(choices) = field.kind {
@@ -198,8 +200,8 @@ fn format_option(field: &Field, value: Option<&Value>) -> String {
             write_comment(&mut text, "    ", &format!("\"{}\": {}", choice.name, choice.doc));
         }
     }
-    text + &value
-        .map_or_else(|| format!("# {} = {}\n", field.name, option_default(field)), |value| format_pair(field.name, value))
+    let default = format_inline(&option_json(&Schema::LATEST.option_default(rules, field)));
+    text + &value.map_or_else(|| format!("# {} = {default}\n", field.name), |value| format_pair(field.name, value))
 }
 
 /// Writes a check as an expectation, preceded by its summary. Pass `"# "` as `line_prefix` to comment it out.

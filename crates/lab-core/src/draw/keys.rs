@@ -8,7 +8,7 @@ use crate::resolved::{keys_json, option_json, topology_json};
 use crate::text::latency::random_duration_json;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population};
-use quorate_harness::options::{self, OptionType, OptionValue};
+use quorate_harness::options::{self, Field, OptionType, OptionValue};
 use serde_json::{Map, Value, json};
 
 pub(super) const NODES: &str = "nodes";
@@ -33,7 +33,7 @@ enum Kind {
     Nodes,
     Topology,
     /// With its path, and the value that it has without a draw.
-    Option(&'static str, OptionType, OptionValue),
+    Option(&'static str, &'static Field, OptionValue),
     Keys,
     /// Like those below, with the index of a group of clients.
     Clients(usize),
@@ -61,14 +61,11 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
         .into_iter()
         .filter(|_| !plan.entry().capabilities.options_define_test)
     {
-        let option_type = field.option_type();
-        if !matches!(option_type, OptionType::Text | OptionType::Words | OptionType::Data) {
+        if !matches!(field.option_type(), OptionType::Text | OptionType::Words | OptionType::Data) {
             // Named tables repeat their options many times.
             let rarity = if field.table_key().is_some() { 4 } else { 1 };
-            keys.push(DrawableKey {
-                rarity,
-                ..key(plan.option_key(path), Kind::Option(path, option_type, value), rules.is_drawn(field.name))
-            });
+            let is_offered = rules.is_drawn(field.name) && !plan.additions().schema.predates(rules, field.name, None);
+            keys.push(DrawableKey { rarity, ..key(plan.option_key(path), Kind::Option(path, field, value), is_offered) });
         }
     }
     for (index, population) in generating_populations(plan) {
@@ -107,12 +104,13 @@ fn weights(mix: &OperationMix) -> impl Iterator<Item = (&'static str, u64)> {
 impl DrawableKey {
     /// Whether the key selects a behaviour, and not an amount.
     pub(crate) fn is_choice(&self) -> bool {
-        matches!(self.kind, Kind::Option(_, OptionType::Choice(_) | OptionType::Flag, _))
+        matches!(self.kind, Kind::Option(_, field, _) if matches!(field.option_type(), OptionType::Choice(_) | OptionType::Flag))
     }
 
     /// Whether the key is an option that takes a duration.
     pub(crate) fn is_duration(&self) -> bool {
-        matches!(self.kind, Kind::Option(_, OptionType::Duration(..) | OptionType::Distribution, _))
+        let Kind::Option(_, field, _) = self.kind else { return false };
+        matches!(field.option_type(), OptionType::Duration(..) | OptionType::Distribution)
     }
 
     pub(super) fn draw(&self, plan: &Plan, dice: &mut Dice) -> Change {
@@ -121,8 +119,8 @@ impl DrawableKey {
         match &self.kind {
             Kind::Nodes => change(values::node_count(dice, plan.nodes.into()).into(), plan.nodes.into()),
             Kind::Topology => change(values::topology(dice), topology_json(&plan.network.topology)),
-            Kind::Option(path, option_type, value) => {
-                let drawn = draw_option(dice, *option_type, value, plan);
+            Kind::Option(path, field, value) => {
+                let drawn = draw_option(dice, field, value, plan);
                 Change { option: Some((path, drawn.clone())), ..change(option_json(&drawn), option_json(value)) }
             }
             Kind::Keys => self.draw_keys(plan, dice),
@@ -176,11 +174,16 @@ impl DrawableKey {
     }
 }
 
-fn draw_option(dice: &mut Dice, option_type: OptionType, value: &OptionValue, plan: &Plan) -> OptionValue {
+fn draw_option(dice: &mut Dice, field: &Field, value: &OptionValue, plan: &Plan) -> OptionValue {
     use options::Value::{Choice, Duration, Flag, Integer};
+    let option_type = field.option_type();
     OptionValue::Basic(match (option_type, value) {
         (OptionType::Flag, OptionValue::Basic(Flag(is_set))) => Flag(!is_set),
-        (OptionType::Choice(choices), _) => Choice(dice.pick(choices).name),
+        (OptionType::Choice(choices), _) => {
+            let is_offered = |name: &&str| !plan.additions().schema.predates(plan.entry().rules(), field.name, Some(name));
+            let names: Vec<&str> = choices.iter().map(|choice| choice.name).filter(is_offered).collect();
+            Choice(dice.pick::<&str>(&names))
+        }
         (OptionType::Integer(low, high), OptionValue::Basic(Integer(number))) => {
             Integer(values::integer(dice, *number, (low, high), plan.nodes.into()))
         }

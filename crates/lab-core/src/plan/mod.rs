@@ -42,7 +42,7 @@ use quorate_engine::setup::{
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
-use quorate_harness::options::{Value, Values};
+use quorate_harness::options::{Field, OptionValue, Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
 use std::ops::Deref;
@@ -51,7 +51,7 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub use crate::released::plan::*;
 
-/// Version of the scenario format.
+/// The first version of the scenario format. A scenario may also have `schema = 2`, which selects other defaults.
 pub const SCHEMA: u32 = 1;
 
 /// Default number of seeds for continuous integration.
@@ -198,6 +198,11 @@ impl Plan {
 
     pub(crate) fn monitoring(&self) -> Option<&Monitoring> {
         self.settings().monitoring.as_ref()
+    }
+
+    /// The value of an option that the scenario omits, presets aside.
+    pub(crate) fn option_default(&self, field: &Field) -> OptionValue {
+        self.additions().schema.option_default(self.entry().rules(), field)
     }
 
     /// Whether the scenario spells out requests to a program, and its clients generate none.

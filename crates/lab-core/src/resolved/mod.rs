@@ -10,10 +10,11 @@ mod schedule;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::plan::{OperationEntry, Plan, SCHEMA, body_of};
+use crate::plan::{OperationEntry, Plan, body_of};
 use crate::text::explore::bounds_of;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
+use crate::text::schema::improved::{IMPROVED_KEYS, hide_old_defaults};
 use crate::text::schema::scenario::{ALERT, CI, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
 use crate::text::schema::{declared::Declared, section::Section, workload::WORKLOAD};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
@@ -119,8 +120,9 @@ impl Plan {
         }
         let expect: Map<String, Value> =
             self.expectations.iter().map(|expectation| (expectation.name.clone(), expectation.text.as_str().into())).collect();
-        JsonTable::default()
-            .with("schema", SCHEMA)
+        let schema = self.additions().schema;
+        let mut scenario = JsonTable::default()
+            .with("schema", schema.number())
             .with("name", self.name.as_str())
             .with_some("branches", crate::text::format_branches(self.branches()))
             .with("duration", format_duration(self.duration))
@@ -151,7 +153,9 @@ impl Plan {
             .with("ci", CI.write(&self.ci))
             .with_section(&TOP_LEVEL, self)
             .with_section(&TOP_LEVEL.settings(), settings)
-            .into()
+            .into();
+        hide_old_defaults(&mut scenario, IMPROVED_KEYS, schema);
+        scenario
     }
 }
 

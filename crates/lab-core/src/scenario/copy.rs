@@ -7,10 +7,12 @@ use crate::text::error::Errors;
 use crate::text::protocol::CHOICE_KEY;
 use crate::text::request_trace::{is_inline, is_trace_key};
 use crate::text::schema::help::{child_keys, meaning_and_default};
+use crate::text::schema::improved::improved_default;
 use crate::text::schema::{Key, LATENCY, SCENARIO, ValueShape};
 use crate::text::tree::{self, Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
 use quorate_engine::collections::CompactSort;
+use quorate_harness::internal::Schema;
 use serde_json::{Map, Value};
 
 /// Formats the scenario as TOML, with its values as written, its constant defaults filled in, and the content of the files that it
@@ -140,6 +142,8 @@ fn constant_default(key: &Key, resolved: &Value) -> Option<Value> {
     let default = meaning_and_default(key).1.unwrap_or_default();
     let is_literal = default.starts_with(|first: char| first.is_ascii_digit() || matches!(first, '"' | '['));
     match key.shape {
+        // The help has only the default of the first schema.
+        _ if improved_default(key, Schema::LATEST).is_some() => Some(resolved.clone()),
         // A default that is a table, such as that of `mix`, is not the sum of the defaults of its keys.
         ValueShape::Table(_) if default.starts_with('{') => None,
         ValueShape::Table(keys) => {

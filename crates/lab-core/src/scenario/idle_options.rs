@@ -10,7 +10,8 @@ use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::{FaultKind, Nemesis};
 use quorate_engine::setup::Setup;
-use quorate_harness::options::{Caution, IdleOption};
+use quorate_harness::internal::Schema;
+use quorate_harness::options::{Caution, IdleOption, OptionError};
 
 /// Begins the names of the scenarios that are embedded in the command.
 #[doc(hidden)]
@@ -68,11 +69,19 @@ pub fn risky_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
     let find_risk = |caution: &Caution| {
         let mut combinations = 0..plan.option_combinations();
         let risk = combinations.find_map(|combination| caution(&plan.job(&setup, &plan.options_of_combination(combination))))?;
-        with_empty_context(&parse_tree(source, overrides).ok()?, |root| {
+        let of_written_value = with_empty_context(&parse_tree(source, overrides).ok()?, |root| {
             format_warning(plan, source, &root.get("protocol")?.get(plan.protocol.name)?, risk.field, &risk.message)
-        })
+        });
+        of_written_value.or_else(|| outdated_default(plan, source, &risk))
     };
     rules.cautions().iter().filter_map(find_risk).chain(of_clients).collect()
+}
+
+/// Warns of a risk that comes from the old default of an omitted option.
+fn outdated_default(plan: &Plan, source: &Source<'_>, risk: &OptionError) -> Option<String> {
+    let improved = Schema::LATEST.improved_default(plan.entry().rules(), risk.field)?;
+    (plan.options.get(risk.field)? != *improved && !source.name.starts_with(BUILT_IN_PREFIX))
+        .then(|| format!("{}: warning: {}: {}, or schema = 2", source.name, plan.option_key(risk.field), risk.message))
 }
 
 /// Warns of clients that are meant to fail over, but give up when their own replica is down. A scenario that sets `refusals`, or
@@ -132,8 +141,10 @@ fn find<'a>(section: &SpannedValue<'a>, path: &str) -> Option<SpannedValue<'a>> 
 fn is_deliberate(option: &IdleOption, root: &SpannedValue<'_>, section: &SpannedValue<'_>, plan: &Plan) -> bool {
     let Some(written) = find(section, option.path) else { return false };
     let is_drawn = plan.drawn.iter().any(|(path, _)| *path == option.path);
-    let is_default =
-        !is_drawn && plan.options.get(option.path).is_some_and(|value| option_text(&value) == option_text(&option.default));
+    // Either default counts, because an override may have changed the schema of such a file.
+    let improved = Schema::LATEST.improved_default(plan.entry().rules(), option.path);
+    let defaults: Vec<String> = improved.into_iter().chain([&option.default]).map(option_text).collect();
+    let is_default = !is_drawn && plan.options.get(option.path).is_some_and(|value| defaults.contains(&option_text(&value)));
     let mut own_options = plan.protocol.options.iter().filter(|field| field.table_key().is_none());
     // The listing of an earlier version lacks the options that came later, but also spells out the keys that nobody writes together.
     let is_listing = own_options.all(|field| section.get(field.name).is_some())

@@ -2,6 +2,7 @@
 
 mod copy;
 mod idle_options;
+pub(crate) mod schemas;
 mod unused;
 
 pub use copy::{with_defaults, with_paths};

@@ -65,17 +65,18 @@ struct ActiveOption {
     key: String,
     field: &'static Field,
     value: OptionValue,
+    default: OptionValue,
 }
 
 impl ActiveOption {
     fn is_written(&self) -> bool {
-        self.value != self.field.default_value()
+        self.value != self.default
     }
 
     fn alternatives(&self) -> Alternatives {
         use options::Value::{Choice, Duration, Flag, Integer};
         let neighbours = |number: u64| [number / 2, number.saturating_mul(2).max(1)];
-        let mut values = vec![self.field.default_value()];
+        let mut values = vec![self.default.clone()];
         match (&self.value, self.field.option_type()) {
             (OptionValue::Basic(Flag(flag)), _) => values.push(OptionValue::Basic(Flag(!flag))),
             (OptionValue::Basic(Integer(number)), _) => values.extend(neighbours(*number).map(Integer).map(OptionValue::Basic)),
@@ -107,7 +108,14 @@ fn active_options(plan: &Plan) -> Vec<ActiveOption> {
         .effective_options(fields, &plan.options)
         .into_iter()
         .filter(|(path, ..)| !capabilities.locates_code(path) && idle.iter().all(|option| option.path != *path));
-    active.map(|(path, field, value)| ActiveOption { key: plan.option_key(path), field, value }).collect()
+    active
+        .map(|(path, field, value)| ActiveOption {
+            key: plan.option_key(path),
+            field,
+            value,
+            default: plan.option_default(field),
+        })
+        .collect()
 }
 
 fn half_and_double(value: &Value) -> Vec<Value> {

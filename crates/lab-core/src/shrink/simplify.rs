@@ -101,7 +101,7 @@ impl Shrinker<'_> {
         let keeps_options = cause.is_guessed && cause.failure.is_bound || capabilities.options_define_test;
         let is_free = |field: &&Field| field.table_key().is_none() && !capabilities.locates_code(field.name);
         for field in self.plan.protocol.0.options.iter().filter(|field| !keeps_options && is_free(field)) {
-            has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, field.default_value()));
+            has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, plan.option_default(field)));
         }
         let options = self.plan.options.clone();
         for (path, _) in options.iter_all().filter(|(path, _)| !keeps_options && options.is_in_table(path)) {
@@ -150,7 +150,7 @@ pub(super) fn has_drawn_value(scenario: &Value, drawn: &DrawnValue) -> bool {
 
 pub(super) fn is_default(plan: &Plan, drawn: &DrawnValue) -> bool {
     let is_default_of =
-        |field: &Field| plan.option_key(field.name) == drawn.key && option_json(&field.default_value()) == drawn.value;
+        |field: &Field| plan.option_key(field.name) == drawn.key && option_json(&plan.option_default(field)) == drawn.value;
     plan.protocol.options.iter().any(is_default_of)
 }
 

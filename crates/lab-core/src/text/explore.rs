@@ -3,6 +3,7 @@
 use super::error::Problems;
 use super::schema::scenario::EXPLORE;
 use super::spanned_value::SpannedValue;
+use super::{tree::EMPTY_TABLE, with_empty_context};
 use quorate_engine::explore::{Exploration, SearchBounds};
 use quorate_engine::setup::Settings;
 
@@ -13,10 +14,11 @@ pub(crate) const UNSET: u32 = u32::MAX;
 pub(crate) type Bounds = (SearchBounds, Exploration);
 
 pub(crate) fn bounds_of(settings: &Settings) -> Bounds {
-    settings.search_bounds.zip(settings.exploration.clone()).unwrap_or_else(|| parse_explore(None, &mut Problems::default()))
+    let defaults = || with_empty_context(&EMPTY_TABLE, |table| parse_explore(table, &mut Problems::default()));
+    settings.search_bounds.zip(settings.exploration.clone()).unwrap_or_else(defaults)
 }
 
-pub(super) fn parse_explore(section: Option<&SpannedValue<'_>>, problems: &mut Problems) -> Bounds {
+pub(super) fn parse_explore(section: &SpannedValue<'_>, problems: &mut Problems) -> Bounds {
     let blank = SearchBounds { depth: UNSET, states: 0, losses: 0, duplications: 0, crashes: 0 };
     EXPLORE.read_all(section, (blank, Exploration::default()), problems)
 }

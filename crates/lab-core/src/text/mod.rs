@@ -80,6 +80,7 @@ pub(crate) use written::scenario_as_written;
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;
 use error::{ParseResult, Problems};
+use quorate_harness::internal::Schema;
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use std::cell::RefCell;
@@ -156,8 +157,14 @@ fn parse_root(
     files: &Files,
     finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
-    let context =
-        ValueContext { parameters: &Parameters::default(), files, registry, warnings: &RefCell::default(), bodies: &[] };
+    let context = ValueContext {
+        parameters: &Parameters::default(),
+        files,
+        registry,
+        schema: Schema::default(),
+        warnings: &RefCell::default(),
+        bodies: &[],
+    };
     let mut problems = Problems::default();
     check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
     if !problems.list.is_empty() {
@@ -229,6 +236,7 @@ pub(crate) fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&Spann
         parameters: &Parameters::default(),
         files: &Files::default(),
         registry: &Registry::new(),
+        schema: Schema::default(),
         warnings: &RefCell::default(),
         bodies: &[],
     };

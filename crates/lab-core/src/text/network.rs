@@ -28,12 +28,12 @@ const MESH_NODES_MAX: u32 = 4_000;
 
 /// Parses the section. If it is absent, returns a full mesh of default links.
 pub(crate) fn parse_network(
-    section: Option<SpannedValue<'_>>,
+    section: &SpannedValue<'_>,
     cluster: &Cluster<'_>,
     run_duration: Nanos,
     problems: &mut Problems,
 ) -> NetworkPlan {
-    let topology = section.as_ref().and_then(|table| problems.record(parse_topology(&table.get("topology")?, cluster.count)));
+    let topology = problems.optional(section, "topology", |value| parse_topology(value, cluster.count));
     let (topology, edge_entries) = topology.unwrap_or((Topology::Mesh, Vec::new()));
     let blank = NetworkPlan {
         topology,
@@ -44,10 +44,8 @@ pub(crate) fn parse_network(
         links: Vec::new(),
         changes: Vec::new(),
     };
-    let mut network = NETWORK_SECTION.read_all(section.as_ref(), blank, problems);
-    let Some(section) = section else { return network };
-    network.matrix =
-        problems.optional(&section, "matrix", |value| parse_matrix(value, cluster, section.get("latency").is_some()));
+    let mut network = NETWORK_SECTION.read_all(section, blank, problems);
+    network.matrix = problems.optional(section, "matrix", |value| parse_matrix(value, cluster, section.get("latency").is_some()));
     for value in section.list_at("links") {
         network.links.extend(parse_link_entry(&value, cluster, problems));
     }
@@ -69,9 +67,8 @@ pub(crate) fn parse_network(
 }
 
 /// Parses the keys of the section that the engine takes as [`Settings`].
-pub(crate) fn parse_settings(section: Option<SpannedValue<'_>>, cluster: &Cluster<'_>, problems: &mut Problems) -> Settings {
-    let mut settings = NETWORK_SECTION.settings().read_all(section.as_ref(), Settings::default(), problems);
-    let Some(section) = section else { return settings };
+pub(crate) fn parse_settings(section: &SpannedValue<'_>, cluster: &Cluster<'_>, problems: &mut Problems) -> Settings {
+    let mut settings = NETWORK_SECTION.settings().read_all(section, Settings::default(), problems);
     let mut orders_by_name = ChunkMap::new();
     for entry in section.list_at("links") {
         let order = problems.optional(&entry, "ordered", SpannedValue::boolean);
@@ -88,7 +85,7 @@ pub(crate) fn parse_settings(section: Option<SpannedValue<'_>>, cluster: &Cluste
     let parse_delay = |(name, value): (&str, SpannedValue<'_>)| {
         Ok((parse_message_kind(name, &value, cluster, &[])?, parse_free_form_duration(&value)?))
     };
-    let delays = problems.optional(&section, "delay-by-kind", |table| table.entries().map(parse_delay).collect());
+    let delays = problems.optional(section, "delay-by-kind", |table| table.entries().map(parse_delay).collect());
     settings.delays_by_kind = delays.unwrap_or_default();
     settings
 }
@@ -171,7 +168,7 @@ pub(crate) fn bandwidth_json(bandwidth: &Bandwidth) -> Value {
 fn parse_link_entry(value: &SpannedValue<'_>, cluster: &Cluster<'_>, problems: &mut Problems) -> Option<LinkEntry> {
     let name = problems.record(parse_class_name(&value.require("name").ok()?));
     let ends = problems.record(parse_link_selection(value, cluster));
-    let options = LINKS.read_all(Some(value), LinkOptions::default(), problems);
+    let options = LINKS.read_all(value, LinkOptions::default(), problems);
     Some(LinkEntry { name: name?, ends: ends?, options })
 }
 

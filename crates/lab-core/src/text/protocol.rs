@@ -8,7 +8,7 @@ use super::tree::Position;
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
 use quorate_harness::hosted::intern;
-use quorate_harness::internal::{Entry, find_entry};
+use quorate_harness::internal::{Entry, Schema, find_entry};
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};
 use quorate_harness::registry::Protocol;
 use std::sync::Arc;
@@ -42,14 +42,24 @@ pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -
     let idle = super::python::idle_python_tables(&section);
     for (name, options) in section.entries().filter(|(name, _)| *name != protocol.name && !idle.contains(name)) {
         if let Some(other) = find_entry(section.context.registry, name) {
-            parse_options(other, Some(options), other_problems);
+            parse_options(other, Some(options), root.context.schema, other_problems);
         }
     }
-    Some(parse_options(protocol, options, problems))
+    Some(parse_options(protocol, options, root.context.schema, problems))
 }
 
-fn parse_options(protocol: &Arc<Entry>, options: Option<SpannedValue<'_>>, problems: &mut Problems) -> ProtocolChoice {
+fn parse_options(
+    protocol: &Arc<Entry>,
+    options: Option<SpannedValue<'_>>,
+    schema: Schema,
+    problems: &mut Problems,
+) -> ProtocolChoice {
     let mut choice = ProtocolChoice { protocol: protocol.clone(), options: Values::of(protocol), random_options: Vec::new() };
+    for field in protocol.options {
+        if let Some(default) = schema.improved_default(protocol.rules(), field.name) {
+            choice.options.set_value(field.name, default.clone());
+        }
+    }
     if let Some(options) = options {
         parse_table(&options, protocol.options, "", &mut choice, problems);
         super::own_requests::choose_workload(&options, &mut choice);

@@ -15,16 +15,17 @@ use super::nodes::Cluster;
 use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
 use super::schema::scenario::{CI, TOP_LEVEL, WINDOW};
-use super::spanned_value::SpannedValue;
+use super::spanned_value::{SpannedValue, ValueContext};
 use super::window::check_window;
 use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
 use crate::expect::{Expectation, MetricRef, Scope};
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Additions, Ci, Plan, ProtocolRef, SCHEMA, engine_network};
+use crate::plan::{Additions, Ci, Plan, ProtocolRef, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
 use quorate_harness::internal::Entry;
+use quorate_harness::internal::Schema;
 use quorate_harness::registry::Footprint;
 
 /// Memory limit for a scenario, in bytes.
@@ -32,13 +33,14 @@ pub(crate) const MEMORY_MAX: u64 = 16 << 30;
 
 /// Parses the whole scenario. Returns `None` if there are problems.
 pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Option<Plan> {
-    problems.record(check_format_version(root));
+    let schema = problems.record(parse_schema(root)).unwrap_or_default();
+    let root = &SpannedValue::root(root.node, ValueContext { schema, ..root.context });
     let name = problems.record(parse_name(root, "a scenario"));
     TOP_LEVEL.check(root, problems);
     let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
     let parse_nodes = || root.require("nodes")?.integer(1..=u64::MAX);
     let nodes = problems.record((!layout::is_automatic(root)).then(parse_nodes).transpose());
-    let ci = CI.read_all(root.get("ci").as_ref(), Ci { seeds: 0, skip: false }, problems);
+    let ci = CI.read_all(&root.table_or_empty("ci"), Ci { seeds: 0, skip: false }, problems);
     let mut protocol = protocol::parse_protocol(root, problems);
     let bodies = super::own_requests::collect_bodies(root, protocol.as_mut(), problems);
     let implied_roles = protocol.as_ref().and_then(|choice| layout::implied_roles(root, choice));
@@ -61,10 +63,10 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let roles = problems.record(layout::roles(root, roles, implied_roles.as_ref()))?;
     let default_contacts = implied_roles.and_then(|roles| Some(roles.iter().next()?.1.clone()));
     let cluster = Cluster { roles: Some(&roles), ..cluster };
-    let network = network::parse_network(root.get("network"), &cluster, duration, problems);
-    let settings = network::parse_settings(root.get("network"), &cluster, problems);
+    let network = network::parse_network(&root.table_or_empty("network"), &cluster, duration, problems);
+    let settings = network::parse_settings(&root.table_or_empty("network"), &cluster, problems);
     let settings = settings::add_protocol_settings(settings, root, &cluster, problems);
-    let window = root.get("window").map(|window| WINDOW.read_all(Some(&window), Default::default(), problems));
+    let window = root.get("window").map(|window| WINDOW.read_all(&window, Default::default(), problems));
     let mut settings = settings.with_window(window).with_roles(roles.clone());
     let hosts = parse_hosts(root.get("hosts"), &cluster, &mut settings, problems);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
@@ -89,8 +91,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     settings.branches = problems.optional(root, "branches", |value| parse_branches(value, duration)).unwrap_or_default();
     let schedule = parse_schedule(root.get("schedule"), nodes, problems);
     settings.late_timers = parse_late_timers(root.get("schedule"), nodes, problems);
-    (settings.search_bounds, settings.exploration) =
-        root.get("explore").map(|table| parse_explore(Some(&table), problems)).unzip();
+    (settings.search_bounds, settings.exploration) = root.get("explore").map(|table| parse_explore(&table, problems)).unzip();
     let protocol::ProtocolChoice { protocol: entry, mut options, random_options } = protocol?;
     let protocol = entry.protocol;
     Additions::default().attach(entry, &mut options);
@@ -141,7 +142,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         until: StopCondition::Duration,
         ties: TieBreak::Permuted,
     };
-    let mut plan = TOP_LEVEL.read_all(Some(root), plan, problems);
+    let mut plan = TOP_LEVEL.read_all(root, plan, problems);
+    plan.additions_mut().schema = schema;
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     problems.record(root.get("expect").map_or(Ok(()), |section| check_expected_alerts(&section, &plan)))?;
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
@@ -152,13 +154,13 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     Some(plan)
 }
 
-/// Fails unless the file uses the supported format version.
-pub(crate) fn check_format_version(root: &SpannedValue<'_>) -> ParseResult<()> {
+pub(crate) fn parse_schema(root: &SpannedValue<'_>) -> ParseResult<Schema> {
     let value = root.require("schema")?;
-    match value.integer(0..=u32::MAX)? {
-        SCHEMA => Ok(()),
-        other => Err(value.problem(format!("unknown format version {other}; write schema = {SCHEMA}"))),
-    }
+    let number = value.integer(0..=u32::MAX)?;
+    Schema::ALL.into_iter().find(|schema| schema.number() == number).ok_or_else(|| {
+        let upgrade = if number > Schema::LATEST.number() { ", or use a later version of quorate" } else { "" };
+        value.problem(format!("unknown format version {number}; write schema = 1 or 2{upgrade}"))
+    })
 }
 
 /// Names are limited in length because they become part of file names.

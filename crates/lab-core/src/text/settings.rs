@@ -22,8 +22,8 @@ pub(super) fn add_protocol_settings(
     problems: &mut Problems,
 ) -> Settings {
     let first_leader = problems.optional(root, FIRST_LEADER, |value| parse_first_leader(value, cluster));
-    let settings = WORKLOAD.settings().read_all(root.get("workload").as_ref(), settings, problems);
-    TOP_LEVEL.settings().read_all(Some(root), settings.with_first_leader(first_leader), problems)
+    let settings = WORKLOAD.settings().read_all(&root.table_or_empty("workload"), settings, problems);
+    TOP_LEVEL.settings().read_all(root, settings.with_first_leader(first_leader), problems)
 }
 
 fn parse_first_leader(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeId> {

@@ -3,12 +3,13 @@
 
 use super::error::{ParseResult, Problem};
 use super::files::Files;
-use super::tree::{Content, Position, SyntaxNode};
+use super::tree::{Content, EMPTY_TABLE, Position, SyntaxNode};
 use crate::arithmetic::{Dimension, Parameters, Rational};
 use crate::suggest::did_you_mean;
 use crate::units::{self, Rate, quoted};
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
+use quorate_harness::internal::Schema;
 use quorate_harness::registry::Registry;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;
@@ -27,6 +28,7 @@ pub(crate) struct ValueContext<'a> {
     pub(crate) parameters: &'a Parameters,
     pub(crate) files: &'a Files,
     pub(crate) registry: &'a Registry,
+    pub(crate) schema: Schema,
     /// Collects the warnings about included files.
     pub(crate) warnings: &'a RefCell<Vec<String>>,
     /// Within `[workload]`, the JSON of all bodies of requests that it spells out, in order.
@@ -46,6 +48,15 @@ impl<'a> SpannedValue<'a> {
     pub(crate) fn get(&self, key: &str) -> Option<SpannedValue<'a>> {
         let entry = self.node.entries().iter().find(|entry| entry.key == key)?;
         Some(self.child(&entry.node, self.child_path(key)))
+    }
+
+    /// Like [`SpannedValue::get`], but a missing table is an empty one, in which every key has its default.
+    pub(crate) fn table_or_empty(&self, key: &str) -> SpannedValue<'a> {
+        self.get(key).unwrap_or_else(|| self.emptied())
+    }
+
+    pub(crate) fn emptied(&self) -> SpannedValue<'a> {
+        self.child(&EMPTY_TABLE, self.path.clone())
     }
 
     /// Like [`SpannedValue::get`], but a missing key is an error.

@@ -15,6 +15,8 @@ pub(crate) struct SyntaxNode {
     pub(crate) position: Position,
 }
 
+pub(crate) static EMPTY_TABLE: SyntaxNode = SyntaxNode { content: Content::Table(Vec::new()), position: Position::File(0..0) };
+
 /// A value as written, before validation.
 #[derive(Clone, Debug)]
 pub(crate) enum Content {

@@ -155,7 +155,9 @@ fn describe_topic(topic: &Topic) -> String {
         }
         Topic::Key(scenario_key) => match (scenario_key.default(), scenario_key.key.required) {
             (_, true) => format!("{summary} Required."),
-            (Some(default), _) => format!("{summary} Default: {default}."),
+            (Some(default), _) => {
+                format!("{summary} Default: {default}.{}", quorate_lab::internal::key_schema_note(scenario_key.key))
+            }
             (None, _) => summary,
         },
         _ => summary,

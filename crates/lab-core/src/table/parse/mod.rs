@@ -16,7 +16,7 @@ use crate::table::{
 };
 use crate::text::error::{Errors, ParseResult, Problem, Problems};
 use crate::text::file_kind::{is_comparison, is_table_syntax};
-use crate::text::scenario::{check_format_version, parse_name};
+use crate::text::scenario::{parse_name, parse_schema};
 use crate::text::schema::{COMPARISON, MUSEUM, TABLE};
 use crate::text::spanned_value::SpannedValue;
 use crate::text::tree::{Content, SyntaxNode};
@@ -116,7 +116,7 @@ pub fn is_table(source: &Source<'_>) -> bool {
 }
 
 fn build_table(root: &SpannedValue<'_>, file: &str, problems: &mut Problems) -> Option<Table> {
-    problems.record(check_format_version(root));
+    problems.record(parse_schema(root));
     let name = problems.record(parse_name(root, "a table"));
     let summary = problems.record(root.require("summary").and_then(|value| non_empty_text(&value)));
     let source = problems.record(root.require("source").and_then(|value| non_empty_text(&value)));

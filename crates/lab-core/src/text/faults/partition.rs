@@ -165,6 +165,7 @@ mod tests {
             parameters,
             files,
             registry: &quorate_harness::registry::Registry::new(),
+            schema: quorate_harness::internal::Schema::default(),
             warnings: &Default::default(),
             bodies: &[],
         };

@@ -1,7 +1,9 @@
 //! Declares a key with its type and its default, from which its help, its parser and its writer follow.
 
+use super::improved::{ImprovedKey, improved_default};
 use super::{Key, codecs::Codec};
 use crate::text::{error::ParseResult, spanned_value::SpannedValue, tree, with_empty_context};
+use quorate_harness::internal::Schema;
 use serde_json::Value;
 
 /// A key whose value has the type `V`.
@@ -39,9 +41,25 @@ impl<V> Declared<V> {
         Declared { hides_default: true, ..self }
     }
 
-    /// Panics if the key has no default.
+    /// Gives the key another default in schema 2. List the result in `IMPROVED_KEYS`.
+    pub(super) const fn in_schema_2(&self, new: &'static str, table: &'static [&'static str]) -> ImprovedKey {
+        let old = self.default.expect("only a key with a default can get another");
+        ImprovedKey { key: self.key, table, old, new, hides_old: self.hides_default }
+    }
+
+    fn is_improved(&self) -> bool {
+        improved_default(&self.key, Schema::LATEST).is_some()
+    }
+
+    /// Panics unless the key has the same default in every schema.
     pub(crate) fn default(&self) -> V {
-        let node = self.default.and_then(|text| tree::parse_value(text, "").ok()?.ok());
+        assert!(!self.is_improved(), "the default of {} depends on the schema", self.key.name);
+        self.default_in(Schema::LATEST)
+    }
+
+    fn default_in(&self, schema: Schema) -> V {
+        let text = improved_default(&self.key, schema).or(self.default);
+        let node = text.and_then(|text| tree::parse_value(text, "").ok()?.ok());
         let value = node.and_then(|node| with_empty_context(&node, self.codec.read).ok());
         value.unwrap_or_else(|| panic!("the key {} has no valid default", self.key.name))
     }
@@ -49,15 +67,18 @@ impl<V> Declared<V> {
     /// Reads a key that is required or has a default.
     pub(crate) fn read(&self, table: &SpannedValue<'_>) -> ParseResult<V> {
         match self.default {
-            Some(_) => Ok(table.optional(self.key.name, self.codec.read)?.unwrap_or_else(|| self.default())),
+            Some(_) => {
+                Ok(table.optional(self.key.name, self.codec.read)?.unwrap_or_else(|| self.default_in(table.context.schema)))
+            }
             None => (self.codec.read)(&table.require(self.key.name)?),
         }
     }
 
     /// Stores the key's value, or else its default, in a `V` or an `Option<V>`.
-    pub(super) fn read_into(&self, table: Option<&SpannedValue<'_>>, place: Option<&mut impl From<V>>) -> ParseResult<()> {
-        let value = table.map_or(Ok(None), |table| table.optional(self.key.name, self.codec.read))?;
-        if let (Some(place), Some(value)) = (place, value.or_else(|| self.default.map(|_| self.default()))) {
+    pub(super) fn read_into(&self, table: &SpannedValue<'_>, place: Option<&mut impl From<V>>) -> ParseResult<()> {
+        let value = table.optional(self.key.name, self.codec.read)?;
+        if let (Some(place), Some(value)) = (place, value.or_else(|| self.default.map(|_| self.default_in(table.context.schema))))
+        {
             *place = value.into();
         }
         Ok(())
@@ -65,7 +86,7 @@ impl<V> Declared<V> {
 
     /// Returns `None` if resolved scenarios omit the key.
     pub(crate) fn write(&self, value: Option<&V>) -> Option<Value> {
-        let is_hidden = |json: &Value| self.hides_default && *json == (self.codec.write)(&self.default());
+        let is_hidden = |json: &Value| self.hides_default && !self.is_improved() && *json == (self.codec.write)(&self.default());
         value.map(self.codec.write).filter(|json| !json.is_null() && !is_hidden(json))
     }
 }

@@ -37,6 +37,7 @@ pub(crate) mod types;
 #[rustfmt::skip]
 pub(crate) mod workload;
 pub(crate) mod help;
+pub(crate) mod improved;
 
 pub use comparison::COMPARISON;
 pub use faults::{BEHAVIOUR, FAULT, WHEN};

@@ -13,7 +13,7 @@ use quorate_engine::setup::{ClockGroup, ClockJumps, DiskGroup, Settings, Wander}
 /// The top-level keys of a scenario.
 pub const SCENARIO: &[Key] = TOP_LEVEL.keys;
 pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
-    key("schema", types::FORMAT_VERSION, "Version of the file format.").required(),
+    key("schema", types::FORMAT_VERSION, "Version of the defaults. Both versions have the same keys. Write 2 in a new file.").required(),
     key("name", types::NAME, "Name of the scenario, used in reports and file names.").required(),
     optional("summary", TEXT, "What happens in the scenario, in one sentence.") => .summary,
     optional("teaches", TEXT, "What students can learn from the scenario.") => .teaches,

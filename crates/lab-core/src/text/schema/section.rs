@@ -20,8 +20,8 @@ pub(crate) struct Section<T: 'static, S: 'static = ()> {
 /// A key that has a place in a `T`.
 pub(super) struct Field<T> {
     pub(super) name: &'static str,
-    /// Without a table, stores the default. Without a target, only validates.
-    pub(super) read: fn(Option<&SpannedValue<'_>>, Option<&mut T>) -> ParseResult<()>,
+    /// Without a target, only validates.
+    pub(super) read: fn(&SpannedValue<'_>, Option<&mut T>) -> ParseResult<()>,
     pub(super) write: fn(&T) -> Option<Value>,
 }
 
@@ -58,14 +58,14 @@ impl<T, S> Section<T, S> {
 
     /// Stops at the first problem.
     pub(crate) fn read_into(&self, table: &SpannedValue<'_>, target: &mut T) -> ParseResult<()> {
-        self.reading_order().try_for_each(|field| (field.read)(Some(table), Some(target)))
+        self.reading_order().try_for_each(|field| (field.read)(table, Some(target)))
     }
 
     /// Reports every problem, and treats an invalid key as absent. Each key that has a default overwrites its place in `blank`.
-    pub(crate) fn read_all(&self, table: Option<&SpannedValue<'_>>, mut blank: T, problems: &mut Problems) -> T {
+    pub(crate) fn read_all(&self, table: &SpannedValue<'_>, mut blank: T, problems: &mut Problems) -> T {
         for field in self.reading_order() {
             if problems.record((field.read)(table, Some(&mut blank))).is_none() {
-                problems.record((field.read)(None, Some(&mut blank)));
+                problems.record((field.read)(&table.emptied(), Some(&mut blank)));
             }
         }
         blank
@@ -73,7 +73,7 @@ impl<T, S> Section<T, S> {
 
     /// Reports the problems of [`Section::read_all`] before there is a target.
     pub(crate) fn check(&self, table: &SpannedValue<'_>, problems: &mut Problems) {
-        self.reading_order().filter_map(|field| (field.read)(Some(table), None).err()).for_each(|problem| problems.add(problem));
+        self.reading_order().filter_map(|field| (field.read)(table, None).err()).for_each(|problem| problems.add(problem));
     }
 
     pub(crate) fn write(&self, target: &T) -> Map<String, Value> {

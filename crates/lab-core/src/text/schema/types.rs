@@ -138,7 +138,7 @@ types! {
     FACT = explained("FACT", Text, "the name of a fact of the protocol; quorate describe PROTOCOL lists them");
     KIND = explained("KIND", Text, "a message kind of the protocol; quorate describe PROTOCOL lists them");
 
-    FORMAT_VERSION = plain("1", ValueType::Exactly(1));
+    FORMAT_VERSION = one_of![plain("1", ValueType::Exactly(1)), plain("2", ValueType::Exactly(2))];
     INTEGER = plain("whole number", Integer);
     EVEN_INTEGER = plain("even whole number", Integer);
     NUMBER = plain("number", Number);

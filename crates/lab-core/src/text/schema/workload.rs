@@ -2,7 +2,7 @@
 
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{Key, ValueShape, key, section::Section, types};
+use super::{Key, ValueShape, improved::ImprovedKey, key, section::Section, types};
 use crate::text::clients::{check_mix, parse_backoff, parse_backoff_factor, parse_transaction_length};
 use crate::text::settings::parse_value_size;
 use quorate_engine::setup::Settings;
@@ -191,9 +191,11 @@ const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\
     backoff: defaulted!("backoff", codec(types::BACKOFF, parse_backoff, |backoff| BACKOFF.write(backoff).into()).or_table(BACKOFF.keys), "0s",
         "Time to wait before a retry."),
     use_next_replica: defaulted!("elsewhere", FLAG, false, "Whether to retry at the next replica instead of the same one."),
-    retry_refused: defaulted!("refusals", FLAG, false, "Whether to retry refused operations as well."),
+    retry_refused: REFUSALS,
     ; budget: optional("budget", PROBABILITY, "Maximum ratio of retries to first attempts, plus a reserve of ten retries. Default: unlimited."),
 });
+const REFUSALS: Declared<bool> = defaulted!("refusals", FLAG, false, "Whether to retry refused operations as well.");
+pub(super) const RETRIED_REFUSALS: ImprovedKey = REFUSALS.in_schema_2("true", &["workload", "clients", "retries"]);
 
 pub(crate) const BACKOFF: Section<Backoff> = section![
     required("first", DURATION, "Time to wait before the second attempt.") => .initial,

@@ -18,6 +18,7 @@ use quorate_lab::describe::{
     CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,
     nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
+use quorate_lab::internal::{changed_defaults, key_schema_note, option_schema_note, rules_of_topic};
 use quorate_lab::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
 use subject::{Subject, Subjects};
@@ -130,13 +131,21 @@ fn topic_page(registry: &Registry, topic: &Topic) -> String {
             append_example(&mut text, Some(format!("{} history check FILE --check {}", program(), check.name)));
         }
         Topic::Key(scenario_key) => {
-            append_title(&mut text, topic, meaning_and_default(scenario_key.key).0);
+            let note = key_schema_note(scenario_key.key);
+            append_title(&mut text, topic, &format!("{}{note}", meaning_and_default(scenario_key.key).0));
             append_accepted_values(&mut text, scenario_key.key);
             append_child_keys(registry, &mut text, scenario_key.key);
+            if scenario_key.path == "schema" {
+                text.push_str("\nThe defaults that differ between schema 1 and 2\n");
+                for key in changed_defaults(registry) {
+                    append_wrapped(&mut text, "  ", &format!("{}: {} and {}", key.path(), key.old, key.new));
+                }
+            }
         }
         Topic::Option(field, protocols) => {
             let needs = option_needs(registry, field, protocols).map_or_else(String::new, |needs| format!(" {needs}"));
-            append_title(&mut text, topic, &format!("{}{needs}", field.doc));
+            let note = rules_of_topic(registry, protocols).map(|rules| option_schema_note(rules, field.name));
+            append_title(&mut text, topic, &format!("{}{needs}{}", field.doc, note.unwrap_or_default()));
             let mut rows = vec![("takes".to_string(), option_takes(field)), ("default".to_string(), option_default(field))];
             rows.extend(choices(field).map(|(word, doc)| (format!("  {word}"), doc.to_string())));
             rows.push(("protocols".to_string(), protocols.join(", ")));
@@ -217,8 +226,10 @@ fn append_options(text: &mut String, protocol: &Entry, prefix: &str, fields: &[F
         let head = format!("  {:width$}  ", field.name);
         let indent = " ".repeat(head.len());
         append_wrapped(text, &head, field.doc);
-        append_wrapped(text, &indent, &format!("Takes {}. Default: {}.", option_takes(field), option_default(field)));
-        if let Some(condition) = rules.condition(&format!("{prefix}{}", field.name)) {
+        let option = format!("{prefix}{}", field.name);
+        let note = option_schema_note(rules, &option);
+        append_wrapped(text, &indent, &format!("Takes {}. Default: {}.{note}", option_takes(field), option_default(field)));
+        if let Some(condition) = rules.condition(&option) {
             append_wrapped(text, &indent, &format!("Needs {condition}."));
         }
         let choice_width = choices(field).map(|(word, _)| word.len()).max().unwrap_or(0);
@@ -333,7 +344,7 @@ fn append_child_keys(registry: &Registry, text: &mut String, key: &Key) {
 
 fn key_row(key: &Key) -> (String, String) {
     let required = if key.required { "Required. " } else { "" };
-    (key.name.to_string(), format!("{required}{} Takes {}.", key.doc, key.takes))
+    (key.name.to_string(), format!("{required}{}{} Takes {}.", key.doc, key_schema_note(key), key.takes))
 }
 
 fn append_example(text: &mut String, lines: Option<String>) {

@@ -1,0 +1,41 @@
+//! Describes the defaults of keys and options in both schemas.
+
+use crate::resolved::layout::format_inline;
+use crate::resolved::option_json;
+use crate::text::schema::Key;
+use crate::text::schema::improved::improved_default;
+use quorate_harness::internal::{Schema, find_entry};
+use quorate_harness::options::OptionRules;
+use quorate_harness::registry::Registry;
+
+/// A sentence that follows the key's help, with a leading space. Empty if the key has one default.
+pub fn key_schema_note(key: &Key) -> String {
+    improved_default(key, Schema::LATEST).map_or_else(String::new, note)
+}
+
+/// Like [`key_schema_note`], for the option with this path.
+pub fn option_schema_note(rules: &OptionRules, option: &str) -> String {
+    Schema::LATEST.improved_default(rules, option).map_or_else(String::new, |value| note(&format_inline(&option_json(value))))
+}
+
+/// Rules that give the defaults of a `Topic::Option`, which are the same in all its protocols.
+pub fn rules_of_topic<'r>(registry: &'r Registry, protocols: &[&str]) -> Option<&'r OptionRules> {
+    Some(find_entry(registry, protocols.first()?)?.rules())
+}
+
+/// Splits the protocols that share an option by its default in schema 2.
+pub(super) fn group_by_default(registry: &Registry, option: &str, protocols: Vec<&'static str>) -> Vec<Vec<&'static str>> {
+    let default = |name| Schema::LATEST.improved_default(find_entry(registry, name)?.rules(), option);
+    let mut groups: Vec<Vec<&str>> = Vec::new();
+    for name in protocols {
+        match groups.iter_mut().find(|group| default(group[0]) == default(name)) {
+            Some(group) => group.push(name),
+            None => groups.push(vec![name]),
+        }
+    }
+    groups
+}
+
+fn note(default: &str) -> String {
+    format!(" With `schema = 2`, the default is {default}.")
+}
