@@ -108,8 +108,10 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
         let generated = Generated { text: &scenario_text(&test, None).0, words: &words };
         return measure(ScenarioInput { loader, path: Path::new(subject), sets: &sets, generated: Some(&generated) });
     }
-    let path = match starters::files(subject) {
-        Some(files) => unpack_files(subject, files, &format!("NAME --server {subject}"))?.join(SCENARIO_FILE),
+    let (path, sets) = match starters::files(subject) {
+        Some(files) => {
+            (unpack_files(subject, files, &format!("NAME --server {subject}"))?.join(SCENARIO_FILE), fixed_settings(subject))
+        }
         None if !subject.contains(['/', '.']) && !Path::new(subject).exists() => {
             let names: Vec<&str> = CHALLENGES.into_iter().chain(starters::servers()).collect();
             return Err(CliError::Input(format!(
@@ -117,9 +119,15 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
                 names.join(", ")
             )));
         }
-        None => library::resolve(subject.into()),
+        None => (library::resolve(subject.into()), Vec::new()),
     };
-    measure(ScenarioInput::new(loader, &path, &[]))
+    measure(ScenarioInput::new(loader, &path, &sets))
+}
+
+/// A starter follows the latest defaults, but its benchmark must be comparable between versions.
+fn fixed_settings(server: &str) -> Vec<String> {
+    let spread = (server == "etcd").then_some("protocol.program.start-spread=1s");
+    ["schema=1", "protocol.program.file-system=ext4"].into_iter().chain(spread).map(String::from).collect()
 }
 
 fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
