@@ -6,9 +6,12 @@
 #![warn(missing_docs)]
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]
 
+mod compat;
 mod console;
 mod counting_loops;
 mod ending;
+#[doc(hidden)]
+pub mod internal;
 mod machine;
 mod real_time;
 pub mod records;
@@ -98,20 +101,6 @@ pub struct Lacking {
     pub advice: &'static str,
     /// Whether common runtimes try the call and do without it.
     pub is_optional: bool,
-}
-
-impl Lacking {
-    /// The name of the error that the program got.
-    pub fn error(&self) -> &'static str {
-        match self.call.split_once(' ') {
-            None | Some(("number", _)) => "ENOSYS",
-            Some(("setsockopt" | "getsockopt", _)) => "ENOPROTOOPT",
-            Some(("socket", rest)) if rest.starts_with("with AF_") => "EAFNOSUPPORT",
-            Some(("socket", _)) => "EPROTONOSUPPORT",
-            Some(("bind" | "connect", _)) => "EACCES",
-            Some(_) => "EOPNOTSUPP",
-        }
-    }
 }
 
 /// A program with a thread in a loop without system calls.

@@ -29,6 +29,7 @@ use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_durat
 use quorate_engine::{Actor, ClientStep, Context, FactKind, MessageKind, NodeId, OpId, PropertyViolation};
 use quorate_harness::hosted::COMMAND;
 use quorate_harness::registry::CheckInfo;
+use quorate_host::internal::is_success;
 use quorate_host::{Clocks, Lacking, Next, Process, Slice};
 use start_up::Phase;
 use std::collections::VecDeque;
@@ -454,8 +455,7 @@ impl Handler<'_, '_> {
         }
         match slice.next {
             Next::ServerEnded(how) => {
-                let remedy =
-                    if how.ends_with("status 0") { "it must stay in the foreground; if it may end" } else { "if it may do so" };
+                let remedy = if is_success(&how) { "it must stay in the foreground; if it may end" } else { "if it may do so" };
                 let words = format!("has a server that {how}; {remedy}, set restart-after");
                 return Err(Stop::Violation(KEEPS_RUNNING, words + &self.life.quote_errors(name)));
             }

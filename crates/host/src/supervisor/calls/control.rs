@@ -90,7 +90,7 @@ pub(super) fn socket(node: &mut Node, thread: usize) -> Answer {
             Ok(Outcome::Execute)
         }
         _ if !is_about_unix_socket(node, thread) => node.descriptor(thread, first).and(Err(Errno(ENOTSOCK))),
-        SYS_bind => lacking::refuse_use(node, thread, "bind to a Unix socket".into(), lacking::USE_MACHINES),
+        SYS_bind => lacking::refuse_with(node, thread, "bind to a Unix socket".into(), EACCES, lacking::USE_MACHINES),
         // The C library tries this as a matter of course.
         _ => Err(Errno(EACCES)),
     }

@@ -48,17 +48,19 @@ advice! {
 pub(super) const SWITCH_OFF: &str = "switch off the feature that needs it";
 pub(super) const USE_MACHINES: &str = "set machines = true";
 
-/// Tells the user of a call once, and returns the error that [`Lacking::error`] names.
-fn report(node: &mut Node, thread: usize, call: String, advice: &'static str, is_optional: bool) -> Answer {
-    let mut lacking = Lacking { program: String::new(), call, advice, is_optional };
-    let error = match lacking.error() {
-        "ENOPROTOOPT" => ENOPROTOOPT,
-        "EAFNOSUPPORT" => EAFNOSUPPORT,
-        "EPROTONOSUPPORT" => EPROTONOSUPPORT,
-        "EACCES" => EACCES,
-        "EOPNOTSUPP" => EOPNOTSUPP,
-        _ => ENOSYS,
+macro_rules! name_of {
+    ($value:expr, $other:literal: $($name:ident)*) => {
+        match $value {
+            $($name => stringify!($name).to_string(),)*
+            number => format!("{}{number}", $other),
+        }
     };
+}
+
+/// Tells the user of a call once, and returns the error.
+fn report(node: &mut Node, thread: usize, call: String, error: c_int, advice: &'static str, is_optional: bool) -> Answer {
+    let mut lacking = Lacking { program: String::new(), call, advice, is_optional };
+    debug_assert_eq!(lacking.error(), name_of!(error, "": ENOSYS ENOPROTOOPT EAFNOSUPPORT EPROTONOSUPPORT EACCES EOPNOTSUPP));
     if node.refused_calls.insert(lacking.call.clone()) {
         lacking.program = node.threads[thread].tracee.program();
         node.lacking.push(lacking);
@@ -69,36 +71,32 @@ fn report(node: &mut Node, thread: usize, call: String, advice: &'static str, is
 pub(super) fn refuse(node: &mut Node, thread: usize, number: c_long) -> Answer {
     let is_optional = OPTIONAL.contains(&number);
     match advice(number) {
-        Some((name, advice)) => report(node, thread, name.to_string(), advice, is_optional),
+        Some((name, advice)) => report(node, thread, name.to_string(), ENOSYS, advice, is_optional),
         None if is_optional => Err(Errno(ENOSYS)),
-        None => report(node, thread, format!("number {number}"), SWITCH_OFF, false),
+        None => report(node, thread, format!("number {number}"), ENOSYS, SWITCH_OFF, false),
     }
 }
 
 /// Refuses one use of a call, such as `ioctl with FIOASYNC`.
 pub(super) fn refuse_use(node: &mut Node, thread: usize, call: String, advice: &'static str) -> Answer {
-    report(node, thread, call, advice, false)
+    refuse_with(node, thread, call, EOPNOTSUPP, advice)
+}
+
+pub(super) fn refuse_with(node: &mut Node, thread: usize, call: String, error: c_int, advice: &'static str) -> Answer {
+    report(node, thread, call, error, advice, false)
 }
 
 /// Notes the refusal of a use that programs try as a matter of course.
 pub(super) fn note_optional(node: &mut Node, thread: usize, call: &str) {
-    let _ = report(node, thread, call.to_string(), SWITCH_OFF, true);
-}
-
-macro_rules! name_of {
-    ($value:expr, $other:literal: $($name:ident)*) => {
-        match $value {
-            $($name => stringify!($name).to_string(),)*
-            number => format!("{}{number}", $other),
-        }
-    };
+    let _ = report(node, thread, call.to_string(), EOPNOTSUPP, SWITCH_OFF, true);
 }
 
 pub(super) fn refuse_family(node: &mut Node, thread: usize, family: c_int) -> Answer {
     let name = name_of!(family, "AF_": AF_INET AF_INET6 AF_NETLINK AF_PACKET AF_VSOCK AF_ALG AF_XDP AF_RDS AF_TIPC AF_KEY);
     // Runtimes try these families at their start. A machine has them.
     let is_common = matches!(family, AF_INET | AF_INET6 | AF_NETLINK);
-    report(node, thread, format!("socket with {name}"), if is_common { USE_MACHINES } else { SWITCH_OFF }, is_common)
+    let advice = if is_common { USE_MACHINES } else { SWITCH_OFF };
+    report(node, thread, format!("socket with {name}"), EAFNOSUPPORT, advice, is_common)
 }
 
 /// Refuses a kind of socket within a family that is simulated.
@@ -110,7 +108,7 @@ pub(super) fn refuse_protocol(node: &mut Node, thread: usize, family: c_int, kin
         _ => name_of!(protocol, "protocol ": IPPROTO_ICMP IPPROTO_ICMPV6 IPPROTO_SCTP IPPROTO_RAW),
     };
     let kind = name_of!(kind, "type ": SOCK_STREAM SOCK_DGRAM SOCK_RAW SOCK_SEQPACKET);
-    report(node, thread, format!("socket with {kind} and {name}"), SWITCH_OFF, false)
+    report(node, thread, format!("socket with {kind} and {name}"), EPROTONOSUPPORT, SWITCH_OFF, false)
 }
 
 macro_rules! option_names {
@@ -134,5 +132,5 @@ option_names! {
 
 /// Refuses a socket option, which is a level and a name.
 pub(super) fn refuse_option(node: &mut Node, thread: usize, key: (c_int, c_int)) -> Answer {
-    refuse_use(node, thread, format!("setsockopt with {}", option_name(key)), SWITCH_OFF)
+    refuse_with(node, thread, format!("setsockopt with {}", option_name(key)), ENOPROTOOPT, SWITCH_OFF)
 }

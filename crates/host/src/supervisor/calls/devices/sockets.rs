@@ -102,7 +102,7 @@ pub(super) fn handle(node: &mut Node, devices: &Devices, thread: usize, socket: 
             options::set(node, network, thread, socket, (second as c_int, third as c_int), value)
         }
         SYS_getsockopt if (second as c_int, third as c_int) == (IPPROTO_TCP, TCP_INFO) => {
-            lacking::refuse_use(node, thread, "getsockopt with TCP_INFO".to_string(), lacking::SWITCH_OFF)
+            lacking::refuse_with(node, thread, "getsockopt with TCP_INFO".to_string(), ENOPROTOOPT, lacking::SWITCH_OFF)
         }
         SYS_getsockopt => {
             let size = write_cut(tracee, [fourth, fifth], &options::get(network, socket, (second as c_int, third as c_int))?)?;

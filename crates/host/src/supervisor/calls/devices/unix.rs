@@ -178,7 +178,7 @@ fn put_destination(node: &mut Node, devices: &Devices, thread: usize, [address, 
         None if path.ends_with("nscd/socket") => Err(Errno(ENOENT)),
         None => {
             let call = format!("connect to {}", String::from_utf8_lossy(&name));
-            lacking::refuse_use(node, thread, call, "start the program behind that socket on the node").map(|_| 0)
+            lacking::refuse_with(node, thread, call, EACCES, "start the program behind that socket on the node").map(|_| 0)
         }
     }
 }
