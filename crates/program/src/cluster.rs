@@ -1,6 +1,7 @@
 //! What the nodes of one run share. Processes can be neither cloned nor compared, so they live here and not in the actors.
 
 use crate::abort::{Abort, machine_error};
+use crate::compat::kinds::intern_kinds;
 use crate::envelope::excerpt;
 use crate::folders::Folders;
 use crate::foresight::Foresight;
@@ -27,7 +28,6 @@ use quorate_host::CountingLoops;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::io::ErrorKind;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 const FIRST_PROGRESS: Duration = Duration::from_secs(20);
@@ -217,16 +217,9 @@ impl Kinds {
         Kinds(names.into_iter().map(MessageKind::protocol).collect())
     }
 
-    /// The known kinds, followed by unnamed ones. Each distinct list is stored once.
+    /// The known kinds, followed by unnamed ones.
     fn slots(&self) -> &'static [MessageKind] {
-        static LISTS: Mutex<Vec<&[MessageKind]>> = Mutex::new(Vec::new());
-        let slots = [&self.0[..], &[MessageKind::protocol(""); KINDS_MAX]].concat();
-        let mut lists = LISTS.lock().unwrap_or_else(PoisonError::into_inner);
-        let index = lists.iter().position(|list| *list == slots).unwrap_or_else(|| {
-            lists.push(slots.leak());
-            lists.len() - 1
-        });
-        lists[index]
+        intern_kinds([&self.0[..], &[MessageKind::protocol(""); KINDS_MAX]].concat())
     }
 
     /// The index of a `type`. Its name in reports has only plain characters.

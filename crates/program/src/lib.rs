@@ -12,6 +12,7 @@
 mod abort;
 mod cluster;
 mod command;
+mod compat;
 mod diagnosis;
 mod disks;
 mod envelope;
@@ -36,10 +37,12 @@ mod run;
 mod services;
 mod topology;
 mod trace;
-mod unpacked;
 mod workloads;
 
 pub use command::locate;
+#[doc(hidden)]
+pub use compat::process_settings::set_unpacked_folder;
+pub use compat::process_settings::{allow_programs, are_programs_allowed, log_to_stderr};
 pub use events::YIELDS;
 #[doc(hidden)]
 pub use install::INSTALL;
@@ -48,7 +51,7 @@ pub use integration::files_of_tests;
 pub use journal::{JOURNAL, LOGS};
 #[doc(hidden)]
 pub use launch::files_of_nodes;
-pub use logging::{Logging, log_to_stderr};
+pub use logging::Logging;
 #[doc(hidden)]
 pub use operator::cache_folder;
 pub use options::{TOPOLOGIES, WORKLOADS};
@@ -56,6 +59,4 @@ pub use own::HISTORY;
 pub use quorate_host::check_supervisor;
 #[doc(hidden)]
 pub use quorate_host::stop_count;
-pub use run::{PROTOCOLS, allow_programs, are_programs_allowed};
-#[doc(hidden)]
-pub use unpacked::set_unpacked_folder;
+pub use run::PROTOCOLS;

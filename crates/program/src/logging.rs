@@ -1,9 +1,9 @@
 //! Copies what nodes write and read to the standard error of this process while they run.
 
+use crate::cluster::Shared;
 use quorate_check::visible::one_line;
 use quorate_engine::collections::ChunkSet;
 use std::io::Write;
-use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 /// What to copy.
@@ -17,22 +17,15 @@ pub enum Logging {
     Receipts = 4,
 }
 
-static ENABLED: AtomicU8 = AtomicU8::new(0);
-
-/// Selects what all later runs copy.
-pub fn log_to_stderr(selection: &[Logging]) {
-    ENABLED.store(selection.iter().fold(0, |bits, logging| bits | *logging as u8), Ordering::Relaxed);
-}
-
 /// `at` is the node's monotonic clock.
-pub(crate) fn log(logging: Logging, seed: u64, at: u64, node_name: &str, line: &str) {
-    if ENABLED.load(Ordering::Relaxed) & logging as u8 != 0 {
+pub(crate) fn log(logging: Logging, shared: &Shared, at: u64, node_name: &str, line: &str) {
+    if shared.options.logging.contains(&logging) {
         let verb = match logging {
             Logging::Errors => "logs",
             Logging::Sends => "sends",
             Logging::Receipts => "receives",
         };
-        print_note(&format!("seed {seed} {:.6}s {node_name} {verb} {}\n", at as f64 / 1e9, one_line(line.trim_end())));
+        print_note(&format!("seed {} {:.6}s {node_name} {verb} {}\n", shared.seed, at as f64 / 1e9, one_line(line.trim_end())));
     }
 }
 

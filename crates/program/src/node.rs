@@ -359,7 +359,7 @@ impl Handler<'_, '_> {
     }
 
     fn log(&mut self, line: String) {
-        log(Logging::Errors, self.shared.seed, self.now, self.shared.name(self.ctx.node()), &line);
+        log(Logging::Errors, self.shared, self.now, self.shared.name(self.ctx.node()), &line);
         if self.shared.is_traced {
             self.ctx.fact(NodeFact::Logged(line));
         }
@@ -442,7 +442,7 @@ impl Handler<'_, '_> {
             if self.life.records.is_notice(&line) {
                 continue;
             }
-            log(Logging::Sends, shared.seed, self.now, name, &line);
+            log(Logging::Sends, shared, self.now, name, &line);
             self.emit(&line)?;
         }
         self.emit_events(&mut slice);

@@ -1,7 +1,9 @@
 //! The keys of `[protocol.program]`.
 
+use crate::compat::process_settings;
 use crate::disks::{self, DiskOptions};
 use crate::integration::{self, has_tests};
+use crate::logging::Logging;
 use crate::operator::{self, has_fault_commands};
 use crate::own::{OWN, Operations, OwnCheck};
 use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
@@ -219,6 +221,8 @@ pub(crate) struct Options {
     pub(crate) compute_limit: Duration,
     pub(crate) lines_per_second_max: u64,
     pub(crate) is_real_time: bool,
+    pub(crate) are_programs_allowed: bool,
+    pub(crate) logging: Vec<Logging>,
 }
 
 /// Each node is a process with several descriptors, and its threads run one at a time.
@@ -237,6 +241,7 @@ impl Options {
         let has_machines = values.flag(MACHINES) || duties.iter().any(Duties::has_server) || has_tests(values);
         let has_machines = has_machines || has_fault_commands(values) || duties.iter().any(|node| !node.steps.is_empty());
         let operations = Operations::of_job(job)?;
+        let (settings, folder) = (process_settings::settings().clone(), values.text(FOLDER));
         Ok(Options {
             duties,
             roles: job.setup.settings().roles.clone(),
@@ -246,7 +251,7 @@ impl Options {
             ready_within: values.duration("ready-within"),
             leader_interval: values.duration("leader-every"),
             has_fault_commands: has_fault_commands(values),
-            folder: crate::unpacked::real_folder(values.text(FOLDER)),
+            folder: settings.unpacked.get(&folder).cloned().unwrap_or(folder),
             install: values.words(crate::INSTALL),
             disks: DiskOptions::of_values(values)?,
             workload: values.choice(WORKLOAD),
@@ -265,6 +270,8 @@ impl Options {
             compute_limit: Duration::from_nanos(values.duration("compute-limit")),
             lines_per_second_max: values.integer("lines-per-second"),
             is_real_time: values.flag(REAL_TIME),
+            are_programs_allowed: settings.are_programs_allowed,
+            logging: settings.logging,
         })
     }
 

@@ -31,7 +31,6 @@ use quorate_harness::options::OptionError;
 use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
 use quorate_harness::run::{RunView, build_workload};
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 const NAME: &str = "program";
 pub(crate) const CHECKS: [CheckInfo; 19] =
@@ -62,19 +61,6 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     trace: |job, selection| repeat_with_hindsight(|hindsight| trace(job, hindsight, selection.clone())),
     laws: None,
 }];
-
-/// Process-wide, because [`allow_programs`] is released with that meaning.
-static IS_ALLOWED: AtomicBool = AtomicBool::new(false);
-
-/// Lets all later runs of this process start programs. Until then, they fail.
-pub fn allow_programs() {
-    IS_ALLOWED.store(true, Ordering::Relaxed);
-}
-
-#[doc(hidden)]
-pub fn are_programs_allowed() -> bool {
-    IS_ALLOWED.load(Ordering::Relaxed)
-}
 
 fn run(job: &Job<'_>, hindsight: &Hindsight) -> Result<Report, Abort> {
     let job = &Job { setup: &with_preset(job)?, ..*job };
@@ -125,7 +111,7 @@ fn prepare(
     let workload = build_workload(job, Box::new(to_request)).map_err(Abort::Job)?;
     // A run that only validates the scenario ends before any node starts.
     let starts_programs = job.setup.duration > 1;
-    if starts_programs && !are_programs_allowed() {
+    if starts_programs && !options.are_programs_allowed {
         return Err(invalid(COMMAND, "this scenario starts a program; if you trust it, pass --allow-programs").into());
     }
     let clients = Clients::new(&options, job);

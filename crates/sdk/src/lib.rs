@@ -17,6 +17,7 @@ mod terminal;
 
 // Layer: this build and its machine
 mod built_in;
+mod compat;
 mod files;
 mod resources;
 
@@ -35,7 +36,7 @@ mod outputs;
 mod testing;
 
 #[doc(hidden)]
-pub use built_in::bundle::install_bundle;
+pub use compat::bundle::install_bundle;
 #[doc(hidden)]
 pub use flags::check_command_line;
 pub use quorate_harness::registry::{Footprint, Registry};

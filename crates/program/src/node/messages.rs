@@ -94,7 +94,7 @@ impl Handler<'_, '_> {
         let line = input_line(self.state.input_count, &input.source, name, &input.body);
         self.state.input_count += 1;
         self.shared.tell_progress(self.state.input_count, self.now, &line);
-        log(Logging::Receipts, self.shared.seed, self.now, name, &line);
+        log(Logging::Receipts, self.shared, self.now, name, &line);
         self.life.process.as_mut().expect("input is held until the process has started").write(line.as_bytes());
         (self.life.has_work, self.life.last_input) = (true, (self.now, line));
     }

@@ -6,7 +6,7 @@
 use super::Records;
 use crate::abort::{Abort, machine_error};
 use crate::cluster::Shared;
-use crate::logging::print_note;
+use crate::logging::print_note_once;
 use crate::options::Options;
 use memchr::memmem;
 use quorate_engine::NodeId;
@@ -17,7 +17,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::{Mutex, PoisonError};
 
 /// The SDKs write to the file that this variable names.
 const FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
@@ -44,10 +44,8 @@ impl Records {
         }
         for (name, path) in variables {
             if options.duties[node.index()].environment.words.iter().any(|entry| entry.starts_with(&format!("{name}="))) {
-                static TOLD: Once = Once::new();
-                TOLD.call_once(|| {
-                    print_note(&format!("note: the scenario gives {name} a value, so no assertion written there is judged\n"))
-                });
+                let note = format!("note: the scenario gives {name} a value, so no assertion written there is judged\n");
+                print_note_once("variable of records", &note);
                 continue;
             }
             launch.environment.retain(|(other, _)| other != name);

@@ -5,6 +5,7 @@
 
 pub(super) use super::part_error::PartError;
 use quorate_engine::outcome::Digest;
+use quorate_harness::hosted::intern;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, QuantityColumn, RowDigest, Rows};
 use std::sync::Arc;
@@ -63,9 +64,7 @@ impl Part {
     }
 
     pub(crate) fn evidence(&self) -> FormatResult<Option<Evidence>> {
-        // The few names of checks stay allocated until the process ends.
-        let evidence =
-            Evidence::from_bytes(&self.evidence, self.records.len() / self.record_bytes, |name| name.to_string().leak());
+        let evidence = Evidence::from_bytes(&self.evidence, self.records.len() / self.record_bytes, intern);
         evidence.map(Some).ok_or("the evidence is malformed")
     }
 

@@ -1,0 +1,4 @@
+//! The workarounds that released signatures force.
+
+pub(crate) mod kinds;
+pub(crate) mod process_settings;

@@ -1,0 +1,3 @@
+//! The workarounds that released signatures force.
+
+pub(crate) mod bundle;
