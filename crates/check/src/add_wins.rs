@@ -223,8 +223,8 @@ impl<'a> View<'a, '_> {
         };
         let (addition, proof) = (self.updates[&element].operation_of(*addition), *proof);
         let reason = format!(
-            ", although all its additions were cancelled: process {} had seen {} when it {} in operation {}",
-            proof.process,
+            ", although all its additions were cancelled: {} had seen {} when it {} in operation {}",
+            proof.process_name(),
             addition.map_or("the initial element".to_string(), |addition| format!("the last one (operation {})", addition.id)),
             if matches!(proof.call, Call::Remove(_)) { "removed the element" } else { "found the element missing" },
             proof.id
@@ -243,9 +243,9 @@ impl<'a> View<'a, '_> {
         let reason = match operation {
             None => ", although it was present initially and nobody had removed it".to_string(),
             Some(witness) => format!(
-                ", although operation {} (process {}) had {} it, and no removal can have seen that addition",
+                ", although operation {} ({}) had {} it, and no removal can have seen that addition",
                 witness.id,
-                witness.process,
+                witness.process_name(),
                 if is_certain_addition(witness) { "added" } else { "found" }
             ),
         };
@@ -262,7 +262,7 @@ impl<'a> View<'a, '_> {
         causes: &[Option<&Operation>],
     ) -> Stop {
         let names = &self.history.names;
-        let text = format!("{name}: operation {} (process {}) {verb} {}{rest}", read.id, read.process, names.describe(element));
+        let text = format!("{name}: operation {} ({}) {verb} {}{rest}", read.id, read.process_name(), names.describe(element));
         let ids: Vec<i64> = causes.iter().flatten().map(|operation| operation.id).chain([read.id]).collect();
         Stop::Anomaly(Judgement::violation(text, &ids).with_fact("fault", name).with_fact("element", names.json(element)))
     }

@@ -52,8 +52,7 @@ fn check_reads(history: &History, overdraft: Overdraft, budget: &mut Budget<'_>)
             (read_total != expected_total).then(|| ("wrong total", text()))
         });
         if let Some((kind, details)) = anomaly {
-            let evidence =
-                format!("{kind}: in the read of operation {} (process {}), {details}", operation.id, operation.process);
+            let evidence = format!("{kind}: in the read of operation {} ({}), {details}", operation.id, operation.process_name());
             return Ok(Judgement::violation(evidence, &[operation.id]).with_fact("fault", kind));
         }
     }

@@ -77,8 +77,9 @@ fn check_bounds(history: &History, budget: &mut Budget<'_>) -> Result<Judgement,
             (initial_value + certain_positive + possible_negative, initial_value + possible_positive + certain_negative);
         if !(least..=greatest).contains(&i128::from(*value)) {
             let evidence = format!(
-                "operation {} (process {}) read {value}, but the counter was between {least} and {greatest} at that time",
-                read.id, read.process
+                "operation {} ({}) read {value}, but the counter was between {least} and {greatest} at that time",
+                read.id,
+                read.process_name()
             );
             return Ok(Judgement::violation(evidence, &[read.id])
                 .with_fact("value", *value)

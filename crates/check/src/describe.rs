@@ -11,10 +11,10 @@ pub fn describe_operation(history: &History, operation: &Operation, with_key: bo
     {
         label = label.replacen(' ', " of ", 1);
     }
-    let (process, invoke) = (operation.process, describe_time(history, operation.invoke));
+    let (process, invoke) = (operation.process_name(), describe_time(history, operation.invoke));
     match operation.response {
-        Some(response) => format!("process {process}'s {label} ({invoke} to {})", describe_time(history, response)),
-        None => format!("process {process}'s {label} (from {invoke}, no response)"),
+        Some(response) => format!("{process}'s {label} ({invoke} to {})", describe_time(history, response)),
+        None => format!("{process}'s {label} (from {invoke}, no response)"),
     }
 }
 

@@ -18,7 +18,7 @@ fn check_answers(history: &History, budget: &mut Budget<'_>) -> Result<Judgement
         let (Call::Echo(sent), Some(Answer::Value(returned))) = (&operation.call, operation.answer()) else { continue };
         if sent != returned {
             let [sent, returned] = [sent, returned].map(|value| history.names.describe(*value));
-            let evidence = format!("operation {} (process {}) sent {sent} and got {returned}", operation.id, operation.process);
+            let evidence = format!("operation {} ({}) sent {sent} and got {returned}", operation.id, operation.process_name());
             return Ok(Judgement::violation(evidence, &[operation.id]));
         }
         acknowledged_count += 1;

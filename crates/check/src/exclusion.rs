@@ -15,7 +15,7 @@
 mod tests;
 
 use crate::budget::{Budget, Exhausted, sorting_steps};
-use crate::history::{Call, History, Init, Model};
+use crate::history::{Call, History, Init, Model, process_name};
 use crate::keys::check_each_key;
 use crate::verdict::{Judgement, Verdict};
 use quorate_collections::{ChunkMap, CompactSort};
@@ -109,15 +109,19 @@ fn check_holds(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, 
     let second_id = history.operations[second.id].id;
     if first.from == i128::MIN {
         let evidence = format!(
-            "operation {second_id} (process {}) acquired the lock by {}, but it was held initially and {release_note}",
-            second.holder, second.from
+            "operation {second_id} ({}) acquired the lock by {}, but it was held initially and {release_note}",
+            process_name(second.holder),
+            second.from
         );
         return Ok(Judgement::violation(evidence, &[second_id]));
     }
     let first_id = history.operations[first.id].id;
     let evidence = format!(
-        "operation {second_id} (process {}) acquired the lock by {}, but operation {first_id} (process {}) had acquired it by {} and it {release_note}",
-        second.holder, second.from, first.holder, first.from
+        "operation {second_id} ({}) acquired the lock by {}, but operation {first_id} ({}) had acquired it by {} and it {release_note}",
+        process_name(second.holder),
+        second.from,
+        process_name(first.holder),
+        first.from
     );
     Ok(Judgement::violation(evidence, &[first_id, second_id]))
 }

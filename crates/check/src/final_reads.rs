@@ -147,7 +147,7 @@ fn check_elements(history: &History, reads: &[&Operation], budget: &mut Budget<'
         budget.spend((values.len() + elements.len()) as u64)?;
         let mut present = values.to_vec();
         present.sort_unstable();
-        let reader = format!("the final read of process {} (operation {})", read.process, read.id);
+        let reader = format!("the final read of {} (operation {})", read.process_name(), read.id);
         let describe = |value: &Value| history.names.describe(*value);
         if let Some(pair) = present.windows(2).find(|pair| pair[0] == pair[1]) {
             return Ok(wrong_result(read, &format!("{} twice", describe(&pair[0])), &[read.id]));
@@ -181,7 +181,7 @@ fn check_elements(history: &History, reads: &[&Operation], budget: &mut Budget<'
 
 /// The fact `result` says what the read returned, and why that is wrong.
 fn wrong_result(read: &Operation, result: &str, operations: &[i64]) -> Judgement {
-    let evidence = format!("the final read of process {} (operation {}) returned {result}", read.process, read.id);
+    let evidence = format!("the final read of {} (operation {}) returned {result}", read.process_name(), read.id);
     Judgement::violation(evidence, operations).with_fact("result", result)
 }
 

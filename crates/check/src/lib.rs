@@ -57,7 +57,9 @@ pub mod visibility;
 
 // Layer: registry
 pub mod checks;
+mod compat;
+#[doc(hidden)]
+pub mod internal;
 pub mod recorded;
-mod released;
 
 pub use verdict::Verdict;

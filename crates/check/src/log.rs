@@ -169,8 +169,9 @@ impl<'a> Logs<'a> {
                 && message.first_send.is_none_or(|send| Some(send.invoke) > poll.response)
             {
                 let text = format!(
-                    "operation {} (process {}) polled {value} from log {key}, but no process had sent it",
-                    poll.id, poll.process
+                    "operation {} ({}) polled {value} from log {key}, but no process had sent it",
+                    poll.id,
+                    poll.process_name()
                 );
                 return Some(Anomaly { name: "phantom", text, operations: vec![poll] });
             }
@@ -193,8 +194,8 @@ impl<'a> Logs<'a> {
             let (Call::Send(_), Some(Answer::Number(offset))) = (&operation.call, operation.answer()) else { return None };
             let (previous_offset, previous) = latest.insert((operation.process, operation.key), (*offset, operation))?;
             let text = format!(
-                "process {}'s send to log {} in operation {} got offset {previous_offset}, but its later send in operation {} got offset {offset}",
-                operation.process,
+                "{}'s send to log {} in operation {} got offset {previous_offset}, but its later send in operation {} got offset {offset}",
+                operation.process_name(),
                 self.describe(operation.key),
                 previous.id,
                 operation.id
@@ -254,8 +255,8 @@ impl<'a> Logs<'a> {
             }
         };
         let text = format!(
-            "process {} polled offset {offset} of log {} in operation {}, and then offset {} in operation {}{problem}",
-            operation.process,
+            "{} polled offset {offset} of log {} in operation {}, and then offset {} in operation {}{problem}",
+            operation.process_name(),
             self.describe(message.key),
             previous.id,
             message.offset,
@@ -279,7 +280,7 @@ impl<'a> Logs<'a> {
         self.messages.iter().find_map(|((key, value), message)| {
             let send = message.acknowledged.filter(|_| message.first_poll.is_none())?;
             let (value, key_name) = (self.describe(*value), self.describe(*key));
-            let sent = format!("operation {} (process {}) sent {value} to log {key_name}", send.id, send.process);
+            let sent = format!("operation {} ({}) sent {value} to log {key_name}", send.id, send.process_name());
             let offset = if let Some(Answer::Number(offset)) = send.answer() { Some(*offset) } else { None };
             if let Some((last_offset, poll)) = last_polls.get(key).filter(|(last, _)| offset.is_some_and(|offset| offset < *last))
             {

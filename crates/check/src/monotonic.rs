@@ -182,7 +182,7 @@ fn describe_value(value: Option<i64>) -> String {
 /// Describes an operation: `operation 5 (process 1)`.
 fn describe_operation(history: &History, index: u32) -> String {
     let operation = &history.operations[index as usize];
-    format!("operation {} (process {})", operation.id, operation.process)
+    format!("operation {} ({})", operation.id, operation.process_name())
 }
 
 fn describe_overlap(history: &History, first: ValueRange, second: ValueRange) -> Judgement {

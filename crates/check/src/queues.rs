@@ -105,7 +105,7 @@ impl<'a> Elements<'a> {
 }
 
 fn describe_removal(history: &History, removal: &Operation, value: Value) -> String {
-    format!("operation {} (process {}) removed {}", removal.id, removal.process, history.names.describe(value))
+    format!("operation {} ({}) removed {}", removal.id, removal.process_name(), history.names.describe(value))
 }
 
 /// Finds a removal that cannot be matched with a distinct insertion invoked before the removal returned.
@@ -151,8 +151,9 @@ fn find_lost_or_unexpected(history: &History, elements: &Elements<'_>) -> Option
     let name = history.names.describe(*value);
     let mut text = match element.certain_insertions.last() {
         Some(insertion) => format!(
-            "{name} was lost: operation {} (process {}) inserted it, but it was never removed",
-            insertion.id, insertion.process
+            "{name} was lost: operation {} ({}) inserted it, but it was never removed",
+            insertion.id,
+            insertion.process_name()
         ),
         None => format!("{name} was lost: it was in the queue initially, but was never removed"),
     };

@@ -197,7 +197,7 @@ fn find_fork(observations: &Observations<'_>, budget: &mut Budget<'_>) -> Result
 fn describe_fork(observations: &Observations<'_>, first: (&Operation, Value), second: (&Operation, Value)) -> Judgement {
     let describe = |(read, seen): (&Operation, Value), missed: Value| {
         let (seen, missed) = (observations.describe(seen), observations.describe(missed));
-        format!("operation {} (process {}) saw {seen} but not {missed}", read.id, read.process)
+        format!("operation {} ({}) saw {seen} but not {missed}", read.id, read.process_name())
     };
     let text = format!("{}, while {}", describe(first, second.1), describe(second, first.1));
     Judgement::violation(text, &[first.0.id, second.0.id])
@@ -226,9 +226,9 @@ fn find_causal_reverse(observations: &Observations<'_>, budget: &mut Budget<'_>)
         if let Some(missed) = missed {
             let missed_write = observations.writes[&missed].first_acknowledged.expect("the missed write was acknowledged");
             let text = format!(
-                "operation {} (process {}) saw {}, but not {}, although operation {} had written it before operation {} wrote {}",
+                "operation {} ({}) saw {}, but not {}, although operation {} had written it before operation {} wrote {}",
                 snapshot.read.id,
-                snapshot.read.process,
+                snapshot.read.process_name(),
                 observations.describe(*latest),
                 observations.describe(missed),
                 missed_write.id,

@@ -20,11 +20,11 @@ fn check_ids(history: &History, budget: &mut Budget<'_>) -> Result<Judgement, Ex
         let (Call::Generate, Some(Answer::Value(id))) = (&operation.call, operation.answer()) else { continue };
         if let Some(first) = operations_by_id.insert(*id, operation) {
             let evidence = format!(
-                "operations {} (process {}) and {} (process {}) both got the id {}",
+                "operations {} ({}) and {} ({}) both got the id {}",
                 first.id,
-                first.process,
+                first.process_name(),
                 operation.id,
-                operation.process,
+                operation.process_name(),
                 history.names.describe(*id)
             );
             return Ok(Judgement::violation(evidence, &[first.id, operation.id]).with_fact("id", history.names.describe(*id)));

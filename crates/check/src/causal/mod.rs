@@ -215,7 +215,7 @@ impl<'a> CausalOrder<'a> {
                 format!("{} saw {}", self.trace.describe(event), self.trace.describe(predecessor))
             }
             _ if id == predecessor_id => format!("operation {id} makes these two accesses in this order"),
-            _ => format!("process {} ran operation {predecessor_id} before operation {id}", self.trace.operation(event).process),
+            _ => format!("{} ran operation {predecessor_id} before operation {id}", self.trace.operation(event).process_name()),
         }
     }
 }

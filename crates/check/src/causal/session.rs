@@ -8,6 +8,7 @@
 
 use super::{BadPattern, CausalOrder};
 use crate::budget::{Budget, Exhausted};
+use crate::history::process_name;
 use crate::traces::Source;
 use crate::traces::graph::{Components, Graph, shortest_path};
 use quorate_collections::ChunkMap;
@@ -96,9 +97,9 @@ impl HappensBefore<'_> {
         let trace = self.causal_order.trace;
         let path = shortest_path(&self.predecessors, read, write, budget)?.expect("the write precedes the read");
         let text = format!(
-            "{} saw the initial value, although in the view of process {}, {} precedes that read: {}",
+            "{} saw the initial value, although in the view of {}, {} precedes that read: {}",
             trace.describe(read),
-            trace.operation(read).process,
+            trace.operation(read).process_name(),
             trace.describe(write),
             self.describe_path(&path)
         );
@@ -108,7 +109,8 @@ impl HappensBefore<'_> {
     /// Describes CyclicHB: `event` precedes itself in the view of `process`.
     fn describe_cycle(&self, process: i64, event: usize, budget: &mut Budget<'_>) -> Result<BadPattern, Exhausted> {
         let mut events = shortest_path(&self.predecessors, event, event, budget)?.expect("the event precedes itself");
-        let text = format!("the reads of process {process} require a cyclic order of writes: {}", self.describe_path(&events));
+        let text =
+            format!("the reads of {} require a cyclic order of writes: {}", process_name(process), self.describe_path(&events));
         events.pop();
         Ok(BadPattern { name: "CyclicHB", events, text })
     }

@@ -102,8 +102,9 @@ impl<'a> FinalReads<'a> {
     pub(crate) fn qualify(&self, judgement: Judgement) -> Judgement {
         let Some(read) = self.early_read.filter(|_| judgement.verdict == Verdict::Ok) else { return judgement };
         let reason = format!(
-            "operation {} (process {}) is marked as final, but began before all acknowledged updates had completed",
-            read.id, read.process
+            "operation {} ({}) is marked as final, but began before all acknowledged updates had completed",
+            read.id,
+            read.process_name()
         );
         Judgement { verdict: Verdict::Unknown(reason), ..judgement }
     }

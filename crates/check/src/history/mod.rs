@@ -227,7 +227,16 @@ pub(crate) fn read_results(answer: Option<&Answer>) -> &[ReadResult] {
     }
 }
 
+/// The name of a process in evidence.
+pub(crate) fn process_name(process: impl std::fmt::Display) -> String {
+    format!("process {process}")
+}
+
 impl Operation {
+    pub(crate) fn process_name(&self) -> String {
+        process_name(self.process)
+    }
+
     /// The answer, if the operation succeeded.
     pub fn answer(&self) -> Option<&Answer> {
         match &self.outcome {

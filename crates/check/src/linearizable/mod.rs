@@ -26,7 +26,7 @@ mod objects;
 mod oracle;
 mod order;
 mod part;
-mod refute;
+pub(crate) mod refute;
 mod search;
 mod shrink;
 mod stale;

@@ -54,6 +54,17 @@ pub(super) fn find_unwritten_value(history: &History, constraint: OrderConstrain
     None
 }
 
+/// Whether the operation observed 0 at a key that neither began with it nor had it written, not even by a failed operation.
+pub fn observes_unwritten_zero(history: &History, operation: &Operation) -> bool {
+    let mut zeros = Vec::new();
+    for_each_observed(history.model, operation, |key, value| zeros.push((key, value)));
+    zeros.retain(|(key, value)| history.names.json(*value) == 0 && history.initial(*key) != *value);
+    for writer in &history.operations {
+        for_each_written(writer, |key, value| zeros.retain(|zero| *zero != (key, value)));
+    }
+    !zeros.is_empty()
+}
+
 /// Describes why the operation cannot have observed the value. `write` is the first write of it, if any.
 fn describe_reason(history: &History, operation: &Operation, key: Value, value: Value, write: Option<&Operation>) -> String {
     let key_prefix = describe::key_prefix(history, key);
@@ -62,8 +73,8 @@ fn describe_reason(history: &History, operation: &Operation, key: Value, value: 
     match write {
         None => format!("{key_prefix}{reader} is impossible: {value} was never written"),
         Some(write) => {
-            let (process, time) = (write.process, describe::describe_time(history, write.invoke));
-            format!("{key_prefix}{reader} is impossible: {value} was first written later, by process {process} at {time}")
+            let (process, time) = (write.process_name(), describe::describe_time(history, write.invoke));
+            format!("{key_prefix}{reader} is impossible: {value} was first written later, by {process} at {time}")
         }
     }
 }

@@ -196,5 +196,5 @@ fn describe_known(history: &History, value: Value, element: &Element) -> String 
 /// Describes an operation: `5 (process 1)`.
 fn describe_operation(history: &History, index: usize) -> String {
     let operation = &history.operations[index];
-    format!("{} (process {})", operation.id, operation.process)
+    format!("{} ({})", operation.id, operation.process_name())
 }

@@ -295,7 +295,7 @@ impl<'a> AccessTrace<'a> {
             }
             EventKind::Read(source) => format!("read {}{}", self.describe_source(source, *key), self.key_suffix(*key, "from")),
         };
-        format!("operation {} (process {} {access})", operation.id, operation.process)
+        format!("operation {} ({} {access})", operation.id, operation.process_name())
     }
 
     fn describe_source(&self, source: &Source, key: Value) -> String {

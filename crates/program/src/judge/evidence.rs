@@ -3,6 +3,8 @@
 use super::{FINAL_READS, NOTHING_LOST, Run, UNIQUE};
 use crate::envelope::excerpt;
 use quorate_check::checks::Judgement;
+use quorate_check::history::Operation;
+use quorate_check::internal::{observes_unwritten_zero, rename_process};
 use quorate_engine::OpId;
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -83,7 +85,7 @@ impl Run<'_> {
                 let describe = |id: &usize| format!("{} got the {} {}", node(*id), self.calls[*id].0.operation_name(), when(*id));
                 let descriptions: Vec<String> = ids.iter().map(describe).collect();
                 match evidence.contains('\n') {
-                    true => format!("{evidence}{}\n  {}", remedy(&evidence), descriptions.join("\n  ")),
+                    true => format!("{evidence}{}\n  {}", self.remedy(ids), descriptions.join("\n  ")),
                     false => format!("{}; {}", self.name_clients(evidence, ids), descriptions.join(", and ")),
                 }
             }
@@ -94,7 +96,7 @@ impl Run<'_> {
     /// Lines that give the client and the nodes of each row in a drawing of these operations.
     fn name_rows(&self, ids: &[usize]) -> String {
         let mut rows: ChunkMap<i64, (u32, ChunkSet<&str>)> = ChunkMap::new();
-        for operation in self.history.operations.iter().filter(|operation| ids.contains(&(operation.id as usize))) {
+        for operation in self.operations_among(ids) {
             let (_, nodes) = rows.entry(operation.process).or_insert((self.outcome_of(operation).client, ChunkSet::new()));
             nodes.insert(self.node_of(OpId(operation.id as u32)));
         }
@@ -107,15 +109,17 @@ impl Run<'_> {
 
     /// Replaces the processes of these operations by their clients. A client is several processes if it gave up on operations.
     fn name_clients(&self, evidence: String, ids: &[usize]) -> String {
-        let operations = self.history.operations.iter().filter(|operation| ids.contains(&(operation.id as usize)));
-        operations.fold(evidence, |text, operation| {
-            let (process, client) = (format!("process {}", operation.process), format!("c{}", self.outcome_of(operation).client));
-            [" ", ")", "'"].iter().fold(text, |text, end| text.replace(&format!("{process}{end}"), &format!("{client}{end}")))
-        })
+        let client = |operation| format!("c{}", self.outcome_of(operation).client);
+        self.operations_among(ids).fold(evidence, |text, operation| rename_process(text, operation, &client(operation)))
     }
-}
 
-/// Advice for a frequent mistake, as an indented line.
-fn remedy(evidence: &str) -> &'static str {
-    if evidence.contains(" 0 was never written") { "\n  a key that was never written must read as null" } else { "" }
+    /// Advice for a frequent mistake in these operations, as an indented line.
+    fn remedy(&self, ids: &[usize]) -> &'static str {
+        let applies = self.operations_among(ids).any(|operation| observes_unwritten_zero(self.history, operation));
+        if applies { "\n  a key that was never written must read as null" } else { "" }
+    }
+
+    fn operations_among(&self, ids: &[usize]) -> impl Iterator<Item = &Operation> {
+        self.history.operations.iter().filter(|operation| ids.contains(&(operation.id as usize)))
+    }
 }

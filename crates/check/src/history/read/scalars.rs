@@ -12,9 +12,6 @@ use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, MapAccess, Se
 use serde_json::Value as Json;
 use std::fmt;
 
-/// Every type-mismatch message contains this string, so that `read_list_or` can recognize such errors.
-const WRONG_TYPE: &str = "has the wrong type";
-
 /// Fails if a list or map that must be parsed as a whole is so long that its tree could exhaust the memory.
 pub(in crate::history) fn check_value_size(json: &str) -> std::result::Result<(), String> {
     const BYTES_MAX: usize = 16 << 20;
@@ -40,7 +37,8 @@ impl ValueReader<'_> {
             Scalar::Int(number) => number.to_string(),
             _ => json.to_string(),
         };
-        let message = format!("{} {WRONG_TYPE}: the values of this history are {}", shorten(&text), self.value_kind.describe());
+        let message =
+            format!("{} has the wrong type: the values of this history are {}", shorten(&text), self.value_kind.describe());
         error_at(self.line, json, message)
     }
 
@@ -63,7 +61,8 @@ impl ValueReader<'_> {
         }
     }
 
-    pub(super) fn read_list(&mut self, json: &str) -> Result<Vec<Value>> {
+    /// Reads a list. Every error but a mismatch of types is `structure_error()`.
+    pub(super) fn read_list_or(&mut self, json: &str, structure_error: impl FnOnce() -> LineError) -> Result<Vec<Value>> {
         if json == "null" && self.source == ValueSource::Events {
             return Ok(Vec::new());
         }
@@ -79,16 +78,11 @@ impl ValueReader<'_> {
         let values = deserializer
             .deserialize_seq(visitor)
             .and_then(|values| deserializer.end().map(|()| values))
-            .map_err(|error| json_error(self.line, json, &error))?;
+            .map_err(|_| structure_error())?;
         match first_mismatch {
             Some(scalar) if self.source == ValueSource::Quorate => Err(self.type_mismatch_error(&scalar, json)),
             _ => Ok(values),
         }
-    }
-
-    /// Reads a list. Returns type-mismatch errors unchanged, and replaces every other error with `structure_error()`.
-    pub(super) fn read_list_or(&mut self, json: &str, structure_error: impl FnOnce() -> LineError) -> Result<Vec<Value>> {
-        self.read_list(json).map_err(|error| if error.message.contains(WRONG_TYPE) { error } else { structure_error() })
     }
 
     fn parse_scalar(&self, json: &str) -> Result<Scalar> {

@@ -64,7 +64,8 @@ impl ValueReader<'_> {
                 Ok(Init::Keyed(pairs))
             }
             Model::Queue | Model::Stack | Model::Set => {
-                self.read_list(json).map(Init::Values).map_err(|_| error("a list of values, or null"))
+                let not_a_list = || error("a list of values, or null");
+                self.read_list_or(json, not_a_list).map(Init::Values).map_err(|_| not_a_list())
             }
             Model::Counter => parse_number(json).map(Init::Number).map_err(|_| error("a whole number, or null")),
             Model::Semaphore | Model::ReentrantMutex | Model::FencedMutex => match parse_number(json) {

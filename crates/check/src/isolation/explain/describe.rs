@@ -92,7 +92,7 @@ impl Describer<'_> {
                 };
                 format!("{sentence} (rw){justification}")
             }
-            EdgeKind::Process => format!("T{to_id} ran after T{from_id} in process {} (process order)", to.process),
+            EdgeKind::Process => format!("T{to_id} ran after T{from_id} in {} (process order)", to.process_name()),
             _ => {
                 let response = from.response.unwrap_or(i64::MAX);
                 format!("T{from_id} returned at {response}, before T{to_id} was invoked at {} (real time)", to.invoke)

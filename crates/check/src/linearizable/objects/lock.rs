@@ -1,6 +1,6 @@
 //! Sequential models of semaphores, and of locks that track their holder (owned, reentrant and fenced locks).
 
-use crate::history::{Answer, Call, History, Init, Model, Operation, ValueTable};
+use crate::history::{Answer, Call, History, Init, Model, Operation, ValueTable, process_name};
 use crate::linearizable::fingerprint::{HashDomain, salt_fingerprint, zobrist};
 use crate::linearizable::object::Object;
 use quorate_collections::ChunkMap;
@@ -130,8 +130,8 @@ impl Object for Lock {
 
     fn describe(&self, _names: &ValueTable) -> String {
         let describe_hold = |(process, hold_count): (&i64, &i64)| match hold_count {
-            1 => format!("process {process}"),
-            _ => format!("process {process} ({hold_count} times)"),
+            1 => process_name(process),
+            _ => format!("{} ({hold_count} times)", process_name(process)),
         };
         let noun = if self.is_semaphore { "semaphore" } else { "lock" };
         match self.holds.len() {

@@ -1,0 +1,4 @@
+//! The workarounds that released signatures force.
+
+mod aliases;
+pub(crate) mod evidence;
