@@ -30,6 +30,8 @@ pub mod finding;
 mod hint;
 pub mod histogram;
 pub mod id;
+#[doc(hidden)]
+pub mod internal;
 pub mod latency;
 mod leaders;
 pub mod ledger;

@@ -35,6 +35,18 @@ pub(crate) enum Route {
     FromService(Service, Nanos),
 }
 
+impl Route {
+    pub(crate) fn service(self) -> Option<Service> {
+        if let Route::ToService(service, _) | Route::FromService(service, _) = self { Some(service) } else { None }
+    }
+
+    /// Precedes the body in the text of a message.
+    pub(crate) fn label(self) -> String {
+        let direction = if matches!(self, Route::ToService(..)) { "to" } else { "from" };
+        self.service().map_or_else(String::new, |service| format!("{direction} {}: ", service.name()))
+    }
+}
+
 impl Message for Packet {
     /// [`crate::cluster::Kinds`] has the kinds of a run.
     const KINDS: &'static [MessageKind] = &[];
@@ -65,17 +77,12 @@ impl Wire for Packet {
     }
 }
 
-/// A trace knows a message only by this text, so it has the route to or from a service.
 impl fmt::Debug for Packet {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(packet) = &self.contents {
             return write!(formatter, "{}", describe_packet(packet));
         }
-        match self.route {
-            Route::ToService(service, _) => write!(formatter, "to {}: {}", service.name(), self.body),
-            Route::FromService(service, _) => write!(formatter, "from {}: {}", service.name(), self.body),
-            Route::ToPeer | Route::ToItself(_) => formatter.write_str(&self.body),
-        }
+        write!(formatter, "{}{}", self.route.label(), self.body)
     }
 }
 

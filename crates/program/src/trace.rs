@@ -2,11 +2,14 @@
 //! node, with an id between those of the programs and those of the clients.
 
 use crate::cluster::Shared;
+use crate::events::{NodeFact, Route};
+use crate::node::Node;
 use crate::own::describe_body;
 use crate::services::Service;
 use crate::workloads::{Request, Response, history_adapter};
 use quorate_check::visible::is_hidden;
 use quorate_engine::collections::ChunkMap;
+use quorate_engine::internal::{ProgramDetails, sent_message, stated_fact};
 use quorate_engine::ledger::CLIENT_KINDS;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::random::{Purpose, RandomStreams};
@@ -19,6 +22,9 @@ use quorate_harness::history;
 
 /// A recording has room for this many times the selected number of events, so that lines of standard error displace no others.
 const RECORDING_FACTOR: usize = 5;
+/// Lines and notes end where [`Trace::text`] cuts their facts.
+const LINE_WIDTH_MAX: usize = 392;
+const NOTE_WIDTH_MAX: usize = 393;
 
 /// What the engine must record for [`rewrite`].
 pub(crate) fn with_room_for_logs(selection: &TraceSelection) -> TraceSelection {
@@ -96,6 +102,7 @@ pub(crate) fn add_clocks(trace: &mut Trace, setup: &Setup) {
             (if drift < 0 { "clock slower (ppb)" } else { "clock faster (ppb)" }, drift.unsigned_abs()),
         ];
         trace.initial_states[node.index()].summary = StateSummary::without_role(values.into_iter().filter(|(_, size)| *size > 0));
+        ProgramDetails::of_mut(trace).clocks.insert(node, (offset, drift));
     }
 }
 
@@ -104,7 +111,8 @@ pub(crate) fn rewrite(trace: &mut Trace, shared: &Shared, outcome: &Outcome, sel
     replace_kinds(trace, shared.kind_slots.len(), outcome.ledger.kinds());
     (trace.selection, trace.ended) = (selection, outcome.ended);
     limit_events(trace);
-    let is_used = |service: &Service| trace.events.iter().any(|event| route(trace, event).is_some_and(|(_, to)| to == *service));
+    *ProgramDetails::of_mut(trace) = details(trace);
+    let is_used = |service: &Service| trace.events.iter().any(|event| route(trace, event).service() == Some(*service));
     let services: Vec<Service> = Service::ALL.into_iter().filter(is_used).collect();
     let first_service = add_nodes(trace, services.len() as u32);
     move_to_services(trace, |service| {
@@ -136,20 +144,20 @@ fn replace_kinds(trace: &mut Trace, slot_count: usize, kinds: &[MessageKind]) {
 /// Keeps as many other events as were selected, and the last half as many lines of standard error among them. Drops the facts
 /// that repeat a neighbouring event: a violation, a reply or a request to a service.
 fn limit_events(trace: &mut Trace) {
-    let is_fact =
-        |event: &TraceEvent, name: &str| matches!(event.kind, TraceEventKind::Fact(_)) && trace.text(event).starts_with(name);
+    use NodeFact::{Acknowledged, AskedService, Broke, Logged, Probed};
     let (events, events_max) = (&trace.events, trace.selection.events_max);
+    let is_line = |event| matches!(stated_fact::<Node>(trace, event), Some(Logged(_)));
     let is_repetition =
-        |event: &TraceEvent| ["Broke", "Acknowledged", "AskedService", "Probed"].iter().any(|name| is_fact(event, name));
-    let is_counted = |index: &usize| !is_fact(&events[*index], "Logged") && !is_repetition(&events[*index]);
+        |event| matches!(stated_fact::<Node>(trace, event), Some(Broke(_) | Acknowledged | AskedService | Probed(_)));
+    let is_counted = |index: &usize| !is_line(&events[*index]) && !is_repetition(&events[*index]);
     let end = (0..events.len()).filter(is_counted).nth(events_max).unwrap_or(events.len());
-    let last_dropped_line = (0..end).rev().filter(|index| is_fact(&events[*index], "Logged")).nth(events_max / 2);
+    let last_dropped_line = (0..end).rev().filter(|index| is_line(&events[*index])).nth(events_max / 2);
     let (mut kept, mut new_indices) = (Vec::with_capacity(end), Vec::with_capacity(end));
     let mut omitted_count = events.len() - end;
     for (index, event) in events[..end].iter().enumerate() {
         // A fact causes no event, so every cause has a new index.
         new_indices.push(kept.len() as u32);
-        if Some(index) <= last_dropped_line && is_fact(event, "Logged") {
+        if Some(index) <= last_dropped_line && is_line(event) {
             omitted_count += 1;
         } else if !is_repetition(event) {
             kept.push(TraceEvent { cause: event.cause.map(|cause| new_indices[cause as usize]), ..*event });
@@ -177,11 +185,37 @@ fn add_nodes(trace: &mut Trace, count: u32) -> u32 {
     first
 }
 
-/// If the event sends a message to or from a service, returns `to` or `from` and the service. See the `Debug` text of `Packet`.
-fn route<'t>(trace: &'t Trace, event: &TraceEvent) -> Option<(&'t str, Service)> {
-    let TraceEventKind::Send { .. } = event.kind else { return None };
-    let (direction, service) = trace.text(event).split_once(": ")?.0.split_once(' ')?;
-    Some((direction, Service::named(service)?)).filter(|_| matches!(direction, "to" | "from"))
+fn route(trace: &Trace, event: &TraceEvent) -> Route {
+    sent_message::<Node>(trace, event).map_or(Route::ToPeer, |packet| packet.route)
+}
+
+fn details(trace: &Trace) -> ProgramDetails {
+    let mut details = ProgramDetails::default();
+    for event in &trace.events {
+        match (event.kind, stated_fact::<Node>(trace, event)) {
+            (TraceEventKind::Fact(fact), Some(NodeFact::Logged(line))) => {
+                details.logged_lines.insert(fact, shorten(line, LINE_WIDTH_MAX));
+            }
+            (TraceEventKind::Fact(fact), Some(NodeFact::Noted(words))) => {
+                details.notes.insert(fact, shorten(words, NOTE_WIDTH_MAX));
+            }
+            (TraceEventKind::Send { message, .. }, _) if route(trace, event).service().is_some() => {
+                details.body_starts.insert(message, route(trace, event).label().len());
+            }
+            _ => {}
+        }
+    }
+    details
+}
+
+/// A character that needs an escape within double quotes has the width of that escape.
+fn shorten(text: &str, width_max: usize) -> String {
+    let mut width = 0;
+    let excess = text.find(|letter: char| {
+        width += if letter == '\'' { 1 } else { letter.escape_debug().len() };
+        width > width_max
+    });
+    excess.map_or_else(|| text.to_string(), |end| format!("{}…", &text[..end]))
 }
 
 /// Moves one end of each message between a node and a service from the node to the service.
@@ -192,8 +226,8 @@ fn move_to_services(trace: &mut Trace, id_of: impl Fn(Service) -> NodeId) {
         let mut event = trace.events[index];
         let cause = event.cause.map(|cause| trace.events[cause as usize]);
         match (route(trace, &event), &mut event.kind, cause.map(|cause| (cause.node, cause.kind))) {
-            (Some(("from", service)), ..) => event.node = id_of(service),
-            (Some((_, service)), TraceEventKind::Send { to, .. }, _) => *to = id_of(service),
+            (Route::FromService(service, _), ..) => event.node = id_of(service),
+            (Route::ToService(service, _), TraceEventKind::Send { to, .. }, _) => *to = id_of(service),
             (_, TraceEventKind::Receive { from, .. }, Some((sender, TraceEventKind::Send { to, .. }))) => {
                 (*from, event.node) = (sender, to);
             }
@@ -219,5 +253,16 @@ fn move_to_services(trace: &mut Trace, id_of: impl Fn(Service) -> NodeId) {
             event.operation = event.cause.and_then(|cause| trace.events[cause as usize].operation);
         }
         trace.events[index] = event;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_line_is_cut_before_the_first_character_whose_escape_does_not_fit() {
+        let line = "é'\"\u{1b}b";
+        for (width, expected) in [(0, "…"), (2, "é'…"), (3, "é'…"), (9, "é'\"…"), (10, "é'\"\u{1b}…"), (11, line)] {
+            assert_eq!(super::shorten(line, width), expected);
+        }
     }
 }

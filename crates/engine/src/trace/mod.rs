@@ -4,6 +4,7 @@
 
 mod added_causes;
 mod causes;
+pub(crate) mod programs;
 mod recorder;
 mod text;
 mod twins;
@@ -258,6 +259,7 @@ pub struct Trace {
     pub operations: Vec<TracedOperation>,
     details: Rc<EventDetails>,
     program_names: Option<ProgramNames>,
+    program_details: programs::ProgramDetails,
     /// The operations in the evidence of the checks that failed.
     #[doc(hidden)]
     pub blamed_operations: Vec<OpId>,

@@ -3,6 +3,7 @@
 
 use super::added_causes::AddedCauses;
 use super::causes::{Cause, MessageKey, PendingCauses};
+use super::programs::ProgramDetails;
 use super::text::{LazyTexts, truncated_debug_text};
 use super::twins::TwinEvents;
 use super::{
@@ -483,6 +484,7 @@ impl<A: Actor> Recording<A> {
             faults: self.faults,
             operations: operations.collect(),
             program_names: None,
+            program_details: ProgramDetails::default(),
             blamed_operations: Vec::new(),
             details: Rc::new(EventDetails {
                 given_up,

@@ -3,6 +3,7 @@
 use crate::actor::{Message, Timer};
 use crate::timers;
 use crate::wire::fields::Value;
+use std::any::Any;
 use std::cell::OnceCell;
 use std::fmt::{Debug, Display, Formatter, Write};
 use std::rc::Rc;
@@ -15,7 +16,7 @@ const CHARACTERS_MAX: usize = 400;
 pub(super) struct LazyTexts(Rc<dyn DebugValues>);
 
 /// Hides the type of the values from [`LazyTexts`].
-trait DebugValues {
+trait DebugValues: Any {
     fn count(&self) -> usize;
     fn text(&self, index: usize) -> &str;
     fn fields(&self, index: usize) -> Option<Value<'static>>;
@@ -28,7 +29,7 @@ struct DebugTexts<V> {
     texts: OnceCell<Vec<OnceCell<Box<str>>>>,
 }
 
-impl<V: Debug> DebugValues for DebugTexts<V> {
+impl<V: Debug + 'static> DebugValues for DebugTexts<V> {
     fn count(&self) -> usize {
         self.values.len()
     }
@@ -59,6 +60,11 @@ impl LazyTexts {
 
     pub(super) fn get(&self, index: u32) -> &str {
         self.0.text(index as usize)
+    }
+
+    pub(super) fn value<V: 'static>(&self, index: u32) -> &V {
+        let texts: &DebugTexts<V> = (&*self.0 as &dyn Any).downcast_ref().expect("the values have the type that was recorded");
+        &texts.values[index as usize]
     }
 
     /// The fields of a value, unless its text shows others. The derives cannot tell whether a `Debug` is hand-written.

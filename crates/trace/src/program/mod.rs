@@ -10,8 +10,9 @@ use crate::node_name;
 use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::NodeId;
 use quorate_engine::collections::CompactSort;
+use quorate_engine::internal::ProgramDetails;
 use quorate_engine::time::{MICROSECOND, Nanos};
-use quorate_engine::trace::{InitialState, Trace, TraceEvent, TraceEventKind};
+use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 
 pub(crate) fn has_programs(trace: &Trace) -> bool {
     trace.program_names().is_some()
@@ -46,15 +47,14 @@ pub(crate) fn widest_gap(trace: &Trace, arrows: &[Arrow]) -> Nanos {
 /// Says how the clocks of the first nodes deviate from true time. These are the only initial states that programs have.
 pub(crate) fn describe_clocks(trace: &Trace) -> Option<String> {
     const NODES_MAX: usize = 6;
-    let describe_value = |(name, size): (&str, u64)| match name.strip_prefix("clock ")?.split_once(' ')? {
-        (direction, "(ns)") => Some(format!("is {} {direction}", format_rounded_duration(size))),
-        (direction, _) => Some(format!("runs {} ppm {direction}", size as f64 / 1e3)),
+    let describe = |(node, &(offset_ns, drift_ppb)): (&NodeId, &(i64, i64))| {
+        let (side, pace) = (if offset_ns < 0 { "behind" } else { "ahead" }, if drift_ppb < 0 { "slower" } else { "faster" });
+        let offset = (offset_ns != 0).then(|| format!("is {} {side}", format_rounded_duration(offset_ns.unsigned_abs())));
+        let drift = (drift_ppb != 0).then(|| format!("runs {} ppm {pace}", drift_ppb.unsigned_abs() as f64 / 1e3));
+        let deviations: Vec<String> = offset.into_iter().chain(drift).collect();
+        (!deviations.is_empty()).then(|| format!("of {} {}", node_name(trace, *node), deviations.join(" and ")))
     };
-    let describe = |(node, state): (u32, &InitialState)| {
-        let deviations: Vec<String> = state.summary.values.into_iter().filter_map(describe_value).collect();
-        (!deviations.is_empty()).then(|| format!("of {} {}", node_name(trace, NodeId(node)), deviations.join(" and ")))
-    };
-    let mut clocks = (0..).zip(&trace.initial_states).filter(|_| has_programs(trace)).filter_map(describe);
+    let mut clocks = ProgramDetails::of(trace).clocks.iter().filter_map(describe);
     let told = clocks.by_ref().take(NODES_MAX).collect::<Vec<_>>().join("; that ");
     let rest = if clocks.next().is_some() { "; further clocks deviate too" } else { "" };
     (!told.is_empty()).then(|| format!("At the start, the clock {told}{rest}"))
@@ -62,56 +62,24 @@ pub(crate) fn describe_clocks(trace: &Trace) -> Option<String> {
 
 /// The content of a sent message. The recorded text of a message to or from a service has its route before the body.
 pub(crate) fn content<'t>(trace: &'t Trace, send: &TraceEvent) -> &'t str {
-    let text = trace.text(send);
-    match send.kind {
-        TraceEventKind::Send { to, .. } if is_service(trace, to) || is_service(trace, send.node) => {
-            text.split_once(": ").map_or(text, |(_route, body)| body)
-        }
-        _ => text,
-    }
+    let TraceEventKind::Send { message, .. } = send.kind else { return trace.text(send) };
+    &trace.text(send)[ProgramDetails::of(trace).body_starts.get(&message).copied().unwrap_or(0)..]
 }
 
 /// The line of standard error, if the event is one. It may contain any character.
 pub(crate) fn logged_line(trace: &Trace, event: &TraceEvent) -> Option<String> {
-    fact_text(trace, event, "Logged").map(unescape)
+    let TraceEventKind::Fact(fact) = event.kind else { return None };
+    ProgramDetails::of(trace).logged_lines.get(&fact).cloned()
 }
 
 pub(crate) fn is_logged_line(trace: &Trace, event: &TraceEvent) -> bool {
-    fact_text(trace, event, "Logged").is_some()
+    matches!(event.kind, TraceEventKind::Fact(fact) if ProgramDetails::of(trace).logged_lines.contains_key(&fact))
 }
 
 /// The words of a note, such as that of a stale answer. They follow the node's name.
 pub(crate) fn note(trace: &Trace, event: &TraceEvent) -> Option<String> {
-    fact_text(trace, event, "Noted").map(|text| one_line(&unescape(text)).into_owned())
-}
-
-/// The text between the quotes of a fact such as `Logged("…")`. The end of a long one is missing.
-fn fact_text<'t>(trace: &'t Trace, event: &TraceEvent, variant: &str) -> Option<&'t str> {
-    if !has_programs(trace) || !matches!(event.kind, TraceEventKind::Fact(_)) {
-        return None;
-    }
-    let text = trace.text(event).strip_prefix(variant)?.strip_prefix("(\"")?;
-    Some(text.strip_suffix("\")").unwrap_or(text))
-}
-
-/// Undoes the escapes of a string's `Debug` text. An escape that is cut off becomes `…`.
-fn unescape(text: &str) -> String {
-    let (mut result, mut letters) = (String::with_capacity(text.len()), text.chars());
-    while let Some(letter) = letters.next() {
-        result.push(match (letter == '\\').then(|| letters.next()) {
-            None => letter,
-            Some(Some('n')) => '\n',
-            Some(Some('r')) => '\r',
-            Some(Some('t')) => '\t',
-            Some(Some('0')) => '\0',
-            Some(Some('u')) => {
-                let digits: String = letters.by_ref().skip(1).take_while(|digit| *digit != '}').collect();
-                u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32).unwrap_or('…')
-            }
-            Some(other) => other.unwrap_or('…'),
-        });
-    }
-    result
+    let TraceEventKind::Fact(fact) = event.kind else { return None };
+    ProgramDetails::of(trace).notes.get(&fact).map(|words| one_line(words).into_owned())
 }
 
 /// In the JSON export of programs, writes the characters that a terminal would interpret as escapes. The values stay the same.
@@ -125,21 +93,4 @@ pub(crate) fn escape_hidden_in_json(trace: &Trace, document: String) -> String {
         if is_escaped(letter) { result += &format!("\\u{:04x}", u32::from(letter)) } else { result.push(letter) }
     }
     result
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn escapes_are_undone_wherever_the_text_is_cut() {
-        let line = "a \"b\" 'c' \\n\t\r\0\u{1b}[31m é\u{301} \u{202e}";
-        let quoted = format!("{line:?}");
-        let escaped = &quoted[1..quoted.len() - 1];
-        assert_eq!(unescape(escaped), line);
-        for (end, _) in escaped.char_indices() {
-            let cut = unescape(&format!("{}…", &escaped[..end]));
-            assert!(line.starts_with(cut.strip_suffix('…').expect("the cut is marked")), "{cut:?}");
-        }
-    }
 }
