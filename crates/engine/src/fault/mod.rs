@@ -10,6 +10,7 @@ mod trigger;
 use crate::id::{NodeId, NodeSet};
 use crate::time::{Time, format_duration};
 pub use behaviour::Behaviour;
+pub(crate) use behaviour::BehaviourKind;
 pub use degradation::{BurstLoss, Corruption, Degradation};
 pub use partition::Partition;
 use std::fmt;

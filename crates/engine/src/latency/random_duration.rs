@@ -1,7 +1,7 @@
 //! A random duration in the configuration of a run: a distribution together with its sampler.
 
 use super::{Distribution, Sampler};
-use crate::random::Probability;
+use crate::fault::BehaviourKind;
 use std::sync::{Arc, OnceLock};
 
 /// A distribution of durations with a lazily built sampler. Clones share the sampler, because building its table costs as much as
@@ -10,36 +10,18 @@ use std::sync::{Arc, OnceLock};
 pub struct RandomDuration {
     distribution: Distribution,
     sampler: Arc<OnceLock<Sampler>>,
-    /// Set only by [`crate::fault::Behaviour::twins`], because that enum is released and cannot get a variant.
-    stands_for_twins: bool,
-    /// Likewise, for [`crate::fault::Behaviour::falsifying`].
-    pub(crate) falsifying: Option<Probability>,
+    /// Only for `compat::behaviour`.
+    pub(crate) stands_for: Option<BehaviourKind>,
 }
 
 impl RandomDuration {
     /// The distribution must be valid.
     pub fn new(distribution: Distribution) -> RandomDuration {
-        RandomDuration { distribution, sampler: Arc::default(), stands_for_twins: false, falsifying: None }
+        RandomDuration { distribution, sampler: Arc::default(), stands_for: None }
     }
 
     pub fn constant(ns: u64) -> RandomDuration {
         RandomDuration::new(Distribution::Constant { ns })
-    }
-
-    pub(crate) fn for_twins(period: u64) -> RandomDuration {
-        RandomDuration { stands_for_twins: true, ..RandomDuration::constant(period) }
-    }
-
-    pub(crate) fn for_falsifying(probability: Probability) -> RandomDuration {
-        RandomDuration { falsifying: Some(probability), ..RandomDuration::constant(0) }
-    }
-
-    /// The argument of [`RandomDuration::for_twins`]; `None` for all other values.
-    pub(crate) fn twins_period(&self) -> Option<u64> {
-        match self.distribution {
-            Distribution::Constant { ns } if self.stands_for_twins => Some(ns),
-            _ => None,
-        }
     }
 
     pub fn distribution(&self) -> &Distribution {
@@ -70,8 +52,6 @@ impl From<Distribution> for RandomDuration {
 
 impl PartialEq for RandomDuration {
     fn eq(&self, other: &RandomDuration) -> bool {
-        self.distribution == other.distribution
-            && self.stands_for_twins == other.stands_for_twins
-            && self.falsifying == other.falsifying
+        self.distribution == other.distribution && self.stands_for == other.stands_for
     }
 }

@@ -8,7 +8,7 @@ use super::{NodeStatus, World};
 use crate::actor::{Actor, Message};
 use crate::collections::ChunkMap;
 use crate::falsify::falsify;
-use crate::fault::Behaviour;
+use crate::fault::{Behaviour, BehaviourKind};
 use crate::id::NodeId;
 use crate::latency::Sampler;
 use crate::ledger::Observer;
@@ -196,37 +196,37 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             shared_seed: self.byzantine.key.draw(SHARED_STREAM, 1),
             additions,
         };
-        if let Some(probability) = active_behaviour.behaviour.as_falsifying() {
-            let count = self.byzantine.sent_counts.entry((from, to, message.kind())).or_insert(0);
-            *count += 1;
-            let draw = forger.shared_choice(&((from, to), message.kind() as u32, *count));
-            if !probability.happens(draw) {
-                return Some(message);
+        match active_behaviour.behaviour.kind() {
+            BehaviourKind::Falsifying(probability) => {
+                let count = self.byzantine.sent_counts.entry((from, to, message.kind())).or_insert(0);
+                *count += 1;
+                let draw = forger.shared_choice(&((from, to), message.kind() as u32, *count));
+                if !probability.happens(draw) {
+                    return Some(message);
+                }
+                // Half of the broadcasts have one lie for all recipients, so that honest nodes can agree on it.
+                let common_choice = forger.shared_choice(&(message.wire_digest(), *count));
+                let choice = if common_choice & 1 == 0 { common_choice } else { lane(draw, 0) };
+                let is_bold = self.run.has_bold_lies;
+                let Some((falsified, lie)) = falsify(&message, &self.byzantine.seen_messages, &forger, is_bold, choice) else {
+                    return Some(message);
+                };
+                record.messages_changed += 1;
+                self.recorder.record(|trace| trace.next_lie = Some(lie.describe(Value::of(&message), Value::of(&falsified))));
+                Some(falsified)
             }
-            // Half of the broadcasts have one lie for all recipients, so that honest nodes can agree on it.
-            let common_choice = forger.shared_choice(&(message.wire_digest(), *count));
-            let choice = if common_choice & 1 == 0 { common_choice } else { lane(draw, 0) };
-            let is_bold = self.run.has_bold_lies;
-            let Some((falsified, lie)) = falsify(&message, &self.byzantine.seen_messages, &forger, is_bold, choice) else {
-                return Some(message);
-            };
-            record.messages_changed += 1;
-            self.recorder.record(|trace| trace.next_lie = Some(lie.describe(Value::of(&message), Value::of(&falsified))));
-            return Some(falsified);
-        }
-        match &active_behaviour.behaviour {
-            twins if twins.as_twins().is_some() => Some(message),
-            Behaviour::Silent => {
+            BehaviourKind::Twins(_) => Some(message),
+            BehaviourKind::Silent => {
                 record.messages_lost += 1;
                 None
             }
-            Behaviour::Delaying(_) => {
+            BehaviourKind::Delaying => {
                 record.messages_changed += 1;
                 let delay = active_behaviour.delay.as_ref().expect("a delaying node has a sampler").sample(draw);
                 self.delay_send(from, depth, delay, DelayedSend::Message(to, depth, message));
                 None
             }
-            Behaviour::Equivocating => {
+            BehaviourKind::Equivocating => {
                 // The seed selects the odd or the even nodes to receive forgeries. They all get the same forged content.
                 let receives_forgery = (active_behaviour.seed ^ u64::from(to.0)) & 1 != 0;
                 let forge = || message.forge_signed(mix(message.wire_digest(), active_behaviour.seed), &forger);
@@ -234,12 +234,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 record.messages_changed += u64::from(forged.is_some());
                 Some(forged.unwrap_or(message))
             }
-            Behaviour::Forging(probability) => {
+            BehaviourKind::Forging(probability) => {
                 let forged = if probability.happens(draw) { message.forge_signed(lane(draw, 0), &forger) } else { None };
                 record.messages_changed += u64::from(forged.is_some());
                 Some(forged.unwrap_or(message))
             }
-            Behaviour::Replaying(probability) => {
+            BehaviourKind::Replaying(probability) => {
                 let replayed = if probability.happens(draw) && !active_behaviour.recent_messages.is_empty() {
                     let index = Draw(lane(draw, 0)).below(active_behaviour.recent_messages.len() as u64);
                     record.messages_changed += 1;
@@ -279,22 +279,20 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn reply_byzantine(&mut self, from: NodeId, depth: u16, reply: ClientReply<A>) {
         let active_behaviour = &self.byzantine.active[&from];
         let fault_index = active_behaviour.fault_index;
-        let forging = active_behaviour.behaviour.as_falsifying().map(Behaviour::Forging);
-        match forging.as_ref().unwrap_or(&active_behaviour.behaviour) {
-            twins if twins.as_twins().is_some() => self.send_reply(reply, depth),
-            Behaviour::Silent => self.fault_records[fault_index].messages_lost += 1,
-            Behaviour::Delaying(_) => {
+        match active_behaviour.behaviour.kind() {
+            BehaviourKind::Silent => self.fault_records[fault_index].messages_lost += 1,
+            BehaviourKind::Delaying => {
                 self.fault_records[fault_index].messages_changed += 1;
                 let draw = self.byzantine.draw(from);
                 let delay = self.byzantine.active[&from].delay.as_ref().expect("a delaying node has a sampler").sample(draw);
                 self.delay_send(from, depth, delay, DelayedSend::Reply(reply, depth));
             }
-            Behaviour::Replaying(_) => self.send_reply(reply, depth),
-            behaviour @ (Behaviour::Equivocating | Behaviour::Forging(_)) => {
+            BehaviourKind::Replaying(_) | BehaviourKind::Twins(_) => self.send_reply(reply, depth),
+            behaviour @ (BehaviourKind::Equivocating | BehaviourKind::Forging(_) | BehaviourKind::Falsifying(_)) => {
                 // Do not advance the node's draw counter, so that responses do not affect the draws for other messages.
                 let draw = mix(active_behaviour.seed, u64::from(reply.operation.0));
                 let should_forge = match behaviour {
-                    Behaviour::Forging(probability) => probability.happens(draw),
+                    BehaviourKind::Forging(probability) | BehaviourKind::Falsifying(probability) => probability.happens(draw),
                     _ => (active_behaviour.seed ^ u64::from(self.operations.outcomes[reply.operation.index()].client)) & 1 != 0,
                 };
                 let forged = match &reply.body {
