@@ -171,6 +171,11 @@ PARTS = [
         (debian("dieharder", "dieharder"),),
     ),
     Part(
+        "offered",
+        "Compares the public names of the Rust crates with their committed list.",
+        ["scripts/check-offered"],
+    ),
+    Part(
         "released-quick",
         "Runs the last release's scenarios against its golden digests.",
         ['QUORATE="$QUORATE" scripts/check-released --quick'],

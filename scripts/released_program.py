@@ -1,4 +1,4 @@
-"""Generates a Rust program that uses every public item of a release, from the release's rustdoc JSON.
+"""Generates a Rust program that uses every offered item of a release, from the JSON that rust_api.py writes.
 
 The program imports every public path, takes every struct and enum apart with patterns that a new field or variant would break,
 and calls every function with arguments and a result of the released types. It compiles as long as users' programs do.
@@ -6,24 +6,15 @@ and calls every function with arguments and a result of the released types. It c
 usage: released_program.py JSON_FOLDER > lib.rs
 """
 
-import json
 import sys
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
-Json = Any
-# The crate that defines an item, and the item's id in that crate.
-Key = tuple[str, str]
+from rust_api import Api, Json, Key, field_ids, variant_of
 
 
 class Unnameable(Exception):
     """A signature has a type that a program cannot write, such as one of a private module."""
-
-
-def variant_of(value: Json) -> tuple[str, Json]:
-    """Splits an enum of rustdoc's JSON into its tag and its content."""
-    return (value, None) if isinstance(value, str) else next(iter(value.items()))
 
 
 def identifier(name: str) -> str:
@@ -31,70 +22,21 @@ def identifier(name: str) -> str:
     return f"r#{name}"
 
 
-class Release:
-    """The public items of all crates, and the paths by which a program reaches them."""
-
-    def __init__(self, folder: Path) -> None:
-        self.crates: dict[str, Json] = {file.stem: json.loads(file.read_text()) for file in sorted(folder.glob("*.json"))}
-        self.definitions: dict[tuple[str, ...], Key] = {
-            (summary["kind"], *summary["path"]): (name, item_id)
-            for name, crate in self.crates.items()
-            for item_id, summary in crate["paths"].items()
-            if summary["crate_id"] == 0
-        }
-        self.paths: list[str] = []
-        self.first_path: dict[Key, str] = {}
-        for name, crate in self.crates.items():
-            self.walk(name, (name, str(crate["root"])), ())
-
-    def item(self, key: Key) -> Json:
-        return self.crates[key[0]]["index"].get(key[1])
-
-    def resolve(self, crate: str, item_id: int | None) -> Key | None:
-        """Finds the definition of an item that `crate` mentions. Returns `None` if it is not in the release."""
-        summary = self.crates[crate]["paths"].get(str(item_id))
-        if summary and summary["crate_id"] != 0:
-            return self.definitions.get((summary["kind"], *summary["path"]))
-        return (crate, str(item_id)) if self.item((crate, str(item_id))) else None
-
-    def members(self, module: Key, seen: tuple[Key, ...] = ()) -> Iterator[tuple[str, Key | None]]:
-        """The names that a module exports, with their definitions."""
-        kind, content = variant_of(self.item(module)["inner"])
-        for item_id in content["items" if kind == "module" else "variants"]:
-            key = (module[0], str(item_id))
-            item = self.item(key)
-            use = item["inner"].get("use")
-            if use is None:
-                if item["name"] and "extern_crate" not in item["inner"]:
-                    yield item["name"], key
-            elif not use["is_glob"]:
-                yield use["name"], self.resolve(module[0], use["id"])
-            elif (source := self.resolve(module[0], use["id"])) and source not in seen:
-                yield from self.members(source, (*seen, module))
-
-    def walk(self, path: str, module: Key, ancestors: tuple[Key, ...]) -> None:
-        for name, key in self.members(module):
-            if name == "_":
-                continue
-            member_path = f"{path}::{identifier(name)}"
-            self.paths.append(member_path)
-            if key and self.item(key):
-                self.first_path.setdefault(key, member_path)
-                if "module" in self.item(key)["inner"] and key not in ancestors:
-                    self.walk(member_path, key, (*ancestors, module))
+def path_text(path: tuple[str, ...]) -> str:
+    return "::".join(map(identifier, path))
 
 
 class Syntax:
     """Writes the types and generics of one crate's JSON as Rust."""
 
-    def __init__(self, release: Release, crate: str, self_type: str = "") -> None:
+    def __init__(self, release: Api, crate: str, self_type: str = "") -> None:
         self.release, self.crate, self.self_type = release, crate, self_type
 
     def path(self, path: Json) -> str:
         summary = self.release.crates[self.crate]["paths"].get(str(path["id"]))
         key = self.release.resolve(self.crate, path["id"])
-        if key in self.release.first_path:
-            name = self.release.first_path[key]
+        if key in self.release.main_path:
+            name = path_text(self.release.main_path[key])
         elif summary and summary["path"][0] in ("core", "alloc", "std"):
             name = f"std::{summary['path'][1]}::{summary['path'][-1]}"
         elif summary and summary["path"][0] == "serde_json":
@@ -205,10 +147,8 @@ def is_exhaustive(item: Json) -> bool:
 
 def match_arm(syntax: Syntax, path: str, item: Json) -> str:
     """Writes the arm that takes a struct or a variant apart, and asserts the types of its fields."""
-    kind, content = variant_of(variant_of(item["inner"])[1]["kind"])
-    field_ids = [] if content is None else content if kind == "tuple" else content["fields"]
-    is_closed = is_exhaustive(item) and None not in field_ids and not (isinstance(content, dict) and content["has_stripped_fields"])
-    fields = [syntax.release.item((syntax.crate, str(field_id))) for field_id in field_ids if field_id is not None]
+    fields = syntax.release.public_items(syntax.crate, field_ids(item))
+    is_closed = is_exhaustive(item) and len(fields) == len(field_ids(item))
     names = [field["name"] if field["name"].isdigit() else identifier(field["name"]) for field in fields]
     pattern = "".join(f"{name}: f{index}, " for index, name in enumerate(names)) + ("" if is_closed else "..")
     types = " ".join(syntax.assert_type(f"*f{index}", field["inner"]["struct_field"]) for index, field in enumerate(fields))
@@ -230,15 +170,15 @@ def use_of_value(syntax: Syntax, path: str, item: Json, outer_generics: list[Jso
         yield syntax.function([*outer_generics, content["generics"]], inputs, body, self_bound)
 
 
-def uses(release: Release, key: Key, path: str) -> Iterator[Iterator[str]]:
+def uses(release: Api, key: Key, path: str) -> Iterator[Iterator[str]]:
     """The uses of an item and of its members. Each is lazy, so that one with an unnameable type can be skipped."""
     crate, item = key[0], release.item(key)
     kind, content = variant_of(item["inner"])
     if kind in ("struct", "enum"):
         yield use_of_fields(Syntax(release, crate, path + parameter_names(content["generics"])), path, item)
         for block in (release.item((crate, str(block_id)))["inner"]["impl"] for block_id in content["impls"]):
-            for member_id in [] if block["trait"] else block["items"]:
-                yield use_of_method(release, crate, block, release.item((crate, str(member_id))))
+            for member in [] if block["trait"] else release.public_items(crate, block["items"]):
+                yield use_of_method(release, crate, block, member)
     elif kind == "trait":
         bound = path + parameter_names(content["generics"])
         for member in (release.item((crate, str(member_id))) for member_id in content["items"]):
@@ -259,20 +199,19 @@ def use_of_fields(syntax: Syntax, path: str, item: Json) -> Iterator[str]:
     yield syntax.function([content["generics"]], [f"&{syntax.self_type}"], f"match a0 {{ {' '.join(arms)} }}")
 
 
-def use_of_method(release: Release, crate: str, block: Json, member: Json) -> Iterator[str]:
+def use_of_method(release: Api, crate: str, block: Json, member: Json) -> Iterator[str]:
     syntax = Syntax(release, crate, Syntax(release, crate).type(block["for"]))
     yield from use_of_value(syntax, f"<{syntax.self_type}>::{identifier(member['name'])}", member, [block["generics"]])
 
 
-def main() -> None:
-    release = Release(Path(sys.argv[1]))
+def print_program(release: Api) -> None:
     print('#![allow(warnings, reason = "the program names items without using them")]')
-    paths = sorted(set(release.paths))
+    paths = sorted({path_text(path) for path, _ in release.paths})
     for path in paths:
         print(f"const _: () = {{ use {path}; }};")
     written = skipped = 0
-    for key, path in release.first_path.items():
-        for use in uses(release, key, path):
+    for key, names in release.main_path.items():
+        for use in uses(release, key, path_text(names)):
             try:
                 for line in use:
                     print(line)
@@ -283,4 +222,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    print_program(Api(Path(sys.argv[1])))
