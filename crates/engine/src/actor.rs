@@ -17,7 +17,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 #[doc(hidden)]
-pub use crate::released::actor::*;
+pub use crate::compat::aliases::actor::*;
 
 /// The state machine that a protocol runs on each node.
 ///

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::iter::Sum;
 
 #[doc(hidden)]
-pub use crate::released::ledger::*;
+pub use crate::compat::aliases::ledger::*;
 
 /// A category of links whose traffic is counted together, such as the links between regions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

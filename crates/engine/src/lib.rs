@@ -45,7 +45,6 @@ pub mod outcome;
 pub mod partitions;
 pub mod queue;
 pub mod random;
-mod released;
 mod rivals;
 mod roles;
 mod schedule;
@@ -83,4 +82,4 @@ pub use wire::{SharedContent, Sink, Wire};
 pub const IS_OPTIMISED: bool = !cfg!(unoptimised);
 
 #[doc(hidden)]
-pub use released::{actor::*, id::*, monitor::*, reach, wire::*};
+pub use compat::aliases::{actor::*, id::*, monitor::*, reach, wire::*};

@@ -12,7 +12,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 #[doc(hidden)]
-pub use crate::released::monitor::*;
+pub use crate::compat::aliases::monitor::*;
 
 /// Checks the facts of one protocol. Exploration copies and compares the monitor along with the nodes, hence the trait bounds.
 pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {

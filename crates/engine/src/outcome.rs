@@ -18,7 +18,7 @@ use crate::workload::Access;
 use std::fmt;
 
 #[doc(hidden)]
-pub use crate::released::outcome::*;
+pub use crate::compat::aliases::outcome::*;
 
 /// The protocol-independent result of a run.
 #[derive(Clone, PartialEq, Debug)]

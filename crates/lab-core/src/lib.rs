@@ -2,7 +2,6 @@
 //! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
-mod released;
 
 // Layer: units and numbers
 pub mod arithmetic;

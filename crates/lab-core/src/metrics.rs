@@ -6,7 +6,7 @@ use crate::units::quoted;
 use quorate_harness::registry::{MetricInfo, Nature, Protocol};
 
 #[doc(hidden)]
-pub use crate::released::metrics::*;
+pub use crate::compat::aliases::metrics::*;
 
 /// The unit in which a metric is measured and reported.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,4 +1,5 @@
 //! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
 
+pub(crate) mod aliases;
 mod behaviour;
 pub(crate) mod setup;

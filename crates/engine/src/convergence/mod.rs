@@ -20,7 +20,7 @@ pub use outcome::{ConvergenceOutcome, UpdateCoverage};
 use updates::UpdateTracker;
 
 #[doc(hidden)]
-pub use crate::released::convergence::*;
+pub use crate::compat::aliases::convergence::*;
 
 /// Which acknowledged updates a protocol promises to keep.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

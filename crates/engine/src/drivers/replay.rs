@@ -14,7 +14,7 @@ use crate::simulate::{Simulation, Step, StepKind};
 use crate::timers::Slots;
 
 #[doc(hidden)]
-pub use crate::released::replay::*;
+pub use crate::compat::aliases::replay::*;
 
 /// The events of a run, in the order in which they were handled.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

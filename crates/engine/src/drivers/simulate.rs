@@ -18,7 +18,7 @@ use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
 use crate::world::{Envelope, NodeStatus, TimelineEvent, World};
 
 #[doc(hidden)]
-pub use crate::released::simulate::*;
+pub use crate::compat::aliases::simulate::*;
 
 /// A run keeps all facts that [`Fact::is_kept`](crate::Fact::is_kept) selects, so it never reaches this limit.
 pub const FACTS_KEPT_MAX: usize = usize::MAX;

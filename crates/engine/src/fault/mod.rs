@@ -18,7 +18,7 @@ pub use target::{DynamicTarget, TargetSelector};
 pub use trigger::{Trigger, TriggerEvent};
 
 #[doc(hidden)]
-pub use crate::released::fault::*;
+pub use crate::compat::aliases::fault::*;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct ScheduledFault {

@@ -29,4 +29,4 @@ pub use random_duration::RandomDuration;
 pub use sampler::Sampler;
 
 #[doc(hidden)]
-pub use crate::released::latency::*;
+pub use crate::compat::aliases::latency::*;

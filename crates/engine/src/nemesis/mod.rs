@@ -47,7 +47,7 @@ pub(crate) use triggered::Reactor;
 pub use triggered::{ReactiveNemesis, TriggeredKind, protocol_events};
 
 #[doc(hidden)]
-pub use crate::released::nemesis::*;
+pub use crate::compat::aliases::nemesis::*;
 
 /// The configuration of a nemesis: when it is active, and which kinds of faults it injects.
 #[derive(Clone, PartialEq, Debug)]

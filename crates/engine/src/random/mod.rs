@@ -34,4 +34,4 @@ pub(crate) use probability::TWO_POW_64;
 pub use probability::{InvalidProbability, Probability};
 
 #[doc(hidden)]
-pub use crate::released::random::*;
+pub use crate::compat::aliases::random::*;

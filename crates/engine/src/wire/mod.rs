@@ -15,10 +15,10 @@ use std::ops::Deref;
 use std::rc::Rc;
 
 #[doc(hidden)]
+pub use crate::compat::aliases::wire::*;
+#[doc(hidden)]
 pub use crate::falsify::{Copier, ListEdit};
 pub use crate::falsify::{FieldVisitor, WireField};
-#[doc(hidden)]
-pub use crate::released::wire::*;
 
 /// A value with a canonical, portable encoding: two values are equal if and only if their encodings are equal.
 #[diagnostic::on_unimplemented(

@@ -20,7 +20,7 @@ use std::rc::Rc;
 pub use zipf::Zipf;
 
 #[doc(hidden)]
-pub use crate::released::workload::*;
+pub use crate::compat::aliases::workload::*;
 
 /// A protocol-independent client operation. Each protocol converts it into its own request type or rejects it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

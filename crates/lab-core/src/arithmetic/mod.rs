@@ -15,7 +15,7 @@ pub(crate) use token::{Cursor, Token, TokenKind, tokenize};
 use std::ops::Range;
 
 #[doc(hidden)]
-pub use crate::released::arithmetic::*;
+pub use crate::compat::aliases::arithmetic::*;
 
 /// Maximum length of an expression, in bytes. Bounds the nesting depth, so that the parser cannot overflow the stack.
 pub(crate) const LENGTH_MAX: usize = 500;

@@ -44,7 +44,7 @@ use quorate_harness::registry::Protocol;
 use std::fmt;
 
 #[doc(hidden)]
-pub use crate::released::expect::*;
+pub use crate::compat::aliases::expect::*;
 
 /// An entry of the scenario's `[expect]` table.
 #[derive(Clone, PartialEq, Debug)]

@@ -49,7 +49,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 #[doc(hidden)]
-pub use crate::released::plan::*;
+pub use crate::compat::aliases::plan::*;
 
 /// Version of the scenario format.
 pub const SCHEMA: u32 = 1;

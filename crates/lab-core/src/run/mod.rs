@@ -70,7 +70,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 #[doc(hidden)]
-pub use crate::released::run::*;
+pub use crate::compat::aliases::run::*;
 
 /// Whether to verify the state hashes that replicas report, by recomputing them from the replicas' actual states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

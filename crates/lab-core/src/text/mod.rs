@@ -86,7 +86,7 @@ use std::cell::RefCell;
 use tree::SyntaxNode;
 
 #[doc(inline)]
-pub use crate::released::text::*;
+pub use crate::compat::aliases::text::*;
 
 /// Maximum size of a scenario: 16 MiB.
 pub const SOURCE_BYTES_MAX: usize = 16 << 20;

@@ -26,7 +26,7 @@ pub use step::PathStep;
 pub use timetable::Timetable;
 
 #[doc(hidden)]
-pub use crate::released::explore::*;
+pub use crate::compat::aliases::explore::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SearchBounds {
