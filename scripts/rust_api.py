@@ -7,6 +7,7 @@ can construct.
 usage: rust_api.py WORKSPACE TARGET_FOLDER JSON_FOLDER
 """
 
+import gc
 import json
 import os
 import shutil
@@ -24,6 +25,9 @@ Names = tuple[str, ...]
 # Stable Rust has this format only with RUSTC_BOOTSTRAP.
 RUSTDOC_FLAGS = "-Z unstable-options --output-format json --document-hidden-items --cap-lints allow --document-private-items"
 
+# JSON has no cycles, and searching for them takes longer than parsing.
+gc.disable()
+
 
 def variant_of(value: Json) -> tuple[str, Json]:
     """Splits an enum of rustdoc's JSON into its tag and its content."""
@@ -40,11 +44,17 @@ def is_internal(item: Json) -> bool:
 
 
 def as_offered(crate: Json) -> Json:
-    for item in crate["index"].values():
+    # Blanket implementations follow from the others, and are most of the file.
+    index = {key: item for key, item in crate["index"].items() if not item["inner"].get("impl", {}).get("blanket_impl")}
+    for item in index.values():
+        kind, content = variant_of(item["inner"])
+        if kind in ("struct", "enum", "union", "trait"):
+            field = "implementations" if kind == "trait" else "impls"
+            content[field] = [block for block in content[field] if str(block) in index]
         item["attrs"] = [attribute for attribute in item["attrs"] if "#[doc(hidden)]" not in str(attribute)]
         if is_internal(item):
             item["visibility"] = "crate"
-    return crate
+    return crate | {"index": index}
 
 
 def libraries(workspace: Path) -> list[str]:
