@@ -182,3 +182,14 @@ fn lists_keep_the_order_of_appends() {
     check("list-append", "null", &[&append(0, 1, 1), &append(1, 2, 3), &read_list("[2,1]")], "violation: key x", "ok");
     check("list-append", "null", &[&append(0, 1, 1), &append(0, 2, 3), &read_list("[2,1]")], "violation", "violation");
 }
+
+#[test]
+fn a_zero_is_unwritten_unless_its_key_began_with_it_or_had_a_write_of_it() {
+    for (init, written, read, expected) in
+        [("null", 5, 0, true), ("null", 0, 0, false), ("0", 5, 0, false), ("null", 5, 10, false)]
+    {
+        let (write, read) = (format!("0 write {written} null ok 1 2"), format!("1 read null {read} ok 3 4"));
+        let history = parse_history("register", init, &[&write, &read]);
+        assert_eq!(refute::observes_unwritten_zero(&history, &history.operations[1]), expected, "{init}; {write}; {read}");
+    }
+}
