@@ -11,3 +11,8 @@ pub(crate) fn class_of(job: &Job<'_>) -> &'static Class {
     let class = lock(&CLASSES).iter().copied().find(|class| std::ptr::eq(class.protocol.options, job.options.declaration()));
     class.expect("the options of a protocol in Python begin with `Values::of`")
 }
+
+/// The released `Object::request` refuses with a text, whose advice names the option of the built-in protocols.
+pub(crate) fn refusal_for_class(reason: &str) -> String {
+    reason.replace("object = ", "the class's offers = ")
+}
