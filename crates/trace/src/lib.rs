@@ -7,6 +7,7 @@ mod axis;
 pub mod blocks;
 pub mod chrome;
 mod colours;
+mod compat;
 mod describe;
 pub mod diagram;
 pub mod divergence;

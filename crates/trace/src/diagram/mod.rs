@@ -14,6 +14,7 @@ mod time;
 use crate::arrows::{Arrow, collect_arrows};
 use crate::axis::{Axis, Period};
 use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
+use crate::compat::is_cycle;
 use crate::describe::{format_period, format_rounded_duration, shorten};
 use crate::evidence::{Evidence, select_evidence};
 use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
@@ -249,7 +250,7 @@ fn headline(trace: &Trace, evidence: &str) -> String {
     }
     let mut lines = evidence.lines();
     let first = lines.next().unwrap_or("");
-    let detail = if trace.first_violation().is_some() { lines.last() } else { lines.next().filter(|line| line.contains(" -> ")) };
+    let detail = if trace.first_violation().is_some() { lines.last() } else { lines.next().filter(|line| is_cycle(line)) };
     let detail = detail.map_or(String::new(), |line| format!(": {}", line.trim_start_matches([' ', '|'])));
     one_line(&format!("{}{detail}", first.trim_end_matches(['.', ':']))).into_owned()
 }
