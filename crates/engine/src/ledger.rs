@@ -13,7 +13,7 @@ use crate::time::Nanos;
 use std::iter::Sum;
 
 #[doc(hidden)]
-pub use crate::released::ledger::*;
+pub use crate::compat::aliases::ledger::*;
 
 /// A category of links whose traffic is counted together, such as the links between regions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,4 +1,6 @@
 //! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
 
+pub(crate) mod aliases;
+mod behaviour;
 mod outcome;
 pub(crate) mod setup;

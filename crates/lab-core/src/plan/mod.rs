@@ -49,7 +49,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 #[doc(hidden)]
-pub use crate::released::plan::*;
+pub use crate::compat::aliases::plan::*;
 
 /// The first version of the scenario format. A scenario may also have `schema = 2`, which selects other defaults.
 pub const SCHEMA: u32 = 1;
