@@ -2,6 +2,7 @@
 
 pub(crate) mod aliases;
 mod failure_kind;
+mod key;
 mod mean_method;
 mod plan;
 mod seed_result;

@@ -1,5 +1,4 @@
-//! The keys that have another default in schema 2. [`Key`] is released, and has no room for a second default. The options of
-//! protocols declare theirs in their rules.
+//! The keys that have another default in schema 2. The options of protocols declare theirs in their rules.
 
 use super::{Key, workload};
 use quorate_harness::internal::Schema;
@@ -19,9 +18,7 @@ pub(crate) struct ImprovedKey {
 
 /// The default that replaces the one in the key's help.
 pub(crate) fn improved_default(key: &Key, schema: Schema) -> Option<&'static str> {
-    // A constant has no unique address.
-    let improved = IMPROVED_KEYS.iter().find(|improved| (improved.key.name, improved.key.doc) == (key.name, key.doc));
-    improved.filter(|_| schema == Schema::Two).map(|improved| improved.new)
+    key.improved().filter(|_| schema == Schema::Two).map(|improved| improved.new)
 }
 
 /// Applies `hiding_default` to a resolved scenario. The writers of these keys cannot, because they do not know the schema.

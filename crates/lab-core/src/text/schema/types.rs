@@ -1,9 +1,7 @@
 //! Declares the types of keys. A type gives a key its help text, its JSON Schema and its examples.
 //!
-//! [`Key`] is released and cannot get another field, so it stores only the text of its type, and [`Key::value_type`] looks the type
-//! up. A type therefore has to be listed here, unless it is a [`table`].
+//! A type has to be listed here, unless it is a [`table`].
 
-use super::Key;
 use super::codecs::{Codec, codec, keyword_for};
 use ValueType::{Any, Duration, Flag, Integer, List, Number, NumberOrDuration, OneOf, Pair, Text};
 use quorate_engine::setup::{Routing, StopCondition, TieBreak};
@@ -98,7 +96,7 @@ macro_rules! choices {
             const KEYWORDS: &[(&str, $enum)] = &[$(($word, $enum::$variant)),+];
             codec(words![$($word),+], |value| value.choice(KEYWORDS), |value| keyword_for(KEYWORDS, *value).into())
         };)+
-        const CHOICES: &[Type] = &[$($name.takes),+];
+        pub(crate) const CHOICES: &[Type] = &[$($name.takes),+];
     };
 }
 
@@ -221,12 +219,6 @@ types! {
     BEHAVIOUR = one_of![word!("silent"), word!("equivocating"), word!("twins"), table("{ delaying = \"50ms\" }")];
     PARTITION = one_of![table("{ groups = [NODES, NODES] }"), table("{ isolate = NODES }"), table("{ from = NODES, to = NODES }"),
         table("{ bridge = 2 }"), table("{ ring-of-majorities = SET }")];
-}
-
-impl Key {
-    pub(crate) fn value_type(&self) -> Type {
-        ALL.iter().chain(CHOICES).copied().find(|listed| listed.text == self.takes).unwrap_or(table(self.takes))
-    }
 }
 
 impl Type {
