@@ -67,7 +67,7 @@ impl<T> ByIndex<T> {
     }
 
     /// The index after the last value.
-    fn end_index(&self) -> Index {
+    pub(super) fn end_index(&self) -> Index {
         self.first_index + self.slots.len() as u64
     }
 

@@ -185,6 +185,11 @@ impl Monitor<Raft> for Invariants {
 }
 
 impl Invariants {
+    /// The highest index that any server has applied. Unlike a server's commit index, it survives restarts.
+    pub(super) fn committed_count(&self) -> u64 {
+        self.applied_entries.end_index().saturating_sub(1)
+    }
+
     fn check_fact(&mut self, node: NodeId, fact: &Fact) -> CheckResult {
         match *fact {
             Fact::Candidate(_) | Fact::NewGeneration | Fact::Reconfigured(_) | Fact::TimeoutNowSent(_) => {}

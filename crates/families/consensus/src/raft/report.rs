@@ -38,7 +38,7 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
         _ => None,
     };
     let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
-    let committed_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
+    let committed_count = run.monitor.committed_count();
     report.metrics.extend(measure(run, report, &elections, committed_count));
     report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
 }
