@@ -308,3 +308,31 @@ ci.seeds = 3"#,
     let refusal = collapse_whitespace(&folder.run(&words("shrink s.toml --property converges")).stderr);
     assert_contains(&refusal, &[&format!("converges is undecided in this run: {}", WORDING.too_short)]);
 }
+
+#[test]
+fn commits_still_count_after_all_servers_have_restarted() {
+    let folder = scenario(
+        r#"duration = "1s"
+nodes = 3
+first-leader = 0
+protocol = "raft"
+workload.updates = { at = "500ms", from = 0 }
+faults = [{ at = "900ms", for = "90ms", crash = "all" }]"#,
+    );
+    // The leader's empty entry, and the write.
+    assert_eq!(metrics(&folder, "")["raft.committed"], 2.0);
+}
+
+#[test]
+fn writes_that_a_slow_clock_discards_are_counted() {
+    let folder = scenario(
+        r#"duration = "10s"
+nodes = 3
+protocol.lww-register = { clock = "wall", spread = "direct" }
+clocks = [{ nodes = 2, offset = "-2500ms" }]
+workload.updates = [{ at = "4s", from = 0 }, { at = "5s", from = 2, count = 4, every = "1s" }]"#,
+    );
+    // The timestamps of n2 are 2.5s, 3.5s, 4.5s and 5.5s.
+    assert_eq!(metrics(&folder, "")["crdt.backdated_writes"], 2.0);
+    assert_eq!(metrics(&folder, "--set protocol.lww-register.clock=hybrid")["crdt.backdated_writes"], 0.0);
+}

@@ -20,6 +20,7 @@ use quorate_check::Verdict;
 use quorate_check::visibility::{self, Event, EventKind, Observation, Specification, TypeValue};
 use quorate_engine::OpId;
 use quorate_engine::Time;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::OperationStatus;
 
 pub(super) const SPECIFICATION_CHECK: CheckInfo =
@@ -120,7 +121,7 @@ fn origin_id(origin: Origin) -> u64 {
     (u64::from(origin.node.0) << 8) | u64::from(origin.generation)
 }
 
-fn collect_events(run: &RunView<'_, Replica>) -> Vec<Event> {
+pub(super) fn collect_events(run: &RunView<'_, Replica>) -> Vec<Event> {
     let request_of = |request_id: OpId| run.client_calls.get(request_id.index()).map(|(request, _)| &request.data_request);
     let to_event = |(Envelope { dot, causal_past, operation }, request_id): (&Envelope, Option<OpId>)| {
         let kind = to_event_kind(operation, request_id.and_then(request_of));
@@ -192,11 +193,33 @@ fn find_lost_update(run: &RunView<'_, Replica>) -> Verdict {
 
 /// Counts the writes that last-writer-wins discarded in favour of a concurrent write. For each key, these are the causally latest
 /// writes other than the winner.
-pub(super) fn count_discarded_writes(run: &RunView<'_, Replica>) -> u64 {
-    let events = collect_events(run);
+pub(super) fn count_discarded_writes(events: &[Event]) -> u64 {
     let visible: Vec<&Event> = events.iter().collect();
     let TypeValue::Values(latest_by_key) = Specification::MultiValue.expected_value(&visible) else { return 0 };
     latest_by_key.values().map(|values| values.len().saturating_sub(1) as u64).sum()
+}
+
+/// Counts the writes that rank below an earlier write to their key, which their replica had already seen. `events` are in the order in
+/// which they happened at each origin.
+pub(super) fn count_backdated_writes(events: &[Event]) -> usize {
+    let writes = events.iter().filter_map(|event| match event.kind {
+        EventKind::Write { key, stamp, .. } => Some((event, key, stamp)),
+        _ => None,
+    });
+    // By key and origin: the number and the timestamp of each write that raised the highest timestamp.
+    let mut records: ChunkMap<(u32, u64), Vec<(u32, i64)>> = ChunkMap::new();
+    for (event, key, stamp) in writes.clone() {
+        let records = records.entry((key, event.origin)).or_default();
+        if records.last().is_none_or(|(_, highest)| *highest < stamp) {
+            records.push((event.number, stamp));
+        }
+    }
+    let highest_seen = |key: u32, &(origin, count): &(u64, u32)| {
+        let records = records.get(&(key, origin))?;
+        let (_, stamp) = records[..records.partition_point(|(number, _)| *number <= count)].last()?;
+        Some((*stamp, origin))
+    };
+    writes.filter(|(event, key, stamp)| event.past.iter().any(|seen| highest_seen(*key, seen) > Some((*stamp, event.origin)))).count()
 }
 
 pub(super) const NEVER_OVERDRAWN_CHECK: CheckInfo =

@@ -106,9 +106,13 @@ fn measure_counter(run: &RunView<'_, Replica>, report: &Report) -> Measurements 
 
 #[metrics(pub(super) LWW_METRICS)]
 fn measure_lww(run: &RunView<'_, Replica>) -> Measurements {
+    let events = judge::collect_events(run);
     /// concurrent writes that last-writer-wins discarded: for each key, all but one of the latest concurrent writes
     #[harm]
-    count!("crdt.unseen_losers", judge::count_discarded_writes(run));
+    count!("crdt.unseen_losers", judge::count_discarded_writes(&events));
+    /// writes with a lower timestamp than a write that their replica had already seen; last-writer-wins discards them at once
+    #[harm]
+    count!("crdt.backdated_writes", judge::count_backdated_writes(&events));
 }
 
 /// A *passage* is a run of consecutively typed characters.
