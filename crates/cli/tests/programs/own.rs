@@ -13,11 +13,12 @@ macro_rules! named {
     ($($test:ident),* $(,)?) => { [$((stringify!($test), $test as fn())),*] };
 }
 
-pub(crate) const TESTS: [(&str, fn()); 10] = named![
+pub(crate) const TESTS: [(&str, fn()); 11] = named![
     clients_draw_own_operations_by_their_weights,
     an_own_check_fails_shrinks_and_holds_once_mended,
     a_command_judges_the_history,
     a_named_field_converges_or_not,
+    agreement_is_judged_without_any_update,
     a_crash_is_one_failure_and_its_shrunk_run_has_final_reads,
     a_missed_bound_shrinks_to_one_update_and_a_few_reads,
     own_operations_join_a_built_in_workload,
@@ -71,6 +72,7 @@ fn sell_tickets(mistake: &str) {
                 reply(&message, json!({}));
             }
             "status" => reply(&message, json!({ "sold": total })),
+            "who" => reply(&message, json!({ "leader": if mistake == "split" { &name } else { "n0" } })),
             "read" => reply(&message, json!({ "value": total })),
             "want" => {
                 send(&me, &message["src"], json!({ "type": "grant", "name": format!("{name}-{serial}"), "seats": share / 2 }));
@@ -141,6 +143,20 @@ fn clients_draw_own_operations_by_their_weights() {
     folder.write("shown.toml", folder.line("show s.toml").success());
     let digest = |file: &str| folder.line(&format!("run {file} --allow-programs --format json")).json()["digest"].clone();
     assert!(digest("s.toml").is_string() && digest("s.toml") == digest("shown.toml"));
+}
+
+fn agreement_is_judged_without_any_update() {
+    let scenario = r#"
+schema = 1
+name = "who-leads"
+duration = "2s"
+nodes = 2
+faults = [{ at = "300ms", for = "200ms", partition = { isolate = 0 } }]
+protocol.program = { command = ["./node", "--own", "right"], settle = "1s", operation.who.converges = "leader" }
+expect.soon = "convergence.after_heal <= 1s"
+"#;
+    assert_says(&with(scenario, "right").line("run s.toml --allow-programs"), 0, &["HELD"]);
+    assert_says(&with(scenario, "split").line("run s.toml --allow-programs"), 1, &["converges is violated"]);
 }
 
 fn an_own_check_fails_shrinks_and_holds_once_mended() {

@@ -32,25 +32,26 @@ impl Run<'_> {
             .map(|(_, since)| *since)
             .max()
             .filter(|_| states.len() == 1 && missing == 0 && self.excess_of(states[0]) == 0);
-        Some(ConvergenceOutcome { missing, ..self.convergence_since(since, last_update, finals.len(), states.len()) })
+        Some(ConvergenceOutcome { missing, ..self.convergence_since(since, Some(last_update), finals.len(), states.len()) })
     }
 
     /// `since` is `None` if the live nodes have not agreed.
     pub(crate) fn convergence_since(
         &self,
         since: Option<Time>,
-        last_update: Time,
+        last_update: Option<Time>,
         live: usize,
         states: usize,
     ) -> ConvergenceOutcome {
         let after = |start: Time| since.map(|since| since.0.saturating_sub(start.0));
+        let time = after(last_update.unwrap_or(Time::ZERO));
         ConvergenceOutcome {
             replicated: true,
             since,
-            last_update: Some(last_update),
-            time: after(last_update),
+            last_update,
+            time,
             after_heal: self.outcome.convergence.last_heal.and_then(after),
-            rounds: after(last_update).map(|time| time.div_ceil(self.setup.round)),
+            rounds: time.map(|time| time.div_ceil(self.setup.round)),
             live: live as u32,
             states: states as u32,
             missing: 0,

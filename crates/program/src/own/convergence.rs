@@ -114,9 +114,11 @@ impl Run<'_> {
         if let Some(problem) = &probing.problem {
             return (Finding::undecided(problem), None);
         }
-        let Some(last_update) = self.last_possible_update() else {
+        let last_update = self.last_possible_update();
+        // Nodes may agree on something that no client writes, such as their leader. But refusing every update proves nothing.
+        if last_update.is_none() && self.calls.iter().any(|(request, _)| !request.is_read()) {
             return (Finding::nothing_seen("no update took effect"), None);
-        };
+        }
         let latest = latest_answers(facts);
         let contacts = self.setup.settings().contacts.clone().unwrap_or_else(|| NodeSet::range(0, self.setup.nodes));
         let live: Vec<NodeId> = contacts.iter().filter(|node| self.is_up[node.index()]).collect();
@@ -125,7 +127,7 @@ impl Run<'_> {
         }
         let name = |node: NodeId| &self.options.node_names[node.index()];
         // An answer from before a crash says nothing about the restarted node.
-        let calm_since = self.outcome.faults().calm_since().max(last_update);
+        let calm_since = self.outcome.faults().calm_since().max(last_update.unwrap_or(Time::ZERO));
         let calm_since = calm_since.max(self.state.faults.last_active.unwrap_or(Time::ZERO));
         let answers_of = |node: &NodeId| {
             let answer = |probe| latest.get(&(*node, probe)).copied().filter(|answer| answer.at > calm_since);
