@@ -28,16 +28,17 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     let mut series = Vec::new();
     for ((group_name, runs), style) in groups.iter().zip(0..) {
         // With several groups, there is one line for each, named after the group.
-        let mut add_line = |name: &str, style: usize, points: Vec<Point>| {
+        let mut add_line = |name: &str, style: usize, mark: Mark, points: Vec<Point>| {
             let name = if group_name.is_empty() { name } else { group_name }.to_string();
-            series.push(Series { name, in_legend: true, style, mark: Mark::Steps, points });
+            series.push(Series { name, in_legend: true, style, mark, points });
         };
         if has_spread_curve {
             let band = if has_several_runs { " (median run; band: 90 % of runs)" } else { "" };
-            add_line(&format!("replicas that hold the update{band}"), style, spread_points(runs, plan.nodes, end));
+            let mark = if has_several_runs { Mark::Band } else { Mark::Line };
+            add_line(&format!("replicas that hold the update{band}"), style, mark, spread_points(runs, plan.nodes, end));
         }
         if !has_spread_curve || has_several_runs && groups.len() == 1 {
-            add_line("runs that have converged", style + usize::from(has_spread_curve), converged_points(runs, end));
+            add_line("runs that have converged", style + usize::from(has_spread_curve), Mark::Steps, converged_points(runs, end));
         }
     }
     let label = if !has_spread_curve {
@@ -56,30 +57,24 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     } else {
         "."
     };
+    if has_spread_curve {
+        note += " Replicas are counted once a round, and straight lines join the counts.";
+    }
     Ok(figure(title, note, vec![Panel { x, y, series, lanes: fault_lanes(groups, end) }]))
 }
 
-/// Returns the fraction of replicas that hold the update over time. For several runs, returns the median with a band from the 5th
+/// Returns the fraction of replicas that hold the update at the ends of rounds. For several runs, returns the median with a band from the 5th
 /// to the 95th percentile.
 fn spread_points(runs: &[RunData], nodes: u32, end: Nanos) -> Vec<Point> {
-    let holder_share = |run: &RunData, at: Nanos| {
-        let holders = run.spread.as_ref().map_or(&[][..], |spread| &spread.holders);
-        let index = holders.partition_point(|(since, _)| *since <= at);
-        index.checked_sub(1).map_or(0.0, |last| f64::from(holders[last].1) / f64::from(nodes))
-    };
-    let changes = runs.iter().filter_map(|run| run.spread.as_ref()).flat_map(|spread| &spread.holders).map(|change| change.0);
-    let mut times: Vec<Nanos> = changes.filter(|at| *at <= end).chain([0, end]).collect();
-    times.sort_unstable();
-    times.dedup();
-    if times.len() as u64 > POINTS_MAX {
-        times = (0..=POINTS_MAX).map(|index| end / POINTS_MAX * index).collect();
-    }
+    let holder_share = |run: &RunData, at: Nanos| run.spread.as_ref().map_or(0.0, |spread| spread.holders_at(at)) / f64::from(nodes);
+    let round = runs.iter().filter_map(|run| Some(run.spread.as_ref()?.round)).min().unwrap_or(end);
+    let step = round * (end / round).div_ceil(POINTS_MAX).max(1);
     let point = |at: Nanos| {
         let shares = sorted(&runs.iter().map(|run| holder_share(run, at)).collect::<Vec<_>>());
         let interval = (runs.len() > 1).then(|| band_of_runs(&shares));
         Point { x: seconds(at), y: Quantile::P50.of(&shares), interval }
     };
-    times.into_iter().map(point).collect()
+    (0..=end / step).map(|index| point(index * step)).collect()
 }
 
 /// Returns the cumulative fraction of runs that have converged, as a step curve over time.
@@ -116,4 +111,15 @@ fn fault_lanes(groups: &[RunGroup], end: Nanos) -> Vec<Lane> {
         Lane { name: name.to_string(), spans: visible.map(|(from, to)| (since_update(*from), since_update(*to))).collect() }
     });
     lanes.filter(|lane| !lane.spans.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::figures::run_data::Spread;
+
+    #[test]
+    fn the_curve_rises_during_the_round_in_which_replicas_got_the_update() {
+        let spread = Spread { updated_at: super::Time::ZERO, round: 100, holders: vec![(0, 1), (100, 5), (400, 9)] };
+        assert_eq!([0, 75, 100, 300, 350, 900].map(|at| spread.holders_at(at)), [1.0, 4.0, 5.0, 5.0, 7.0, 9.0]);
+    }
 }

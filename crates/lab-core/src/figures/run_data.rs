@@ -39,8 +39,19 @@ pub type RunGroup = (String, Vec<RunData>);
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Spread {
     pub(super) updated_at: Time,
-    /// `(time since the update, number of replicas that hold it)` for each change of that number.
+    /// The time between two counts of the replicas that hold the update.
+    pub(super) round: Nanos,
+    /// `(time since the update, count)` for each count that differs from the one before.
     pub(super) holders: Vec<(Nanos, u32)>,
+}
+
+impl Spread {
+    /// The number of holders `at` ns after the update: exact at the end of a round, and linear in between.
+    pub(super) fn holders_at(&self, at: Nanos) -> f64 {
+        let counted = |at: Nanos| f64::from(self.holders[self.holders.partition_point(|(since, _)| *since <= at) - 1].1);
+        let (before, after) = (counted(at), counted(at.next_multiple_of(self.round)));
+        before + (after - before) * (at % self.round) as f64 / self.round as f64
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,7 +75,7 @@ impl RunData {
         let spread = update.map(|update| {
             let mut holders: Vec<(Nanos, u32)> = (0..).map(|index| round * index).zip(update.by_round.iter().copied()).collect();
             holders.dedup_by_key(|(_, count)| *count);
-            Spread { updated_at: update.at, holders }
+            Spread { updated_at: update.at, round, holders }
         });
         RunData {
             digest: outcome.digest,
