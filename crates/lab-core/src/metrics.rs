@@ -42,7 +42,7 @@ type Metric = MetricInfo;
 #[rustfmt::skip]
 pub const COMMON: &[MetricInfo] = &[
     Metric::seconds("convergence.time",
-        "Time from the last update, or from the start if there is none, until all live, correct replicas agree permanently and have every acknowledged update that the protocol promises to keep"),
+        "Time from the last update, or from the start if there is none, until all live, correct replicas agree permanently and have every acknowledged update that the protocol promises to keep. A later restart extends it, because a replica starts empty"),
     Metric::seconds("convergence.after_heal",
         "Time from the last heal, restart or resume until all live, correct replicas agree, as for convergence.time"),
     Metric::number("convergence.rounds", "Rounds from the last update until convergence"),

@@ -219,7 +219,9 @@ pub(super) fn count_backdated_writes(events: &[Event]) -> usize {
         let (_, stamp) = records[..records.partition_point(|(number, _)| *number <= count)].last()?;
         Some((*stamp, origin))
     };
-    writes.filter(|(event, key, stamp)| event.past.iter().any(|seen| highest_seen(*key, seen) > Some((*stamp, event.origin)))).count()
+    writes
+        .filter(|(event, key, stamp)| event.past.iter().any(|seen| highest_seen(*key, seen) > Some((*stamp, event.origin))))
+        .count()
 }
 
 pub(super) const NEVER_OVERDRAWN_CHECK: CheckInfo =

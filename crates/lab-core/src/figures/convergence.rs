@@ -66,7 +66,8 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
 /// Returns the fraction of replicas that hold the update at the ends of rounds. For several runs, returns the median with a band from the 5th
 /// to the 95th percentile.
 fn spread_points(runs: &[RunData], nodes: u32, end: Nanos) -> Vec<Point> {
-    let holder_share = |run: &RunData, at: Nanos| run.spread.as_ref().map_or(0.0, |spread| spread.holders_at(at)) / f64::from(nodes);
+    let holder_share =
+        |run: &RunData, at: Nanos| run.spread.as_ref().map_or(0.0, |spread| spread.holders_at(at)) / f64::from(nodes);
     let round = runs.iter().filter_map(|run| Some(run.spread.as_ref()?.round)).min().unwrap_or(end);
     let step = round * (end / round).div_ceil(POINTS_MAX).max(1);
     let point = |at: Nanos| {
