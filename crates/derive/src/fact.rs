@@ -2,8 +2,10 @@
 //! each fact's name and help text, and marks the facts that begin or end a leadership.
 
 use crate::attribute::{UniqueNames, arguments, doc_comment, implement, kebab_case, required_doc_comment, variants};
+use crate::fields::field_names;
 use proc_macro2::TokenStream;
-use quote::quote;
+use quote::{format_ident, quote};
+use syn::ext::IdentExt;
 use syn::{DeriveInput, Result, Variant};
 
 const EXPECTED_ARGUMENTS: &str = "expected a name in quotes, `becomes_leader` (optionally followed by `term_field = …`), \
@@ -66,6 +68,7 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         }
     });
     let story_arms = variants(input, "facts")?.map(story_arm).collect::<Result<Vec<_>>>()?;
+    let fields_arms = variants(input, "facts")?.map(fields_arm);
     let items = quote! {
         const KINDS: &'static [::quorate::derived::FactKind] = &[#(#kinds),*];
 
@@ -79,6 +82,12 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
 
         fn story(&self) -> Option<&'static str> {
             match self { #(#story_arms)* }
+        }
+
+        #[inline]
+        fn logged_fields(&self) -> ::quorate::derived::internal::Datum {
+            use ::quorate::derived::internal::ReadFactField as _;
+            match self { #(#fields_arms)* }
         }
 
         #is_kept
@@ -98,5 +107,19 @@ fn story_arm(variant: &Variant) -> Result<TokenStream> {
         (None, "skip") => Ok(quote! { Self::#ident { .. } => Some(""), }),
         (None, "embedded") => Ok(quote! { Self::#ident(inner) => ::quorate::derived::Fact::story(inner), }),
         _ => Err(argument.error("expected a text in quotes, `skip` or `embedded`")),
+    }
+}
+
+/// Generates a variant's arm of `Fact::logged_fields`.
+fn fields_arm(variant: &Variant) -> TokenStream {
+    let (ident, name) = (&variant.ident, variant.ident.unraw().to_string());
+    let members: Vec<_> = variant.fields.members().collect();
+    let names = field_names(&members);
+    let bindings: Vec<_> = (0..members.len()).map(|index| format_ident!("field_{index}")).collect();
+    quote! {
+        Self::#ident { #(#members: #bindings),* } => ::quorate::derived::internal::Datum::variant(
+            #name,
+            ::std::vec![#((#names, (&&&&&::quorate::derived::internal::FactField(#bindings)).read_field())),*],
+        ),
     }
 }

@@ -17,7 +17,7 @@ pub(crate) fn methods(input: &DeriveInput) -> Result<TokenStream> {
         Data::Enum(data) if !data.variants.is_empty() => {
             let variants = data.variants.iter().map(|variant| &variant.ident);
             let (names, visit) = (variants.clone().map(|variant| variant.unraw().to_string()), visit_variants(data)?);
-            quote! { visitor.name(match self { #(Self::#variants { .. } => #names,)* }); #visit }
+            quote! { visitor.variant_name(match self { #(Self::#variants { .. } => #names,)* }); #visit }
         }
         _ => return Ok(TokenStream::new()),
     };
@@ -69,11 +69,16 @@ fn visit_fields(path: TokenStream, fields: &Fields) -> Result<TokenStream> {
     for (field, member) in fields.iter().zip(fields.members()) {
         members.extend((!has_flag(field, "wire", "skip")?).then_some(member));
     }
-    let names = members.iter().map(|member| match member {
+    let names = field_names(&members);
+    let bindings: Vec<_> = (0..members.len()).map(|index| format_ident!("field_{index}")).collect();
+    Ok(quote! { #path { #(#members: #bindings,)* .. } => visitor.fields(&[#(#names),*], &mut [#(#bindings),*]), })
+}
+
+/// The only field of a wrapper has an empty name.
+pub(crate) fn field_names(members: &[Member]) -> impl Iterator<Item = String> {
+    members.iter().map(|member| match member {
         Member::Named(name) => name.unraw().to_string(),
         Member::Unnamed(_) if members.len() == 1 => String::new(),
         Member::Unnamed(position) => position.index.to_string(),
-    });
-    let bindings: Vec<_> = (0..members.len()).map(|index| format_ident!("field_{index}")).collect();
-    Ok(quote! { #path { #(#members: #bindings,)* .. } => visitor.fields(&[#(#names),*], &mut [#(#bindings),*]), })
+    })
 }

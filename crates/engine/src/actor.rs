@@ -7,6 +7,7 @@
 use crate::actions::{ActionCheck, Checkers};
 use crate::context::Context;
 use crate::convergence::UpdateGuarantee;
+use crate::event_log::Datum;
 use crate::id::{NodeId, OpId};
 use crate::monitor::Monitor;
 use crate::signature::{Forger, SignatureCosts};
@@ -413,6 +414,12 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
     fn leadership(&self) -> Option<Leadership> {
         let leads = self.kind().is_some_and(|kind| Self::KINDS[kind].leads);
         leads.then_some(Leadership::Begins { term: 0 })
+    }
+
+    /// The fields for the tables of events. The derive writes this method.
+    #[doc(hidden)]
+    fn logged_fields(&self) -> Datum {
+        Datum::debug_text(self)
     }
 
     /// Whether the run cannot go on after this fact.

@@ -78,6 +78,8 @@ pub struct Settings {
     /// For each branch, what [`Setup::faults`] would be without it and the later ones. A [`ReactiveNemesis`] avoids faults that
     /// lie ahead, so it must know the old future to act as it did before the branch. Empty if branches do not change the faults.
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
+    /// Whether a trace also keeps the log of all events.
+    pub(crate) logs_events: bool,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
 }

@@ -11,3 +11,9 @@ pub use quorate_engine::wire::{Copier, FieldVisitor, ValueField};
 pub use quorate_engine::{
     Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose, Metric, Sink, Timer, TimerSlot, Wire,
 };
+
+/// Not offered: only the derives may use it.
+#[doc(hidden)]
+pub mod internal {
+    pub use quorate_engine::internal::{Datum, FactField, ReadFactField};
+}

@@ -6,6 +6,8 @@ use crate::node::Node;
 use crate::own::Sample;
 use crate::services::Service;
 use quorate_engine::actor::Leadership;
+use quorate_engine::internal::Datum;
+use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{
     Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Time, Timer, TimerSlot, Wire,
 };
@@ -54,6 +56,10 @@ impl Message for Packet {
 /// A message has the size of its body, and a packet that of its headers and payload. The digest omits the payload, because servers
 /// tell each other the real paths of their folders.
 impl Wire for Packet {
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.datum(&|| self.to_datum());
+    }
+
     fn encode(&self, sink: &mut impl Sink) {
         let Some(packet) = &self.contents else { return sink.bytes(self.body.as_bytes()) };
         let ports = u64::from(packet.source.port()) << 48 | u64::from(packet.destination.port()) << 32;
@@ -75,6 +81,41 @@ impl fmt::Debug for Packet {
             Route::ToService(service, _) => write!(formatter, "to {}: {}", service.name(), self.body),
             Route::FromService(service, _) => write!(formatter, "from {}: {}", service.name(), self.body),
             Route::ToPeer | Route::ToItself(_) => formatter.write_str(&self.body),
+        }
+    }
+}
+
+impl Packet {
+    fn to_datum(&self) -> Datum {
+        if let Some(packet) = &self.contents {
+            return Datum::Record(vec![
+                ("source_port", Datum::Integer(packet.source.port().into())),
+                ("destination_port", Datum::Integer(packet.destination.port().into())),
+                ("payload_bytes", Datum::Integer(packet.payload.len() as i128)),
+            ]);
+        }
+        let body = serde_json::from_str(&self.body).map_or(Datum::Opaque, json_datum);
+        let wrap = |name, content| Datum::Variant(name, Box::new(content));
+        match self.route {
+            Route::ToService(service, _) => wrap("to", wrap(service.name(), body)),
+            Route::FromService(service, _) => wrap("from", wrap(service.name(), body)),
+            Route::ToPeer | Route::ToItself(_) => body,
+        }
+    }
+}
+
+fn json_datum(value: serde_json::Value) -> Datum {
+    use serde_json::Value;
+    match value {
+        Value::Null => Datum::Null,
+        Value::Bool(flag) => Datum::Bool(flag),
+        Value::Number(number) => {
+            number.as_i128().map(Datum::Integer).or(number.as_f64().map(Datum::Float)).unwrap_or(Datum::Opaque)
+        }
+        Value::String(text) => Datum::Text(text),
+        Value::Array(items) => Datum::List(items.into_iter().map(json_datum).collect()),
+        Value::Object(entries) => {
+            Datum::Map(entries.into_iter().map(|(key, value)| (Datum::Text(key), json_datum(value))).collect())
         }
     }
 }
@@ -179,6 +220,21 @@ impl Fact for NodeFact {
             NodeFact::Resigned => RESIGNED,
             _ => "",
         })
+    }
+
+    fn logged_fields(&self) -> Datum {
+        let (name, field) = match self {
+            NodeFact::Logged(line) => ("Logged", Some(("text", line.as_str()))),
+            NodeFact::Noted(words) => ("Noted", Some(("text", words.as_str()))),
+            NodeFact::Broke(violation) => ("Violates", Some(("check", violation.property))),
+            NodeFact::Journalled(_) => ("Journalled", None),
+            NodeFact::Acknowledged => ("Acknowledged", None),
+            NodeFact::AskedService => ("AskedService", None),
+            NodeFact::Probed(_) => ("Probed", None),
+            NodeFact::Elected(_) => ("Elected", None),
+            NodeFact::Resigned => ("Resigned", None),
+        };
+        Datum::variant(name, field.into_iter().map(|(name, text)| (name, Datum::Text(text.to_string()))).collect())
     }
 
     /// The report takes the true time of a failed assertion from its note.

@@ -6,6 +6,7 @@ use crate::message::Content;
 use crate::node::Node;
 use crate::session::{Command, Notice, Shared};
 use crate::value::Value;
+use quorate_engine::internal::Datum;
 use quorate_engine::{Fact, Leadership, Monitor, NodeId, PropertyViolation};
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
@@ -41,6 +42,16 @@ impl Fact for NodeFact {
 
     fn story(&self) -> Option<&'static str> {
         Some(if let NodeFact::Stated { story, .. } = self { story } else { "" })
+    }
+
+    fn logged_fields(&self) -> Datum {
+        match self {
+            NodeFact::Stated { fields, .. } => fields.value.as_ref().into(),
+            NodeFact::Failed { violation, .. } => {
+                Datum::variant("Violates", vec![("check", Datum::Text(violation.property.to_string()))])
+            }
+            NodeFact::Became { .. } => Datum::variant("Became", Vec::new()),
+        }
     }
 
     fn is_kept(&self) -> bool {

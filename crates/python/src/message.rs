@@ -78,6 +78,7 @@ impl Wire for NodeMessage {
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
         *self = self.changed(|value| value.wire_fields(visitor));
+        visitor.datum(&|| self.content.value.as_ref().into());
     }
 }
 

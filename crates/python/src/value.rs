@@ -1,6 +1,7 @@
 //! A Python value as plain data, with its size, its digest and its text. None of them depends on the version of Python.
 
 use quorate_engine::collections::{ChunkMap, CompactSort};
+use quorate_engine::internal::Datum;
 use quorate_engine::random::Hasher64;
 use quorate_harness::hosted::intern;
 use std::cell::RefCell;
@@ -185,6 +186,29 @@ impl Value {
 }
 
 /// Writes the text of the same data in Rust, which diagrams turn into words.
+impl From<&Value> for Datum {
+    fn from(value: &Value) -> Datum {
+        match value {
+            Value::None => Datum::Null,
+            Value::Bool(flag) => Datum::Bool(*flag),
+            Value::Int(number) => Datum::Integer((*number).into()),
+            Value::BigInt(is_negative, digits) => {
+                let size =
+                    digits.iter().rev().try_fold(0_i128, |size, digit| Some(size.checked_mul(1 << 15)? + i128::from(*digit)));
+                size.map_or(Datum::Opaque, |size| Datum::Integer(if *is_negative { -size } else { size }))
+            }
+            Value::Float(bits) => Datum::Float(f64::from_bits(*bits)),
+            Value::Text(text) => Datum::Text(String::from_utf8_lossy(text).into_owned()),
+            Value::Bytes(bytes) => Datum::Text(bytes.escape_ascii().to_string()),
+            Value::Items(_, items) => Datum::List(items.iter().map(Datum::from).collect()),
+            Value::Dict(entries) => Datum::Map(entries.iter().map(|(key, value)| (key.into(), value.into())).collect()),
+            Value::Record(shape, values) => {
+                Datum::variant(shape.name, shape.fields.iter().copied().zip(values.iter().map(Datum::from)).collect())
+            }
+        }
+    }
+}
+
 impl Debug for Value {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {

@@ -4,6 +4,7 @@ use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
 use crate::description::RunDescription;
+use crate::event_log::EventLog;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{Ledger, Observer};
@@ -93,6 +94,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     ) -> Self {
         let mut world = World::<A, O, TimedSchedule<A::Message>>::new(run, options, workload);
         world.recorder = Recorder::new(selection);
+        world.recorder.record(|trace| trace.log = EventLog::start::<A>(&world.run, options));
         if size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN {
             world.schedule.prefetch_from(&world.nodes);
         }

@@ -2,6 +2,7 @@
 
 use super::stored::{CloneStored, Stored, is_stored_inline, store};
 use crate::actor::{Fact, Leadership, Message, MessageKind, Timer};
+use crate::event_log::Datum;
 use crate::signature::Forger;
 use crate::timers::TimerSlot;
 use crate::wire::{FieldVisitor, Sink, Wire};
@@ -260,6 +261,7 @@ trait FactValue: Comparable + Debug {
     fn is_kept_for_reports(&self) -> bool;
     fn leadership_change(&self) -> Option<Leadership>;
     fn is_last(&self) -> bool;
+    fn to_datum(&self) -> Datum;
 }
 
 impl<F: Fact> FactValue for F {
@@ -285,6 +287,10 @@ impl<F: Fact> FactValue for F {
 
     fn leadership_change(&self) -> Option<Leadership> {
         self.leadership()
+    }
+
+    fn to_datum(&self) -> Datum {
+        self.logged_fields()
     }
 
     fn is_last(&self) -> bool {
@@ -320,6 +326,10 @@ impl Fact for ErasedFact {
 
     fn leadership(&self) -> Option<Leadership> {
         self.0.leadership_change()
+    }
+
+    fn logged_fields(&self) -> Datum {
+        self.0.to_datum()
     }
 
     fn ends_run(&self) -> bool {

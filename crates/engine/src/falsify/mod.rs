@@ -7,6 +7,7 @@ mod liar;
 mod search;
 mod text;
 
+use crate::event_log::Datum;
 use crate::id::NodeId;
 use crate::signature::Forger;
 use crate::wire::Wire;
@@ -20,6 +21,16 @@ use std::ops::Deref;
 pub trait FieldVisitor {
     /// Names the struct or the variant, before its fields.
     fn name(&mut self, _name: &'static str) {}
+
+    /// Like [`FieldVisitor::name`], if the type is an enum.
+    #[doc(hidden)]
+    fn variant_name(&mut self, name: &'static str) {
+        self.name(name);
+    }
+
+    /// Gives the whole value to the tables of events. It replaces what earlier calls have told them.
+    #[doc(hidden)]
+    fn datum(&mut self, _read: &dyn Fn() -> Datum) {}
 
     /// Visits the fields of a struct or of a variant. `names` has one name for each; that of a wrapper's only field is empty.
     fn fields(&mut self, names: &[&'static str], fields: &mut [&mut dyn WireField]);

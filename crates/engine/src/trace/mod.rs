@@ -10,6 +10,7 @@ mod twins;
 
 use crate::actor::MessageKind;
 use crate::collections::{ChunkMap, ChunkSet};
+use crate::event_log::EventLog;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
 use crate::ledger::DropCause;
@@ -212,6 +213,7 @@ struct EventDetails {
     former_targets: Vec<FormerTarget>,
     /// When clients gave up on operations without a result.
     given_up: ChunkMap<OpId, Time>,
+    log: Option<EventLog>,
 }
 
 /// The state of a node at the start of a trace.
@@ -285,6 +287,10 @@ impl Trace {
     #[doc(hidden)]
     pub fn set_program_names(&mut self, names: ProgramNames) {
         self.program_names = Some(names);
+    }
+
+    pub(crate) fn event_log(&self) -> Option<&EventLog> {
+        self.details.log.as_ref()
     }
 
     /// When the client stopped waiting, with or without a result; `None` if it still waited at the end of the run.

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::actor::{Actor, Fact, Message};
 use crate::collections::ChunkMap;
+use crate::event_log::{EventLog, LogEntry};
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
 use crate::ledger::DropCause;
@@ -96,6 +97,8 @@ pub(crate) struct Recording<A: Actor> {
     /// What a byzantine node has changed in the message that it sends next.
     pub(crate) next_lie: Option<String>,
     lies: ChunkMap<u32, String>,
+    /// Ignores `selection`.
+    pub(crate) log: Option<EventLog>,
 }
 
 impl<A: Actor> Recorder<A> {
@@ -122,6 +125,7 @@ impl<A: Actor> Recorder<A> {
                 added_causes: AddedCauses::default(),
                 next_lie: None,
                 lies: ChunkMap::new(),
+                log: None,
                 selection,
             })
         }))
@@ -141,6 +145,12 @@ impl<A: Actor> Recorder<A> {
         }
     }
 
+    /// Calls `add` with the event log, if the run keeps one.
+    #[inline(always)]
+    pub(crate) fn log(&mut self, add: impl FnOnce(&mut EventLog)) {
+        self.record(|recording| recording.log(add));
+    }
+
     /// The trace, if one was recorded. `texts` describes each operation.
     pub(crate) fn finish(self, nodes: u32, outcome: &Outcome, texts: Vec<OperationTexts>) -> Option<Trace> {
         self.0.map(|recording| recording.finish(nodes, outcome, texts))
@@ -153,6 +163,13 @@ impl<A: Actor> Recorder<A> {
 fn mark_branch_as_cold() {}
 
 impl<A: Actor> Recording<A> {
+    #[inline(always)]
+    fn log(&mut self, add: impl FnOnce(&mut EventLog)) {
+        if let Some(log) = &mut self.log {
+            add(log);
+        }
+    }
+
     /// Returns whether to store an event that involves the two nodes. Counts selected events that exceed the size limits.
     #[inline]
     fn should_store(&mut self, at: Time, node: NodeId, other_node: NodeId) -> bool {
@@ -272,6 +289,7 @@ impl<A: Actor> Recording<A> {
     /// Records that the network duplicated the message `original`.
     #[cold]
     pub(crate) fn add_copy(&mut self, at: Time, from: NodeId, original: MessageKey, copy: MessageKey, arrives: Time) {
+        self.log(|log| log.add_copy(at, original, copy, arrives));
         if !self.should_store(at, from, from) {
             return;
         }
@@ -283,6 +301,7 @@ impl<A: Actor> Recording<A> {
 
     #[cold]
     pub(crate) fn add_receive(&mut self, at: Time, header: MessageHeader) {
+        self.log(|log| log.end_message(at, header.message, None));
         let MessageHeader { message: key, from, to, kind } = header;
         if self.should_store(at, to, from) {
             let sent = self.causes.sent.remove(&key);
@@ -312,6 +331,7 @@ impl<A: Actor> Recording<A> {
 
     #[cold]
     pub(crate) fn add_loss(&mut self, at: Time, to: NodeId, key: MessageKey, cause: DropCause) {
+        self.log(|log| log.end_message(at, key, Some(cause)));
         // Losses of messages that were sent before the trace begins are left out.
         if let Some((message, send_event)) = self.causes.sent.remove(&key)
             && self.should_store(at, to, to)
@@ -342,6 +362,7 @@ impl<A: Actor> Recording<A> {
     /// Adds a node's request for a forced write of its first `upto` records.
     #[cold]
     pub(crate) fn add_sync_request(&mut self, at: Time, node: NodeId, upto: u32) {
+        self.log(|log| log.add(at, LogEntry::SyncRequested { node, records: upto }));
         if self.should_store(at, node, node) {
             let request = self.push_effect(at, node, TraceEventKind::Sync(upto));
             self.causes.sync_requests.entry((node, upto)).or_insert(request);
@@ -407,6 +428,7 @@ impl<A: Actor> Recording<A> {
     /// Records that a replica published a digest of its state.
     #[cold]
     pub(crate) fn add_publication(&mut self, at: Time, node: NodeId, digest: u64) {
+        self.log(|log| log.add(at, LogEntry::Published(node, digest)));
         if self.precedes_trace(at, node) {
             self.initial_state(node).published = Some(digest);
         } else if self.should_store(at, node, node) {
@@ -432,6 +454,7 @@ impl<A: Actor> Recording<A> {
     }
 
     pub(crate) fn add_fault(&mut self, at: Time, fault: &Fault) {
+        self.log(|log| log.add(at, LogEntry::ApplyingFault(Box::new(fault.clone()))));
         if self.faults.len() < FAULTS_MAX {
             self.faults.push((at, fault.clone()));
         }
@@ -440,6 +463,7 @@ impl<A: Actor> Recording<A> {
     /// Records a crash, restart, pause or resume.
     #[cold]
     pub(crate) fn add_status(&mut self, at: Time, node: NodeId, change: TraceEventKind) {
+        self.log(|log| log.add(at, LogEntry::Status(node, change)));
         if at < self.selection.from {
             let state = self.initial_state(node);
             match change {
@@ -498,6 +522,7 @@ impl<A: Actor> Recording<A> {
                 violations: self.violations,
                 twins: self.twins,
                 lies: self.lies,
+                log: self.log,
                 added_causes: self.added_causes.links,
             }),
         }

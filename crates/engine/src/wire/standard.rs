@@ -2,6 +2,7 @@
 
 use super::{FieldVisitor, Sink, Wire};
 use crate::collections::{ChunkMap, ChunkSet};
+use crate::event_log::Datum;
 use crate::falsify::ListEdit;
 use crate::id::{NodeId, OpId, UpdateId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -30,6 +31,7 @@ impl Wire for bool {
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
         visitor.name(if *self { "true" } else { "false" });
+        visitor.datum(&|| Datum::Bool(*self));
         *self ^= visitor.unit_variant(usize::from(*self), 2).is_some();
     }
 
@@ -111,6 +113,7 @@ impl Wire for String {
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
         visitor.word(self);
+        visitor.datum(&|| Datum::Text(self.clone()));
         match visitor.unit_variant(0, 3) {
             Some(1) => self.push('x'),
             Some(_) => _ = self.pop(),
@@ -137,7 +140,7 @@ impl<T: Wire> Wire for Option<T> {
         match self {
             Some(_) if visitor.unit_variant(1, 1).is_some() => *self = None,
             Some(value) => visitor.fields(&[""], &mut [value]),
-            None => {}
+            None => visitor.datum(&|| Datum::Null),
         }
     }
 

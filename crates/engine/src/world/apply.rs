@@ -7,6 +7,7 @@ use super::triggers::NodeAction;
 use super::{StepEntry, World};
 use crate::actor::{Actor, Fact, Timer, TimerRole};
 use crate::context::Effect;
+use crate::event_log::LogEntry;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
@@ -127,8 +128,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Effect::Sync => self.sync(id, depth),
             Effect::Publish(digest) => self.publish(id, digest),
             Effect::Accept(operation, update) => self.accept_update(id, operation, update),
-            Effect::Holds(origin, first, last) => self.convergence.record_held_updates(self.now, id, origin, first, last),
-            Effect::Supersede(old, new) => self.convergence.supersede(self.now, id, old, new),
+            Effect::Holds(origin, first, last) => self.record_held_updates(id, origin, first, last),
+            Effect::Supersede(old, new) => self.supersede(id, old, new),
             _ => self.apply_rare_effect(id, depth, index),
         }
     }
@@ -150,7 +151,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Effect::Reply(operation, response) => self.reply(id, operation, depth, ReplyBody::Response(response)),
             Effect::Refuse(operation) => self.reply(id, operation, depth, ReplyBody::Refusal),
             Effect::Redirect(operation, to) => self.reply(id, operation, depth, ReplyBody::Redirect(to)),
-            Effect::Withdraw => self.convergence.crash(self.now, id),
+            Effect::Withdraw => {
+                self.recorder.log(|log| log.add(self.now, LogEntry::Withdrew(id)));
+                self.convergence.crash(self.now, id);
+            }
             Effect::Halt => {
                 self.crash(id);
             }
@@ -168,6 +172,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn publish(&mut self, id: NodeId, digest: u64) {
         self.recorder.record(|trace| trace.add_publication(self.now, id, digest));
         self.convergence.publish(self.now, id, digest);
+    }
+
+    #[inline(never)]
+    fn record_held_updates(&mut self, node: NodeId, origin: NodeId, first: u32, last: u32) {
+        self.recorder.log(|log| log.add(self.now, LogEntry::Holds { node, origin, first, last }));
+        self.convergence.record_held_updates(self.now, node, origin, first, last);
+    }
+
+    #[inline(never)]
+    fn supersede(&mut self, node: NodeId, old: UpdateId, new: UpdateId) {
+        self.recorder.log(|log| log.add(self.now, LogEntry::Superseded { node, old, new }));
+        self.convergence.supersede(self.now, node, old, new);
     }
 
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
@@ -216,6 +232,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn accept_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
         self.log_step(|_| StepEntry::Accepted(operation, update));
+        self.recorder.log(|log| log.add(self.now, LogEntry::Accepted(id, operation, update)));
         if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
             let (new, old) = (operation.0, first_operation.0);
             let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");
@@ -240,6 +257,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn record_fact(&mut self, id: NodeId, depth: u16, index: usize) {
         let fact = take_content!(&mut self.effects[index], Effect::Fact(fact) => fact);
+        self.recorder.log(|log| log.add_fact(self.now, id, &fact));
         self.recorder.record(|trace| trace.add_fact(self.now, id, &fact));
         if let Err(violation) = self.monitor.fact_at(&self.options, self.now, id, &fact) {
             self.record_violation(id, violation);

@@ -7,6 +7,7 @@
 use super::World;
 use super::operations::{ClientPhase, ClientReply, ReplyBody};
 use crate::actor::{Actor, ClientStep};
+use crate::event_log::LogEntry;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::outcome::{FormerTarget, OperationStatus};
@@ -38,6 +39,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.record_invocation(self.now, event_number);
+        self.recorder.log(|log| log.add(self.now, LogEntry::OperationStarted(operation, outcome.to)));
         let client = outcome.client;
         A::prepare_request(&self.options, client, &mut self.operations.exchanges[operation.index()].0);
         self.operations.begin(operation, population);
@@ -222,6 +224,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.status = status;
+        self.recorder.log(|log| log.add(self.now, LogEntry::OperationEnded(operation)));
         if let Some(sampler) = &mut self.sampler {
             sampler.end_operation(self.now, operation, outcome);
         }

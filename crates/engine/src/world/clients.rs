@@ -12,6 +12,7 @@ use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
 use crate::actions::Input;
 use crate::actor::Actor;
+use crate::event_log::MessageBody;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::{Endpoints, Transit};
@@ -178,13 +179,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.operations.follow_up_requests.insert(message_number, follow_up);
         }
         let Some(path) = self.path(client, to) else {
-            self.record_request(operation, to, message_number, Ok(self.now));
+            self.record_request(operation, to, message_number, None, Ok(self.now));
             return self.handle_event(to, depth, Event::RequestArrival(operation, message_number));
         };
         let bytes = self.wire_bytes(&path, self.links.wire_len(&self.operations.request(operation, message_number)));
         let (delay, _) = self.client_delay(&path, bytes);
         self.observer.on_send(&mut O::Node::default(), self.request_kind(), LinkClass::CLIENT, || bytes, delay.ok());
-        self.record_request(operation, to, message_number, delay.map(|delay| self.now + delay));
+        self.record_request(operation, to, message_number, Some(bytes), delay.map(|delay| self.now + delay));
         match delay {
             Err(cause) => self.drop_request(&path, message_number, cause),
             Ok(delay) => {
@@ -195,16 +196,49 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    fn record_request(&mut self, operation: OpId, to: NodeId, message_number: u32, arrival: Result<Time, DropCause>) {
+    fn record_request(
+        &mut self,
+        operation: OpId,
+        to: NodeId,
+        message_number: u32,
+        bytes: Option<u64>,
+        arrival: Result<Time, DropCause>,
+    ) {
         if self.recorder.is_enabled() {
             let header = self.request_header(operation, to, message_number);
+            self.recorder.log(|log| {
+                log.add_message(
+                    self.now,
+                    (header.from, header.to),
+                    header.message,
+                    bytes,
+                    arrival,
+                    MessageBody::Request(operation),
+                );
+            });
             let content = || MessageContent::Request(operation, self.operations.request(operation, message_number).clone());
             self.recorder.record(|trace| trace.add_send(self.now, header, arrival, content));
         }
     }
 
-    fn record_reply_sent(&mut self, message: MessageKey, reply: &ClientReply<A>, arrival: Result<Time, DropCause>) {
+    fn record_reply_sent(
+        &mut self,
+        message: MessageKey,
+        reply: &ClientReply<A>,
+        bytes: Option<u64>,
+        arrival: Result<Time, DropCause>,
+    ) {
         let header = self.reply_header(message, reply);
+        self.recorder.log(|log| {
+            log.add_message(
+                self.now,
+                (header.from, header.to),
+                header.message,
+                bytes,
+                arrival,
+                MessageBody::Response(reply.operation),
+            );
+        });
         let content = || MessageContent::Response(reply.operation, reply.body.clone());
         self.recorder.record(|trace| trace.add_send(self.now, header, arrival, content));
     }
@@ -333,7 +367,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn send_reply(&mut self, reply: ClientReply<A>, depth: u16) {
         let Some(path) = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed) else {
             let message = MessageKey::ImmediateResponse(reply.operation);
-            self.record_reply_sent(message, &reply, Ok(self.now));
+            self.record_reply_sent(message, &reply, None, Ok(self.now));
             self.record_reply_received(message, &reply);
             return self.handle_reply(reply, depth);
         };
@@ -346,7 +380,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (delay, departure) = self.client_delay(&path, bytes);
         let kind = self.response_kind();
         self.observer.on_send(&mut self.nodes[id.index()].observer_state, kind, LinkClass::CLIENT, || bytes, delay.ok());
-        self.record_reply_sent(MessageKey::Response(message_number), &reply, delay.map(|delay| self.now + delay));
+        self.record_reply_sent(MessageKey::Response(message_number), &reply, Some(bytes), delay.map(|delay| self.now + delay));
         match delay {
             Err(cause) => self.record_client_loss(&path, self.response_kind(), cause),
             Ok(delay) => {

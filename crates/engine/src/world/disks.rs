@@ -10,6 +10,7 @@ use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
 use crate::description::RunDescription;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
+use crate::event_log::LogEntry;
 use crate::fault::UnsyncedTail;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
@@ -198,6 +199,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             (depth, upto) = (write.depth, write.upto);
             self.start_write(id);
         }
+        self.recorder.log(|log| log.add(self.now, LogEntry::SyncCompleted(id)));
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));

@@ -7,6 +7,7 @@ use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World, configured_drift};
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
+use crate::event_log::LogEntry;
 use crate::fault::timeline::Impairment;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
@@ -76,6 +77,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) || is_recovery(&fault) {
             self.convergence.record_heal(self.now);
         }
+        let ends_all = self.activations_ended_by(index) == EndedActivations::All;
+        self.recorder
+            .log(|log| log.add(self.now, LogEntry::FaultApplied { changed: effect.narrow(&fault).map(Box::new), ends_all }));
         let record = &mut self.fault_records[index];
         record.planned.fault = fault;
         record.times += 1;

@@ -10,6 +10,7 @@ use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, World};
 use crate::actor::{Actor, Message};
 use crate::collections::ChunkMap;
+use crate::event_log::LogEntry;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::NextHop;
@@ -155,6 +156,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for recipient in to {
             if relay != origin {
                 self.observer.on_relay();
+                self.recorder.log(|log| log.add(self.now, LogEntry::Relaying));
             }
             self.record_missing_route(relay, *recipient, message);
         }
@@ -164,6 +166,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn send_hop(&mut self, relay: NodeId, next: NodeId, origin: NodeId, to: Recipients, depth: u16, message: A::Message) {
         if relay != origin {
             self.observer.on_relay();
+            self.recorder.log(|log| log.add(self.now, LogEntry::Relaying));
         }
         // Lost messages get numbers too, because a replay does not know which were lost and must assign the same numbers.
         let number = self.next_hop_number;

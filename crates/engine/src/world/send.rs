@@ -7,6 +7,7 @@ use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
+use crate::event_log::MessageBody;
 use crate::hint::cold_path;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -56,6 +57,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
         let arrival = self.now + delay;
         let key = Key::new(arrival.0, node.rank, sequence);
+        self.recorder.log(|log| {
+            let bytes = class.joins_replicas().then(bytes);
+            log.add_message(self.now, (id, id), key.into(), bytes, Ok(arrival), MessageBody::of(&message));
+        });
         self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
     }
@@ -179,6 +184,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.observer.on_send(&mut self.nodes[from.index()].observer_state, kind, class, || bytes, delay.ok());
         let message_key = MessageKey::Protocol(rank, sequence);
         let arrival = delay.map(|delay| self.now + delay);
+        self.recorder
+            .log(|log| log.add_message(self.now, (from, to), message_key, Some(bytes), arrival, MessageBody::of(message)));
         self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, arrival, message));
         match transit {
             Err(DropCause::Partition) => self.record_partition_loss(from, to, class, kind),
@@ -228,6 +235,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.observer.on_drop(kind, class, DropCause::NoRoute);
         // The message has no sequence number, because no later event refers to it.
         let message_key = MessageKey::Protocol(u32::MAX, u32::MAX);
+        self.recorder.log(|log| {
+            log.add_message(self.now, (from, to), message_key, Some(bytes), Err(DropCause::NoRoute), MessageBody::of(message))
+        });
         self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, Err(DropCause::NoRoute), message));
     }
 }

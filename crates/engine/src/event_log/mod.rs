@@ -1,0 +1,169 @@
+//! The event log: everything that happens in a traced run, in order and without a limit. The tables of `docs/event-tables.md` are
+//! made from it. It takes nothing from the ledger or from the tracker of convergence, so that the tables can check both.
+
+mod datum;
+mod fact_fields;
+
+pub use datum::{Datum, LazyDatum};
+pub use fact_fields::{FactField, ReadFactField};
+
+use crate::actor::{Actor, Fact, FactKind, Leadership, Message};
+use crate::collections::HashMap;
+use crate::convergence::UpdateGuarantee;
+use crate::description::RunDescription;
+use crate::fault::{Fault, absent_at_start};
+use crate::id::{NodeId, NodeSet, OpId, UpdateId};
+use crate::ledger::DropCause;
+use crate::network::Endpoints;
+use crate::setup::Settings;
+use crate::time::{Nanos, Time};
+use crate::trace::{MessageKey, TraceEventKind};
+
+/// Makes a traced run keep an [`EventLog`], whatever its trace selects.
+pub fn request_event_log(settings: &mut Settings) {
+    settings.logs_events = true;
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct EventLog {
+    pub entries: Vec<(Time, LogEntry)>,
+    pub fact_kinds: &'static [FactKind],
+    pub round: Nanos,
+    pub guarantee: UpdateGuarantee,
+    pub stateless_nodes: NodeSet,
+    pub absent_at_start: NodeSet,
+    /// The index of the entry of each message in flight. Never iterated.
+    in_flight: HashMap<MessageKey, usize>,
+}
+
+/// An entry names a message by the index of the entry that sent or copied it.
+#[derive(Clone, PartialEq, Debug)]
+pub enum LogEntry {
+    Sent(Box<SentMessage>),
+    /// The next message is a hop that its sender forwards for another node.
+    Relaying,
+    Copied {
+        original: usize,
+        arrival: Time,
+    },
+    Delivered(usize),
+    Dropped(usize, DropCause),
+    /// With the replica that the client has chosen.
+    OperationStarted(OpId, NodeId),
+    OperationEnded(OpId),
+    Fact(Box<StatedFact>),
+    /// The entries up to the matching [`LogEntry::FaultApplied`] are immediate effects of this fault.
+    ApplyingFault(Box<Fault>),
+    /// `changed` is the fault with only the nodes that it changed. `ends_all` tells which activations a repair ends.
+    FaultApplied {
+        changed: Option<Box<Fault>>,
+        ends_all: bool,
+    },
+    /// A crash, restart, pause or resume.
+    Status(NodeId, TraceEventKind),
+    SyncRequested {
+        node: NodeId,
+        records: u32,
+    },
+    /// A disk completes its writes in the order of their requests.
+    SyncCompleted(NodeId),
+    Accepted(NodeId, OpId, UpdateId),
+    Holds {
+        node: NodeId,
+        origin: NodeId,
+        first: u32,
+        last: u32,
+    },
+    Superseded {
+        node: NodeId,
+        old: UpdateId,
+        new: UpdateId,
+    },
+    Published(NodeId, u64),
+    Withdrew(NodeId),
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct SentMessage {
+    pub from: NodeId,
+    pub to: NodeId,
+    /// `None` if the message crosses no link.
+    pub bytes: Option<u64>,
+    pub arrival: Result<Time, DropCause>,
+    pub body: MessageBody,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum MessageBody {
+    Protocol { kind: usize, fields: LazyDatum },
+    Request(OpId),
+    Response(OpId),
+}
+
+impl MessageBody {
+    pub(crate) fn of(message: &impl Message) -> MessageBody {
+        MessageBody::Protocol { kind: message.kind(), fields: LazyDatum::new(message.clone(), Datum::of) }
+    }
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct StatedFact {
+    pub node: NodeId,
+    pub kind: Option<usize>,
+    pub leadership: Option<Leadership>,
+    pub fields: LazyDatum,
+}
+
+impl EventLog {
+    /// `None` unless the run asks for a log.
+    pub(crate) fn start<A: Actor>(run: &RunDescription, options: &A::Options) -> Option<EventLog> {
+        run.settings.logs_events.then(|| EventLog {
+            entries: Vec::new(),
+            fact_kinds: A::fact_kinds(options),
+            round: run.round,
+            guarantee: A::update_guarantee(options),
+            stateless_nodes: (0..run.nodes).map(NodeId).filter(|node| !A::keeps_state(options, *node, run.nodes)).collect(),
+            absent_at_start: absent_at_start(&run.faults),
+            in_flight: HashMap::default(),
+        })
+    }
+
+    #[cold]
+    pub(crate) fn add(&mut self, at: Time, entry: LogEntry) {
+        self.entries.push((at, entry));
+    }
+
+    #[cold]
+    pub(crate) fn add_message(
+        &mut self,
+        at: Time,
+        (from, to): Endpoints,
+        key: MessageKey,
+        bytes: Option<u64>,
+        arrival: Result<Time, DropCause>,
+        body: MessageBody,
+    ) {
+        if arrival.is_ok() {
+            self.in_flight.insert(key, self.entries.len());
+        }
+        self.add(at, LogEntry::Sent(Box::new(SentMessage { from, to, bytes, arrival, body })));
+    }
+
+    pub(crate) fn add_copy(&mut self, at: Time, original: MessageKey, copy: MessageKey, arrival: Time) {
+        let original = self.in_flight[&original];
+        self.in_flight.insert(copy, self.entries.len());
+        self.add(at, LogEntry::Copied { original, arrival });
+    }
+
+    /// Adds the loss of a message, or its delivery if there is no `cause`.
+    pub(crate) fn end_message(&mut self, at: Time, key: MessageKey, cause: Option<DropCause>) {
+        let Some(message) = self.in_flight.remove(&key) else { panic!("{key:?} ends at {at}, but is not in flight") };
+        self.add(at, cause.map_or(LogEntry::Delivered(message), |cause| LogEntry::Dropped(message, cause)));
+    }
+
+    #[cold]
+    pub(crate) fn add_fact<F: Fact>(&mut self, at: Time, node: NodeId, fact: &F) {
+        let fields = LazyDatum::new(fact.clone(), F::logged_fields);
+        self.add(at, LogEntry::Fact(Box::new(StatedFact { node, kind: fact.kind(), leadership: fact.leadership(), fields })));
+    }
+}
