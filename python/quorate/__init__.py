@@ -63,6 +63,7 @@ __all__ = [
     "assert_holds",
     "command",
     "duration",
+    "events",
     "executable",
     "explore",
     "mistake",
@@ -168,6 +169,19 @@ def plot(source: Source, *, vary: Grid | None = None, set: Overrides | None = No
 def trace(scenario: Source, *, seed: int | None = None, set: Overrides | None = None, **flags: Any) -> Figure:
     """Draws one run as a space-time diagram."""
     return Figure(call("trace", scenario, dict(seed=seed, set=set, to="svg", **flags)))
+
+
+def events(
+    scenario: Source, *, seed: int | None = None, set: Overrides | None = None, **flags: Any
+) -> dict[str, pandas.DataFrame]:
+    """Returns all events of one run as tables by name, such as "messages". `no_fields=True` omits their contents."""
+    import pandas
+
+    with tempfile.TemporaryDirectory() as folder:
+        call("trace", scenario, dict(seed=seed, set=set, to="parquet", out=folder, **flags))
+        # By default, a missing value would turn a column of integers into floats.
+        files = sorted(Path(folder).glob("*.parquet"))
+        return {file.stem: pandas.read_parquet(file, dtype_backend="numpy_nullable") for file in files}
 
 
 def shrink(scenario: Source, *, seed: int | None = None, set: Overrides | None = None, **flags: Any) -> str:

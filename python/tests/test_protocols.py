@@ -1,6 +1,7 @@
 """Tests protocols in Python against the real command. They need cloudpickle."""
 
 import contextlib
+import importlib.util
 import io
 import os
 import re
@@ -70,6 +71,34 @@ class Context(unittest.TestCase):
         self.assertAlmostEqual(metrics["own.gap_max"], 0.05)
         with self.assertRaisesRegex(quorate.Error, "calm"):
             quorate.run(test, protocol=protocols.Tally, set={"protocol.tally.mood": "sad"})
+
+    @unittest.skipUnless(importlib.util.find_spec("pandas"), "needs pandas; scripts/check-python installs it")
+    def test_events_have_typed_fields(self) -> None:
+        class Sender(quorate.Actor):
+            sent = quorate.Fact("sent {count}")
+
+            def on_start(self, ctx: quorate.Context) -> None:
+                if ctx.node == 0:
+                    ctx.send(1, {"big": 2**63 + 1, "share": 0.5, "mixed": 1, "text": 'a"\n', "items": [None, {1: True}]})
+                    ctx.send(2, {"share": 2, "mixed": "x", "exact": 2**53 + 1})
+                    ctx.fact(self.sent, count=2)
+
+            def on_message(self, ctx: quorate.Context, sender: int, message: object) -> None:
+                pass
+
+        events = quorate.events(scenario(), protocol=Sender)
+        for column, values in {
+            "end_ns": [1_000_000, 1_000_000],
+            "field.big": [2**63 + 1],
+            "field.exact": [2**53 + 1],
+            "field.share": [0.5, 2.0],
+            "field.mixed": ["1", "x"],
+            "field.text": ['a"\n'],
+            "field.items": ["[null,[[1,true]]]"],
+        }.items():
+            self.assertEqual(events["messages"][column].dropna().tolist(), values)
+        self.assertEqual(events["facts"][["kind", "field.count"]].to_numpy().tolist(), [["sent", 2]])
+        self.assertEqual((len(events["syncs"]), events["syncs"].at_ns.dtype), (0, "Int64"))
 
     def test_a_recording_and_more_threads_repeat_the_choices(self) -> None:
         one, two = (quorate.run(scenario(), protocol=protocols.Tally, seeds=6, threads=count) for count in (1, 2))

@@ -9,6 +9,7 @@ mod comparison;
 mod course;
 mod data_files;
 mod editing_traces;
+mod event_tables;
 mod experiments;
 mod explore;
 mod fail_fast;

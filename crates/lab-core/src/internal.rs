@@ -7,3 +7,6 @@ use quorate_harness::internal::Entry;
 pub fn entry_of(plan: &Plan) -> &Entry {
     plan.entry()
 }
+
+pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
+pub use crate::run::logged::{LoggedRun, log_seed};

@@ -32,6 +32,8 @@ pub mod schedule;
 
 // Layer: reports and help
 pub mod describe;
+#[allow(missing_docs, reason = "shared only through `internal`")]
+mod event_tables;
 pub mod report;
 
 // Layer: experiments

@@ -26,6 +26,7 @@ mod loading;
 
 // Layer: runs and their results
 mod certificate;
+mod event_tables;
 mod running;
 mod sweeps;
 

@@ -1,9 +1,10 @@
 //! Lists the outputs of each command, and checks them before the command starts.
 
+use crate::event_tables::{Encoding, reserve_tables};
 use crate::files::reservation::{release_all, reserve};
 use crate::files::target::Target;
 use crate::files::{beginning, diagram_beside, probe_folder, refuse_foreign, result_folder};
-use crate::flags::{Command, HistoryCommand};
+use crate::flags::{Command, HistoryCommand, TraceFlags, TraceFormat};
 use crate::terminal::{CliError, PathText};
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
@@ -33,6 +34,9 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         ],
         Command::Test(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--junit", flags.junit.as_ref(), Markup)],
         Command::Report(flags) => vec![("--out", Some(&flags.out), Markup)],
+        Command::Trace(TraceFlags { to: Some(TraceFormat::Parquet | TraceFormat::Csv), out, .. }) => {
+            vec![("--out", out.as_ref(), Folder)]
+        }
         Command::Trace(flags) => vec![("--out", flags.out.as_ref(), Data)],
         Command::Certify(flags) => vec![("--out", Some(&flags.out), Data), ("--events", flags.events.as_ref(), Data)],
         Command::Verify(flags) => vec![("--out", flags.out.as_ref(), Data), ("--events", flags.events.as_ref(), Data)],
@@ -94,6 +98,9 @@ pub(crate) fn reserve_outputs(command: &Command) -> Result<(), CliError> {
     }
     match command {
         Command::Shrink(flags) => flags.out.as_deref().and_then(diagram_beside).map_or(Ok(()), |file| reserve_diagram(&file)),
+        Command::Trace(TraceFlags { to, out: Some(folder), .. }) => {
+            Encoding::of(*to)?.map_or(Ok(()), |encoding| reserve_tables(folder, encoding))
+        }
         _ => Ok(()),
     }
 }

@@ -94,6 +94,8 @@ pub(crate) fn a_story_tells_the_offsets_of_clocks() {
 
 pub(crate) fn a_service_is_a_node_of_its_own() {
     let folder = scenario("g-counter", &node("store lin-kv"), &[UPDATE, "count = 20\nevery = \"5ms\"\n", FINAL_READS]);
+    trace(&folder, "--to csv --out events");
+    assert_contains(&folder.read("events/messages.csv"), &[",field.key,", ",to.lin-kv,", ",from.lin-kv,"]);
     for flags in sample(1, ["", "--nodes 1"]) {
         let lines = json_lines(&folder, flags);
         let (header, events) = lines.split_first().unwrap();

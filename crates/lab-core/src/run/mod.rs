@@ -16,6 +16,7 @@ mod columns;
 mod expected_checks;
 mod explanation;
 mod goodput;
+pub(crate) mod logged;
 mod marks;
 pub(crate) mod measure;
 mod multi_run;

@@ -22,6 +22,6 @@ pub(crate) fn missing_library_note() -> String {
     }
 }
 
-fn advice(feature: &str) -> String {
+pub(crate) fn advice(feature: &str) -> String {
     format!("build with the feature \"{feature}\":\nin Cargo.toml, add features = [\"{feature}\"] to the dependency quorate")
 }

@@ -1,5 +1,6 @@
-//! `quorate trace`: records one run and prints it as a diagram or a log.
+//! `quorate trace`: records one run and prints it as a diagram, a log or tables.
 
+use crate::event_tables::{Encoding, write_tables};
 use crate::files::write_file;
 use crate::flags::{TraceFlags, TraceFormat};
 use crate::loading::table_plan::{load_plan, select_cell};
@@ -10,10 +11,11 @@ use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_st
 use quorate_check::visible::one_line;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_lab::internal::entry_of;
+use quorate_lab::internal::{entry_of, event_tables, log_seed};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
 use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, otlp, selection_for, shiviz};
+use std::path::Path;
 
 /// Runs a seed and writes its trace. If no time range is given, a preliminary run chooses one.
 pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status, CliError> {
@@ -31,6 +33,10 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         Some(_) => classify_failure(&failure, format!("{}, seed {seed}: {failure}", plan.summary)),
         None => scenario.run_error(seed, &failure),
     };
+    if let Some((folder, encoding)) = output_of_tables(flags)? {
+        let tables = event_tables(&log_seed(&plan, seed).map_err(run_error)?, !flags.no_fields).map_err(CliError::Input)?;
+        return write_tables(folder, encoding, tables).map(|()| Status::Held);
+    }
     let (from, until) = (flags.from.map(Time).or(start.filter(|_| flags.until.is_none())), flags.until.map(Time));
     if from.unwrap_or(Time::ZERO) >= until.unwrap_or(Time::NEVER) {
         return Err(CliError::Input("--from must be before --until".to_string()));
@@ -123,7 +129,9 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     let text = match output_format(flags) {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Html => html::page(&trace, &run_info),
-        TraceFormat::Blocks | TraceFormat::Logs => unreachable!("these formats need no events"),
+        TraceFormat::Blocks | TraceFormat::Logs | TraceFormat::Parquet | TraceFormat::Csv => {
+            unreachable!("these are written above")
+        }
         TraceFormat::Shiviz => {
             if shiviz::has_too_many_hosts(&trace) {
                 let limit = shiviz::HOSTS_MAX;
@@ -138,6 +146,20 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         TraceFormat::Jsonl => jsonl::export(&trace, &RunInfo { failures: report.failures(), ..run_info }),
     };
     write_output(flags, &text)
+}
+
+/// Where and how to write tables, if the flags ask for them.
+fn output_of_tables(flags: &TraceFlags) -> Result<Option<(&Path, Encoding)>, CliError> {
+    let selects = flags.from.is_some() || flags.until.is_some() || flags.nodes.is_some() || flags.past || flags.packets;
+    let mistake = match (Encoding::of(flags.to)?, &flags.out) {
+        (None, _) if flags.no_fields => "--no-fields applies only to --to parquet and --to csv",
+        (None, _) => return Ok(None),
+        _ if selects => "tables always have all events of a run; remove --from, --until, --nodes, --past and --packets",
+        _ if flags.epoch.is_some() => "--epoch applies only to --to otlp",
+        (Some(_), None) => "each table is a file; name their folder, as in --out events",
+        (Some(encoding), Some(folder)) => return Ok(Some((folder, encoding))),
+    };
+    Err(CliError::Input(mistake.to_string()))
 }
 
 fn write_output(flags: &TraceFlags, text: &str) -> Result<Status, CliError> {

@@ -1,6 +1,8 @@
 //! The one way in which commands touch the user's files. Before a command starts, the module `outputs` checks every path that it
 //! will write. Readers call [`protect_input`], and writers [`write_file`].
 
+#[cfg(feature = "parquet")]
+pub(crate) mod parquet;
 pub(crate) mod reservation;
 pub(crate) mod result_folder;
 pub(crate) mod target;

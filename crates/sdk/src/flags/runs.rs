@@ -210,7 +210,7 @@ pub(crate) struct TraceFlags {
     /// Output format. Default: html or jsonl if the --out file has that extension, otherwise svg.
     #[arg(long, value_enum)]
     pub(crate) to: Option<TraceFormat>,
-    /// File to write to. Default: standard output.
+    /// File to write to, or the folder for tables. Default: standard output.
     #[arg(short, long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,
     /// Start of the time range to show, such as 6s.
@@ -228,6 +228,9 @@ pub(crate) struct TraceFlags {
     /// For an SVG of servers: draw their packets, instead of their leaders and the relevant lines of their logs.
     #[arg(long)]
     pub(crate) packets: bool,
+    /// For --to parquet and --to csv: leave out the contents of messages and facts.
+    #[arg(long)]
+    pub(crate) no_fields: bool,
     /// For --to otlp: the Unix time at which the run starts, in seconds. Default: the start of 2020.
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) epoch: Option<u32>,
@@ -254,6 +257,10 @@ pub(crate) enum TraceFormat {
     Otlp,
     /// What real programs and servers have logged, in virtual time, with the faults.
     Logs,
+    /// All events as tables: a folder of Parquet files.
+    Parquet,
+    /// The same tables as CSV files.
+    Csv,
 }
 
 #[derive(Args)]

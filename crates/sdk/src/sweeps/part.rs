@@ -5,9 +5,10 @@
 
 use super::columns::{digest_texts, verdict_texts};
 use super::part_rows::PartRows;
+use crate::files::parquet::{column_schema, write_column};
 use bytes::Bytes;
 use parquet::basic::{Compression, Encoding, LogicalType, Repetition, Type as Physical};
-use parquet::data_type::{ByteArray, ByteArrayType, DataType, DoubleType, Int64Type};
+use parquet::data_type::{ByteArray, ByteArrayType, DoubleType, Int64Type};
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use parquet::file::metadata::KeyValue;
 use parquet::file::properties::{EnabledStatistics, WriterProperties};
@@ -112,18 +113,6 @@ fn write_cells(group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, cells: &Cells)
     write_column::<DoubleType>(group, &values, Some(&levels))
 }
 
-/// Writes the next column. For an optional column, `levels` holds Parquet's definition levels: 0 for a null and 1 for a value.
-fn write_column<T: DataType>(
-    group: &mut SerializedRowGroupWriter<'_, Vec<u8>>,
-    values: &[T::T],
-    levels: Option<&[i16]>,
-) -> ParquetResult<()> {
-    let no_column = || ParquetError::General("the schema has fewer columns than the rows".to_string());
-    let mut column = group.next_column()?.ok_or_else(no_column)?;
-    column.typed::<T>().write_batch(values, levels, None)?;
-    column.close()
-}
-
 /// The metadata of a part. The checksum comes last, so that it can be found from the end of the file.
 fn part_metadata(manifest: &Manifest, part: u64, rows: &Rows) -> [(&'static str, String); 8] {
     let mut digest = RowDigest::EMPTY;
@@ -142,22 +131,19 @@ fn part_metadata(manifest: &Manifest, part: u64, rows: &Rows) -> [(&'static str,
 
 /// The columns: varied keys, seed, digest, verdict, metrics, and quantities. Only the last two may be missing in a row.
 fn schema(manifest: &Manifest, quantities: &[QuantityColumn]) -> ParquetResult<TypePtr> {
-    let column = |name: &str, physical, repetition, logical| {
-        Type::primitive_type_builder(name, physical).with_repetition(repetition).with_logical_type(logical).build().map(Arc::new)
-    };
-    let text = |name: &str| column(name, Physical::BYTE_ARRAY, Repetition::REQUIRED, Some(LogicalType::String));
+    let text = |name: &str| column_schema(name, Physical::BYTE_ARRAY, Repetition::REQUIRED, Some(LogicalType::String));
     let mut columns = Vec::new();
     for axis in &manifest.axes {
         columns.push(match axis.numbers() {
-            Some(_) => column(&axis.key, Physical::DOUBLE, Repetition::REQUIRED, None)?,
+            Some(_) => column_schema(&axis.key, Physical::DOUBLE, Repetition::REQUIRED, None)?,
             None => text(&axis.key)?,
         });
     }
-    columns.push(column("seed", Physical::INT64, Repetition::REQUIRED, Some(LogicalType::integer(64, false)))?);
+    columns.push(column_schema("seed", Physical::INT64, Repetition::REQUIRED, Some(LogicalType::integer(64, false)))?);
     columns.push(text("digest")?);
     columns.push(text("verdict")?);
     for name in manifest.columns.iter().map(|metric| &metric.name).chain(quantities.iter().map(|quantity| &quantity.name)) {
-        columns.push(column(name, Physical::DOUBLE, Repetition::OPTIONAL, None)?);
+        columns.push(column_schema(name, Physical::DOUBLE, Repetition::OPTIONAL, None)?);
     }
     Type::group_type_builder("rows").with_fields(columns).build().map(Arc::new)
 }

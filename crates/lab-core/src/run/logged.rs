@@ -1,0 +1,47 @@
+//! Runs one seed with a log of all its events.
+
+use super::{RunFailure, Verify, WindowedRun, measure_run};
+use crate::plan::Plan;
+use quorate_engine::Time;
+use quorate_engine::internal::{EventLog, event_log, request_event_log};
+use quorate_engine::outcome::Outcome;
+use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_harness::registry::{Job, ReportDetail};
+
+/// A finished run with its event log.
+pub struct LoggedRun<'p> {
+    pub(crate) plan: &'p Plan,
+    pub(crate) seed: u64,
+    pub(crate) outcome: Outcome,
+    /// Has the log and the operations, but no events of its own.
+    pub(crate) trace: Trace,
+    /// The end of the warm-up, and the start of the cool-down.
+    pub(crate) margins: (Time, Time),
+    pub(crate) window_periods: Vec<(Time, Time)>,
+}
+
+impl LoggedRun<'_> {
+    /// `None` if the protocol's own function for traces drops the settings of its job.
+    pub(crate) fn log(&self) -> Option<&EventLog> {
+        event_log(&self.trace)
+    }
+}
+
+/// `plan` must have drawn the values of this seed.
+///
+/// # Errors
+/// Like [`super::run_seed`].
+pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
+    let mut traced = None;
+    let report = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
+        let mut setup = job.setup.clone();
+        request_event_log(setup.settings_mut());
+        let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };
+        let (report, trace) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, nothing)?;
+        traced = Some((setup, trace));
+        Ok(report)
+    })?;
+    let (setup, trace) = traced.expect("a successful traced run sets the trace");
+    let WindowedRun { window, periods, .. } = WindowedRun::new(plan, &setup, &report.outcome);
+    Ok(LoggedRun { plan, seed, outcome: report.outcome, trace, margins: (window.opens, window.closes), window_periods: periods })
+}
