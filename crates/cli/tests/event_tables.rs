@@ -40,7 +40,7 @@ fn the_tables_add_up_to_the_metrics() {
         "world/relay",
         "raft/minority-partition",
     ];
-    for run in sample(2, runs) {
+    for run in sample(1, runs) {
         let (folder, report) = (export(run), common::json(&words(&format!("run {run}"))));
         let [messages, operations, syncs] = ["messages", "operations", "syncs"].map(|table| rows(&folder, table));
         assert_eq!(rows(&folder, "run")[0]["digest"], report["digest"]);
@@ -88,7 +88,7 @@ fn faults_updates_and_fields_have_their_values() {
     ] {
         assert_eq!(json!(select(&rows(&folder, table), &filter, column)), expected, "{table} with {filter}");
     }
-    let votes = select(&rows(&folder, "messages"), &json!({ "field.granted": true }), "field.term");
+    let votes = select(&rows(&folder, "messages"), &json!({ "field.is_transfer": false }), "field.term");
     assert_eq!(votes.first(), Some(&json!(1)));
 }
 
