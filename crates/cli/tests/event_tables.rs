@@ -88,7 +88,7 @@ fn faults_updates_and_fields_have_their_values() {
     ] {
         assert_eq!(json!(select(&rows(&folder, table), &filter, column)), expected, "{table} with {filter}");
     }
-    let votes = select(&rows(&folder, "messages"), &json!({ "field.is_transfer": false }), "field.term");
+    let votes = select(&rows(&folder, "messages"), &json!({ "field.is_granted": true }), "field.term");
     assert_eq!(votes.first(), Some(&json!(1)));
 }
 

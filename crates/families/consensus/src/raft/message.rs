@@ -5,6 +5,8 @@ use super::config::Configuration;
 use super::log::{Entries, Entry, Index, Position, Term};
 use quorate::machine::Machine;
 use quorate_derive::{Message, Timer, Wire};
+use quorate_engine::internal::Datum;
+use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{NodeId, SharedContent, Sink, Wire};
 use std::collections::BTreeSet;
 
@@ -188,6 +190,19 @@ impl Wire for Vote {
         sink.u64(*generation);
         sink.u8(u8::from(*is_granted) | u8::from(*is_pre_vote) << 1 | u8::from(leader.is_some()) << 2);
         leader.iter().for_each(|leader| leader.encode(sink));
+    }
+
+    /// Only tables see the fields. Listing them for liars would change released runs.
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.datum(&|| {
+            Datum::Record(vec![
+                ("term", Datum::Integer(self.term.into())),
+                ("generation", Datum::Integer(self.generation.into())),
+                ("is_granted", Datum::Bool(self.is_granted)),
+                ("is_pre_vote", Datum::Bool(self.is_pre_vote)),
+                ("leader", self.leader.map_or(Datum::Null, |leader| Datum::Integer(leader.0.into()))),
+            ])
+        });
     }
 }
 
