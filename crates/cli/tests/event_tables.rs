@@ -41,7 +41,7 @@ fn the_tables_add_up_to_the_metrics() {
         "raft/minority-partition",
     ];
     for run in sample(1, runs) {
-        let (folder, report) = (export(run), common::json(&words(&format!("run {run}"))));
+        let (folder, report) = (export(run), common::json(&words(&format!("run {run} --format json"))));
         let [messages, operations, syncs] = ["messages", "operations", "syncs"].map(|table| rows(&folder, table));
         assert_eq!(rows(&folder, "run")[0]["digest"], report["digest"]);
         let sent = json!({ "link": "replicas", "copy_of": null });
@@ -84,7 +84,7 @@ fn faults_updates_and_fields_have_their_values() {
         ("faults", json!({ "at_ns": 2_900_000_000_u64 }), "sides", json!(["[[0],[1,2]]"])),
         ("updates", json!({ "event": "lose" }), "at_ns", json!([1_500_000_000])),
         ("updates", json!({ "event": "gain", "node": 1 }), "operation", json!([0, 0])),
-        ("facts", json!({ "leadership": "begins", "term": 1 }), "field.term", json!([1])),
+        ("facts", json!({ "leadership": "begins", "term": 1 }), "field.value", json!([1])),
     ] {
         assert_eq!(json!(select(&rows(&folder, table), &filter, column)), expected, "{table} with {filter}");
     }
