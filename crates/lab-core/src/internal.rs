@@ -17,3 +17,5 @@ pub fn entry_of(plan: &Plan) -> &Entry {
 pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
     report.cases_for_page()
 }
+pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
+pub use crate::run::logged::{LoggedRun, log_seed};
