@@ -27,6 +27,7 @@ mod lists;
 mod load;
 mod long_runs;
 mod manual;
+mod measures;
 mod mistaken_inputs;
 mod models;
 mod monitoring;

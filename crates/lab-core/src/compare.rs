@@ -2,6 +2,8 @@
 //! compared in pairs and the variation between seeds cancels out (common random numbers). A Bonferroni correction makes all
 //! intervals hold jointly at [`LEVEL`]; without it, comparing fifty unchanged metrics would often report a regression.
 
+pub(crate) mod measured_runs;
+
 use crate::metrics::{self, Direction, Unit};
 use crate::numbers::format_value;
 use crate::statistics::{Interval, Moments, Support, hoeffding_interval, is_binary, mean, share_interval};
@@ -80,12 +82,38 @@ pub fn tests_per_metric(name: &str) -> u64 {
     1 + u64::from(metrics::is_censored(name))
 }
 
+/// What a comparison needs to know of a metric.
+#[derive(Clone, Copy)]
+struct Compared<'a> {
+    name: &'a str,
+    unit: Option<Unit>,
+    direction: Direction,
+    is_censored: bool,
+}
+
 impl ComparisonRules {
     /// Compares the values of a metric over the same seeds, in the same order.
     ///
     /// # Panics
     /// If the lists have different lengths.
     pub fn compare(&self, name: &str, before: &[Option<f64>], after: &[Option<f64>]) -> MetricComparison {
+        let (unit, direction) = (metrics::unit_of(self.registry.iter(), name), self.direction(name, metrics::direction(name)));
+        self.compare_values(Compared { name, unit, direction, is_censored: metrics::is_censored(name) }, [before, after], None)
+    }
+
+    /// The level of each interval.
+    fn level(&self) -> f64 {
+        1.0 - (1.0 - LEVEL) / self.test_count.max(1) as f64
+    }
+
+    /// Compares the means, unless `statistic` has the two values of another statistic and the interval of its change.
+    fn compare_values(
+        &self,
+        metric: Compared<'_>,
+        [before, after]: [&[Option<f64>]; 2],
+        statistic: Option<((f64, f64), Interval)>,
+    ) -> MetricComparison {
+        let Compared { name, unit, direction, is_censored } = metric;
         assert_eq!(before.len(), after.len(), "both lists must have one entry per run");
         let pairs: Vec<(f64, f64)> =
             before.iter().zip(after).filter_map(|(before, after)| Some(((*before)?, (*after)?))).collect();
@@ -94,21 +122,23 @@ impl ComparisonRules {
         };
         let (lost, gained) = (count_only_in(before, after), count_only_in(after, before));
         let differences: Vec<f64> = pairs.iter().map(|(before, after)| after - before).collect();
-        let level = 1.0 - (1.0 - LEVEL) / self.test_count.max(1) as f64;
+        let level = self.level();
         let means = (!pairs.is_empty()).then(|| {
             let mean_of = |value_of: fn(&(f64, f64)) -> f64| mean(&pairs.iter().map(value_of).collect::<Vec<_>>());
             (mean_of(|(before, _)| *before), mean_of(|(_, after)| *after))
         });
-        let is_share = match metrics::unit_of(self.registry.iter(), name) {
+        let is_share = match unit {
             Some(unit) => unit == Unit::Ratio,
             // The pseudo-metric that is 1 for a failed run and 0 otherwise is not in the registry.
             None => pairs.iter().all(|(before, after)| is_binary(*before) && is_binary(*after)),
         };
         let change =
             if pairs.is_empty() { Interval::UNBOUNDED } else { interval_of_change(&pairs, &differences, is_share, level) };
+        let (means, change) = statistic.map_or((means, change), |(values, change)| (Some(values), change));
+        let is_unchanged = statistic.is_none_or(|((before, after), _)| before == after);
         let value_finding = match means {
-            _ if differences.iter().all(|difference| *difference == 0.0) => Finding::Identical,
-            Some((before, _)) => self.classify_change(name, change, self.margin * before.abs()),
+            _ if is_unchanged && differences.iter().all(|difference| *difference == 0.0) => Finding::Identical,
+            Some((before, _)) => classify_change(direction, change, self.margin * before.abs()),
             None => Finding::Identical,
         };
         // A missing value of a censored metric, as in a run that never converges, is worse than any measured value. Use a sign
@@ -118,46 +148,50 @@ impl ComparisonRules {
             differing_runs => {
                 let Interval { low, high } = share_interval(lost, differing_runs, level);
                 let change = Interval { low: low - 0.5, high: high - 0.5 };
-                if metrics::is_censored(name) { self.classify_change(name, change, 0.0) } else { Finding::NotSignificant }
+                if is_censored { classify_change(direction, change, 0.0) } else { Finding::NotSignificant }
             }
         };
         MetricComparison {
             name: name.to_string(),
-            unit: metrics::unit_of(self.registry.iter(), name).unwrap_or(Unit::Count),
+            unit: unit.unwrap_or(Unit::Count),
             pairs: pairs.len() as u64,
             means,
             change,
             lost,
             gained,
-            pairs_needed: if differences.len() > 1 && !is_share { Moments::of(&differences).values_needed() } else { None },
+            pairs_needed: if differences.len() > 1 && !is_share && statistic.is_none() {
+                Moments::of(&differences).values_needed()
+            } else {
+                None
+            },
             finding: value_finding.max(presence_finding),
         }
     }
 
     /// Returns which direction is an improvement. The user's lists take precedence over the built-in directions.
-    fn direction(&self, name: &str) -> Direction {
+    fn direction(&self, name: &str, built_in: Direction) -> Direction {
         let contains_name = |names: &[String]| names.iter().any(|known| known == name);
         if contains_name(&self.lower_is_better) {
             return Direction::LowerIsBetter;
         }
-        if contains_name(&self.higher_is_better) { Direction::HigherIsBetter } else { metrics::direction(name) }
+        if contains_name(&self.higher_is_better) { Direction::HigherIsBetter } else { built_in }
     }
+}
 
-    /// Classifies a change by its confidence interval. A metric that is worse by at most `margin` is not a regression.
-    fn classify_change(&self, name: &str, change: Interval, margin: f64) -> Finding {
-        // Orient the interval so that positive values mean worse.
-        let Interval { low, high } = match self.direction(name) {
-            Direction::LowerIsBetter => change,
-            Direction::HigherIsBetter => Interval { low: -change.high, high: -change.low },
-            Direction::Neutral if change.low > 0.0 || change.high < 0.0 => return Finding::Changed,
-            Direction::Neutral => return Finding::NotSignificant,
-        };
-        match (low > margin, low > 0.0, high < 0.0) {
-            (true, ..) => Finding::Regression,
-            (_, true, _) => Finding::Worse,
-            (.., true) => Finding::Better,
-            _ => Finding::NotSignificant,
-        }
+/// Classifies a change by its confidence interval. A metric that is worse by at most `margin` is not a regression.
+fn classify_change(direction: Direction, change: Interval, margin: f64) -> Finding {
+    // Orient the interval so that positive values mean worse.
+    let Interval { low, high } = match direction {
+        Direction::LowerIsBetter => change,
+        Direction::HigherIsBetter => Interval { low: -change.high, high: -change.low },
+        Direction::Neutral if change.low > 0.0 || change.high < 0.0 => return Finding::Changed,
+        Direction::Neutral => return Finding::NotSignificant,
+    };
+    match (low > margin, low > 0.0, high < 0.0) {
+        (true, ..) => Finding::Regression,
+        (_, true, _) => Finding::Worse,
+        (.., true) => Finding::Better,
+        _ => Finding::NotSignificant,
     }
 }
 

@@ -1,9 +1,46 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+pub use crate::arithmetic::list::split_list;
+pub use crate::compare::measured_runs::MeasuredRuns;
+pub use crate::figures::sweep::distribution::SweepDistribution;
+pub use crate::figures::sweep::source::SweepSource;
+pub use crate::measure::stored::may_be_derived;
+
+use crate::expect::Expectation;
+use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
 use quorate_harness::internal::Entry;
 
 /// The entry of the plan's protocol.
 pub fn entry_of(plan: &Plan) -> &Entry {
     plan.entry()
+}
+
+/// Like [`SweepChart::new`]. Also returns the expectations whose findings the verdicts must have, beyond those of the scenario.
+///
+/// # Errors
+/// Like [`SweepChart::new`].
+pub fn sweep_chart(source: SweepSource<'_>, options: &SweepFigureOptions) -> Result<(Vec<Expectation>, SweepChart), String> {
+    SweepChart::with_source(source, options).map(|chart| (chart.probes.clone(), chart))
+}
+
+/// Like [`sweep_chart`], for a table.
+///
+/// # Errors
+/// Like [`SweepTable::new`].
+pub fn sweep_table(source: SweepSource<'_>, columns: &[String]) -> Result<(Vec<Expectation>, SweepTable), String> {
+    SweepTable::with_source(source, columns).map(|table| (table.probes.clone(), table))
+}
+
+/// Like [`DistributionFigure::new`], but makes the runs of the plan measure `text`.
+///
+/// # Errors
+/// Fails unless each run has its own value of `text`.
+pub fn distribution_figure(plan: &mut Plan, text: &str) -> Result<DistributionFigure, String> {
+    DistributionFigure::measuring(plan, text)
+}
+
+/// Whether the runs of the plan compute the metric of this name from a formula.
+pub fn has_derived_metric(plan: &Plan, name: &str) -> bool {
+    plan.additions().derived_metrics.iter().any(|derived| *derived.metric.name == *name)
 }

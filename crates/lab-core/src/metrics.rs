@@ -275,6 +275,24 @@ pub(crate) fn parse_unit(name: &str) -> Option<Unit> {
     [Unit::Seconds, Unit::Bytes, Unit::Ratio, Unit::Count].into_iter().find(|unit| unit_name(*unit) == name)
 }
 
+/// The metrics over time that are not also metrics of every run. A measure takes their value over the whole run.
+pub(crate) const SAMPLED: [(&str, Unit); 9] = [
+    ("ops.started", Unit::Count),
+    ("ops.pending", Unit::Count),
+    ("ops.failure_rate", Unit::Ratio),
+    ("ops.retry_rate", Unit::Ratio),
+    ("op.latency_p90", Unit::Seconds),
+    ("hosts.inbox_max", Unit::Count),
+    ("nodes.down", Unit::Count),
+    ("replication.lag", Unit::Seconds),
+    ("violations", Unit::Count),
+];
+
+/// Whether a count or a size is per second, which [`Unit`] cannot express.
+pub(crate) fn is_per_second(name: &str) -> bool {
+    ["throughput", "goodput", "offered", "per_sec", "per_second"].iter().any(|end| name.ends_with(end))
+}
+
 /// Each alert has the metrics `alerts.NAME.MEASURE`.
 pub(crate) const ALERT_MEASURES: [(&str, Unit); 5] = [
     ("fired", Unit::Count),

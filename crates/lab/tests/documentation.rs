@@ -16,7 +16,7 @@ fn repository_root() -> PathBuf {
 }
 
 /// The pages whose code blocks are scenarios. The first block of the first page is the base into which fragments are merged.
-const PAGES: [&str; 10] = [
+const PAGES: [&str; 11] = [
     "scenarios.md",
     "network.md",
     "clocks-and-disks.md",
@@ -25,6 +25,7 @@ const PAGES: [&str; 10] = [
     "random-faults.md",
     "drawn-scenarios.md",
     "expectations.md",
+    "measures.md",
     "reports.md",
     "monitoring.md",
 ];

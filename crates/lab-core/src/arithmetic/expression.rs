@@ -1,171 +1,129 @@
-//! Parses and evaluates expressions in one pass:
-//!
-//! ```text
-//! sum      = product { ( "+" | "-" ) product }
-//! product  = factor { ( "*" | "/" ) factor }
-//! factor   = NUMBER | NAME | function "(" sum { "," sum } ")" | "(" sum ")" | "-" factor
-//! function = "min" | "max" | "floor" | "ceil"
-//! ```
-//!
-//! The caller limits the length of the text, which bounds the recursion depth.
+//! The typed tree of an expression. Its leaves are the values that are unknown while parsing, such as the metrics of a run.
 
-use super::token::{Cursor, Token, TokenKind};
-use super::{Dimension, ExpressionError, NameResolver, Quantity, Rational};
-use crate::suggest::did_you_mean;
-use crate::units;
+use super::{Binary, Comparator, Dimension, ExpressionError, Number, Unary};
 use std::ops::Range;
 
-/// The value of a subexpression and its byte range in the text.
-pub(crate) struct Operand {
-    pub(crate) quantity: Quantity,
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Expression<L> {
+    pub(crate) node: Node<L>,
+    pub(crate) dimension: Dimension,
+    /// A condition is the plain number 1 if it holds, and 0 otherwise.
+    pub(crate) is_condition: bool,
+    /// The source, with single spaces and without enclosing parentheses.
+    pub(crate) text: String,
     pub(crate) span: Range<usize>,
 }
 
-/// Evaluates a sum and leaves the cursor on the first token after the sum.
-pub(crate) fn evaluate_sum(cursor: &mut Cursor<'_, '_>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
-    let mut left = evaluate_product(cursor, names)?;
-    while let Some(operator) = cursor.take_if("+").or_else(|| cursor.take_if("-")) {
-        let right = evaluate_product(cursor, names)?;
-        let span = left.span.start..right.span.end;
-        let (left_dimension, right_dimension) = (left.quantity.dimension, right.quantity.dimension);
-        if left_dimension != right_dimension {
-            let message = format!("cannot add or subtract {} and {}", left_dimension.describe(), right_dimension.describe());
-            return Err(ExpressionError::new(message, span));
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Node<L> {
+    /// The parser reduces each subtree without a leaf to its value.
+    Constant(Number, Origin),
+    Leaf(Box<L>),
+    Unary(Unary, Box<Expression<L>>),
+    Binary(Binary, Box<[Expression<L>; 2]>),
+}
+
+/// How a constant is written. A formula may have another value in the next scenario of a sweep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    Literals,
+    Name,
+    Formula,
+}
+
+impl<L> Expression<L> {
+    /// The parser fills in the text and the span.
+    pub(super) fn new(node: Node<L>, dimension: Dimension) -> Expression<L> {
+        Expression { node, dimension, is_condition: false, text: String::new(), span: 0..0 }
+    }
+
+    pub(crate) fn of_leaf(leaf: L, dimension: Dimension) -> Expression<L> {
+        Expression::new(Node::Leaf(Box::new(leaf)), dimension)
+    }
+
+    pub(crate) fn error(&self, message: impl Into<String>) -> ExpressionError {
+        ExpressionError::new(message, self.span.clone())
+    }
+
+    pub(crate) fn constant(&self) -> Option<Number> {
+        if let Node::Constant(value, _) = self.node { Some(value) } else { None }
+    }
+
+    pub(crate) fn leaf(&self) -> Option<&L> {
+        if let Node::Leaf(leaf) = &self.node { Some(leaf) } else { None }
+    }
+
+    /// If this compares something with a constant: the subject, the comparator and the bound, as if written in that order.
+    pub(crate) fn as_bound(&self) -> Option<(&Expression<L>, Comparator, &Expression<L>)> {
+        let Node::Binary(Binary::Compare(comparator), sides) = &self.node else { return None };
+        match &**sides {
+            [subject, bound] if bound.constant().is_some() => Some((subject, *comparator, bound)),
+            [bound, subject] if bound.constant().is_some() => Some((subject, comparator.mirrored(), bound)),
+            _ => None,
         }
-        let addend = if operator.text == "+" { right.quantity.value } else { right.quantity.value.negated() };
-        left = operand_or_overflow(left.quantity.value.checked_add(addend), left_dimension, span)?;
     }
-    Ok(left)
-}
 
-fn evaluate_product(cursor: &mut Cursor<'_, '_>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
-    let mut left = evaluate_factor(cursor, names)?;
-    while let Some(operator) = cursor.take_if("*").or_else(|| cursor.take_if("/")) {
-        let right = evaluate_factor(cursor, names)?;
-        let span = left.span.start..right.span.end;
-        left = if operator.text == "*" {
-            multiply(left.quantity, right.quantity, span)?
-        } else {
-            divide(&left, &right, span, names)?
-        };
+    /// This expression and all its subexpressions, from left to right.
+    pub(crate) fn parts(&self) -> impl Iterator<Item = &Expression<L>> {
+        let mut pending = vec![self];
+        std::iter::from_fn(move || {
+            let part = pending.pop()?;
+            match &part.node {
+                Node::Constant(..) | Node::Leaf(_) => {}
+                Node::Unary(_, operand) => pending.push(operand),
+                Node::Binary(_, sides) => pending.extend(sides.iter().rev()),
+            }
+            Some(part)
+        })
     }
-    Ok(left)
-}
 
-fn multiply(left: Quantity, right: Quantity, span: Range<usize>) -> Result<Operand, ExpressionError> {
-    let Some(dimension) = left.dimension.times(right.dimension) else {
-        let message = format!("cannot multiply {} by {}", left.dimension.describe(), right.dimension.describe());
-        return Err(ExpressionError::new(message, span));
-    };
-    operand_or_overflow(left.value.checked_mul(right.value), dimension, span)
-}
-
-fn divide(left: &Operand, right: &Operand, span: Range<usize>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
-    let (dividend, divisor) = (left.quantity, right.quantity);
-    let Some(dimension) = dividend.dimension.divided_by(divisor.dimension) else {
-        let message = format!("cannot divide {} by {}", dividend.dimension.describe(), divisor.dimension.describe());
-        return Err(ExpressionError::new(message, span));
-    };
-    if divisor.value.is_zero() {
-        return Err(ExpressionError::new(format!("division by zero; the {} is undefined", names.result_noun()), span));
+    pub(crate) fn leaves(&self) -> impl Iterator<Item = &L> {
+        self.parts().filter_map(Expression::leaf)
     }
-    operand_or_overflow(dividend.value.checked_div(divisor.value), dimension, span)
-}
 
-/// Wraps the result of a checked operation in an operand, or reports the overflow (`None`) as an error.
-fn operand_or_overflow(value: Option<Rational>, dimension: Dimension, span: Range<usize>) -> Result<Operand, ExpressionError> {
-    match value {
-        Some(value) => Ok(Operand { quantity: Quantity { value, dimension }, span }),
-        None => Err(ExpressionError::new("the result has more than 38 digits; write smaller numbers", span)),
-    }
-}
-
-/// Evaluates a number, a name, a function call, a parenthesised sum or a negated factor.
-fn evaluate_factor(cursor: &mut Cursor<'_, '_>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
-    let token = cursor.peek();
-    match (token.kind, token.text) {
-        (TokenKind::Number, _) => evaluate_number(cursor.take(), names),
-        (TokenKind::Name, _) if cursor.peek_second().text == "(" => evaluate_function(cursor, names),
-        (TokenKind::Name, _) => {
-            let token = cursor.take();
-            let quantity = names.value(token.text).ok_or_else(|| names.unknown_name_error(token))?;
-            Ok(Operand { quantity, span: token.span.clone() })
+    pub(crate) fn change_leaves(&mut self, change: &dyn Fn(&mut L)) {
+        match &mut self.node {
+            Node::Constant(..) => {}
+            Node::Leaf(leaf) => change(leaf),
+            Node::Unary(_, operand) => operand.change_leaves(change),
+            Node::Binary(_, sides) => sides.iter_mut().for_each(|side| side.change_leaves(change)),
         }
-        (TokenKind::Symbol, "(") => {
-            cursor.take();
-            let inner = evaluate_sum(cursor, names)?;
-            let closing = cursor.expect(")")?;
-            Ok(Operand { span: token.span.start..closing.span.end, ..inner })
+    }
+
+    /// Evaluates the tree, with times in seconds and rates per second. `value_of` is called once for each leaf, from left to right.
+    /// An infinite leaf counts only within a comparison, and is otherwise missing. Returns `None` if the result depends on a missing
+    /// leaf or is undefined.
+    pub(crate) fn evaluate(&self, value_of: &mut dyn FnMut(&L) -> Option<f64>) -> Option<f64> {
+        match &self.node {
+            Node::Leaf(leaf) => value_of(leaf),
+            _ => self.number(value_of, false).map(|number| number.to_measured(self.dimension)),
         }
-        (TokenKind::Symbol, "-") => {
-            cursor.take();
-            let inner = evaluate_factor(cursor, names)?;
-            let quantity = Quantity { value: inner.quantity.value.negated(), ..inner.quantity };
-            Ok(Operand { quantity, span: token.span.start..inner.span.end })
+    }
+
+    fn number(&self, value_of: &mut dyn FnMut(&L) -> Option<f64>, is_compared: bool) -> Option<Number> {
+        let is_compared = is_compared || self.is_condition;
+        match &self.node {
+            Node::Constant(value, _) => Some(*value),
+            Node::Leaf(leaf) => {
+                Number::measured(value_of(leaf)?, self.dimension).filter(|value| is_compared || value.is_finite())
+            }
+            Node::Unary(operator, operand) => operator.apply(operand.number(value_of, is_compared)?, self.dimension),
+            Node::Binary(operator, sides) => {
+                operator.apply(sides[0].number(value_of, is_compared), sides[1].number(value_of, is_compared))
+            }
         }
-        _ => Err(token
-            .single_equals_error()
-            .unwrap_or_else(|| token.error(format!("expected {}, found {}", names.operand_nouns(), token.describe())))),
     }
-}
 
-/// Evaluates a literal with its unit, if any.
-fn evaluate_number(token: &Token<'_>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
-    let quantity = units::parse_any_quantity(token.text).map_err(|message| match split_implicit_product(token.text, names) {
-        Some((number, name)) => token.error(format!("missing operator in {}; write {number}*{name}", token.describe())),
-        None => token.error(message),
-    })?;
-    Ok(Operand { quantity, span: token.span.clone() })
-}
-
-/// Splits a product without an operator, such as `3f`, into the number and the name.
-pub(super) fn split_implicit_product<'t>(text: &'t str, names: &dyn NameResolver) -> Option<(&'t str, &'t str)> {
-    let (number, name) = text.split_at(text.find(|c: char| !(c.is_ascii_digit() || c == '.'))?);
-    (!number.is_empty() && names.is_known(name)).then_some((number, name))
-}
-
-pub(crate) const FUNCTIONS: [&str; 4] = ["min", "max", "floor", "ceil"];
-
-/// Evaluates a call of one of [`FUNCTIONS`]. `min` and `max` take one or more values, the others take one.
-fn evaluate_function(cursor: &mut Cursor<'_, '_>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
-    let name = cursor.take();
-    cursor.expect("(")?;
-    if !FUNCTIONS.contains(&name.text) {
-        let suggestion = did_you_mean(name.text, FUNCTIONS);
-        return Err(name
-            .error(format!("unknown function {}{suggestion}", name.describe()))
-            .with_help(format!("functions: {}", FUNCTIONS.join(", "))));
+    /// Returns false only if no values of the leaves can make the result negative.
+    pub(crate) fn may_be_negative(&self, is_signed: &dyn Fn(&L) -> bool) -> bool {
+        match &self.node {
+            _ if self.is_condition => false,
+            Node::Constant(value, _) => value.is_negative(),
+            Node::Leaf(leaf) => is_signed(leaf),
+            Node::Unary(Unary::Abs | Unary::Exp | Unary::Sqrt, _) => false,
+            Node::Unary(Unary::Floor | Unary::Ceil, operand) => operand.may_be_negative(is_signed),
+            Node::Unary(..) | Node::Binary(Binary::Subtract, _) => true,
+            Node::Binary(_, sides) => sides[0].may_be_negative(is_signed) || sides[1].may_be_negative(is_signed),
+        }
     }
-    let mut result = evaluate_sum(cursor, names)?;
-    while let Some(comma) = cursor.take_if(",") {
-        let next = evaluate_sum(cursor, names)?;
-        // Fold the arguments of `min` or `max`, keeping the extreme value so far.
-        result = match name.text {
-            "min" if is_greater(&result, &next)? => next,
-            "min" => result,
-            "max" if is_greater(&result, &next)? => result,
-            "max" => next,
-            _ => return Err(comma.error(format!("{} takes one argument; remove the others", name.text))),
-        };
-    }
-    let closing = cursor.expect(")")?;
-    let span = name.span.start..closing.span.end;
-    let value = match name.text {
-        "floor" => result.quantity.rounded(Rational::floor),
-        "ceil" => result.quantity.rounded(Rational::ceil),
-        _ => Some(result.quantity.value),
-    };
-    operand_or_overflow(value, result.quantity.dimension, span)
-}
-
-/// Returns whether `first` is greater than `second`. Fails if their dimensions differ.
-fn is_greater(first: &Operand, second: &Operand) -> Result<bool, ExpressionError> {
-    let span = first.span.start..second.span.end;
-    let (left_dimension, right_dimension) = (first.quantity.dimension, second.quantity.dimension);
-    if left_dimension != right_dimension {
-        let message = format!("cannot compare {} and {}", left_dimension.describe(), right_dimension.describe());
-        return Err(ExpressionError::new(message, span));
-    }
-    let difference = operand_or_overflow(second.quantity.value.checked_sub(first.quantity.value), left_dimension, span)?;
-    Ok(difference.quantity.value.is_negative())
 }

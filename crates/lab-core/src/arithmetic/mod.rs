@@ -1,17 +1,27 @@
-//! Evaluates the expressions in scenario values and expectations, such as `2*(nodes-1)` and `20*rtt + 5ms`. The caller resolves
-//! the names. A result is an exact fraction of 128-bit integers with a dimension, so adding a time to a plain number is an error.
+//! Parses expressions, such as `2*(nodes-1)`, `20*rtt + 5ms` and `bytes.total / nodes <= 5KB`, into trees. The caller resolves the
+//! names. Each value has a dimension, so adding a time to a plain number is an error.
 
+pub(crate) mod comparator;
 mod expression;
+pub(crate) mod list;
+mod number;
+mod operator;
 mod parameters;
+mod parser;
 mod token;
 
 pub use crate::units::quantity::{Dimension, Quantity};
 pub use crate::units::rational::Rational;
 pub use parameters::Parameters;
 
-pub(crate) use expression::{FUNCTIONS, evaluate_sum};
-pub(crate) use token::{Cursor, Token, TokenKind, tokenize};
+pub(crate) use comparator::Comparator;
+pub(crate) use expression::{Expression, Node, Origin};
+pub(crate) use number::Number;
+pub(crate) use operator::{Binary, Unary, function_names};
+pub(crate) use parser::{Parsed, Vocabulary, parse};
+pub(crate) use token::{Cursor, Token, TokenKind, tokenize, tokenize_with};
 
+use std::convert::Infallible;
 use std::ops::Range;
 
 #[doc(hidden)]
@@ -34,6 +44,14 @@ pub struct ExpressionError {
 impl ExpressionError {
     pub(crate) fn new(message: impl Into<String>, span: Range<usize>) -> ExpressionError {
         ExpressionError { message: message.into(), span, help: None }
+    }
+
+    /// The message with its position and help, for a `text` that is in no file.
+    pub(crate) fn describe(&self, text: &str) -> String {
+        let before = text.get(..self.span.start).filter(|_| self.span.len() < text.len());
+        let position = before.map_or(String::new(), |before| format!("at character {}: ", before.chars().count() + 1));
+        let help = self.help.as_ref().map_or(String::new(), |help| format!("\nhelp: {help}"));
+        format!("{position}{}{help}", self.message)
     }
 
     pub(crate) fn with_help(self, help: impl Into<String>) -> ExpressionError {
@@ -59,22 +77,40 @@ pub(crate) trait NameResolver {
     fn operand_nouns(&self) -> &'static str;
 }
 
-/// Evaluates `text`, which must consist of exactly one expression.
-pub(crate) fn evaluate(text: &str, names: &dyn NameResolver) -> Result<Quantity, ExpressionError> {
-    if text.len() > LENGTH_MAX {
-        let message = format!("the expression has {} characters; write at most {LENGTH_MAX}", text.len());
-        return Err(ExpressionError::new(message, 0..text.len()));
+/// A vocabulary without leaves.
+struct Constants<'a>(&'a dyn NameResolver);
+
+impl Vocabulary for Constants<'_> {
+    type Leaf = Infallible;
+
+    fn constants(&self) -> &dyn NameResolver {
+        self.0
     }
+
+    fn operand(&self, _: &mut Cursor<'_, '_>) -> Option<Parsed<Infallible>> {
+        None
+    }
+}
+
+/// The value of a constant expression, and its byte range in the text.
+pub(crate) struct Operand {
+    pub(crate) quantity: Quantity,
+    pub(crate) span: Range<usize>,
+}
+
+/// Evaluates a constant sum, and leaves the cursor on the first token after it.
+pub(crate) fn evaluate_sum(cursor: &mut Cursor<'_, '_>, names: &dyn NameResolver) -> Result<Operand, ExpressionError> {
+    let sum = parser::parse_from(parser::Precedence::Sum, cursor, &Constants(names))?;
+    let value = sum.constant().and_then(|value| value.rounded().exact()).ok_or_else(|| sum.error(parser::TOO_MANY_DIGITS))?;
+    Ok(Operand { quantity: Quantity { value, dimension: sum.dimension }, span: sum.span })
+}
+
+/// Evaluates `text`, which must consist of exactly one constant expression.
+pub(crate) fn evaluate(text: &str, names: &dyn NameResolver) -> Result<Quantity, ExpressionError> {
     let tokens = tokenize(text, &|name| names.is_known(name))?;
     let mut cursor = Cursor::new(&tokens);
     let result = evaluate_sum(&mut cursor, names)?;
-    let next_token = cursor.peek();
-    if let Some(error) = next_token.single_equals_error() {
-        return Err(error);
-    }
-    if next_token.kind != TokenKind::End {
-        return Err(next_token.error(format!("unexpected {}; write one of + - * / between two values", next_token.describe())));
-    }
+    cursor.expect_end()?;
     Ok(result.quantity)
 }
 
@@ -93,7 +129,7 @@ pub(crate) fn is_expression(text: &str, names: &dyn NameResolver, resembles_know
     };
     let has_operator = tokens.iter().any(|token| token.kind == TokenKind::Symbol);
     let has_name =
-        tokens.iter().any(|token| names.is_known(token.text) || expression::split_implicit_product(token.text, names).is_some());
+        tokens.iter().any(|token| names.is_known(token.text) || parser::split_implicit_product(token.text, names).is_some());
     let is_mistyped_name = match &tokens[..] {
         [only, _end] => only.kind == TokenKind::Name && resembles_known(only.text),
         _ => false,
@@ -154,6 +190,19 @@ mod tests {
             ("ceil(1KB/3)", "334B"),
             ("ceil(10/3s)", "4/s"),
             ("50% * f", "1"),
+            ("-f^2 + 2^3^f", "508"),
+            ("3 * f^-2", "0.75"),
+            ("(2/3)^3 * 27", "8"),
+            ("0.99^100", "0.366032341273"),
+            ("log2(1024) * rtt", "500ms"),
+            ("ceil(ln(125) / ln(5))", "3"),
+            ("sqrt(f)^2 + abs(1 - f)", "3"),
+            ("exp(1)", "2.71828182846"),
+            ("ln(f - 2)", r#""f - 2": ln(0) is undefined or too large"#),
+            ("(-1)^0.5", r#""(-1)^0.5": the result is undefined or too large"#),
+            ("9^9^9", r#""9^9^9": the result is undefined or too large"#),
+            ("10^50", r#""10^50": the result has more than 38 digits; write smaller numbers"#),
+            ("log2(rtt)", r#""rtt": log2 takes a plain number, not a time; divide by a unit, such as 1s or 1B"#),
             ("rtt + f", r#""rtt + f": cannot add or subtract a time and a plain number"#),
             ("f/(f-2)", r#""f/(f-2)": division by zero; the value is undefined"#),
             ("f/rtt/rtt", r#""f/rtt/rtt": cannot divide a rate by a time"#),
@@ -179,6 +228,7 @@ mod tests {
         let nested_calls = format!("{}1{}", "max(".repeat(99), ")".repeat(99));
         assert_eq!(evaluate_to_text(&nested_calls), "1");
         assert!(evaluate_to_text(&"(".repeat(100_000)).contains("the expression has 100000 characters; write at most 500"));
+        assert!(evaluate_to_text(&"(".repeat(251)).contains("more than 250 levels"));
         assert!(evaluate_to_text(&"9*".repeat(200)).contains("the result has more than 38 digits"));
         assert!(evaluate_to_text(&format!("1/{}9", "9/".repeat(200))).contains("the result has more than 38 digits"));
         assert!(evaluate_to_text(&format!("-{}*2", i128::MAX)).contains("has too many digits"));

@@ -12,6 +12,8 @@ use std::cell::Cell;
 pub struct Parameters {
     parameters: Vec<Parameter>,
     index_by_name: ChunkMap<String, usize>,
+    /// See `compat::duration`.
+    pub(crate) duration: Cell<Option<u64>>,
 }
 
 #[derive(Clone, Debug)]

@@ -1,6 +1,6 @@
 //! The tokenizer for expressions and expectations, and a cursor over its tokens.
 
-use super::ExpressionError;
+use super::{Comparator, ExpressionError, LENGTH_MAX};
 use crate::units::{self, quoted};
 use std::ops::Range;
 
@@ -32,6 +32,15 @@ impl Token<'_> {
         (self.text == "=").then(|| self.error("unexpected \"=\"; write == to compare"))
     }
 
+    /// The error if `expected` should stand in the place of this token.
+    pub(crate) fn instead_of(&self, expected: &str) -> ExpressionError {
+        self.single_equals_error().unwrap_or_else(|| self.error(format!("expected {expected}, found {}", self.describe())))
+    }
+
+    fn change_of_depth(&self) -> i32 {
+        i32::from(self.text == "(") - i32::from(self.text == ")")
+    }
+
     /// Names the token in error messages.
     pub(crate) fn describe(&self) -> String {
         if self.kind == TokenKind::End { "the end".to_string() } else { quoted(self.text) }
@@ -39,25 +48,44 @@ impl Token<'_> {
 }
 
 /// Two-character operators come first, because the tokenizer takes the first match.
-const SYMBOLS: [&str; 13] = ["<=", ">=", "==", "<", ">", "(", ")", "+", "-", "*", "/", ",", "="];
+const SYMBOLS: [&str; 14] = ["<=", ">=", "==", "<", ">", "(", ")", "+", "-", "*", "/", "^", ",", "="];
+
+/// The most levels of parentheses.
+const DEPTH_MAX: i32 = 250;
 
 /// Splits `text` into tokens and appends [`TokenKind::End`]. A hyphen belongs to a name only if the hyphenated name is known: if
 /// only `nodes` is known, `nodes-fanout` is a subtraction.
 pub(crate) fn tokenize<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Result<Vec<Token<'a>>, ExpressionError> {
+    tokenize_with(text, is_known, &|_| None)
+}
+
+/// Like [`tokenize`], but some names can contain any character. Given the position of a letter, `whole_name` returns the length of
+/// such a name, if one starts there.
+pub(crate) fn tokenize_with<'a>(
+    text: &'a str,
+    is_known: &dyn Fn(&str) -> bool,
+    whole_name: &dyn Fn(usize) -> Option<usize>,
+) -> Result<Vec<Token<'a>>, ExpressionError> {
+    if text.len() > LENGTH_MAX {
+        let message = format!("the expression has {} characters; write at most {LENGTH_MAX}", text.len());
+        return Err(ExpressionError::new(message, 0..text.len()));
+    }
     let mut tokens = Vec::new();
-    let mut position = 0;
+    let (mut position, mut depth) = (0, 0);
     while let Some(first_char) = text[position..].chars().next() {
         let rest = &text[position..];
+        // Only the arguments of a call can be ranges.
+        let before_range = if depth > 0 { rest.split_once("..").map_or(rest, |(before, _)| before) } else { rest };
         let (kind, length) = if first_char.is_whitespace() {
             position += first_char.len_utf8();
             continue;
         } else if first_char.is_ascii_alphabetic() {
-            (
-                TokenKind::Name,
-                known_call_length(rest, is_known).unwrap_or(known_prefix_length(&rest[..name_length(rest)], is_known)),
-            )
+            let length = known_prefix_length(&rest[..name_length(before_range)], is_known);
+            (TokenKind::Name, length.max(whole_name(position).unwrap_or(0)))
         } else if first_char.is_ascii_digit() {
-            (TokenKind::Number, number_length(rest))
+            (TokenKind::Number, number_length(before_range))
+        } else if before_range.is_empty() {
+            (TokenKind::Symbol, "..".len())
         } else if let Some(error) = reversed_operator_error(rest, position) {
             return Err(error);
         } else if let Some(symbol) = SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol)) {
@@ -65,7 +93,12 @@ pub(crate) fn tokenize<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Re
         } else {
             return Err(unexpected_character_error(first_char, position));
         };
-        tokens.push(Token { kind, text: &rest[..length], span: position..position + length });
+        let token = Token { kind, text: &rest[..length], span: position..position + length };
+        depth += token.change_of_depth();
+        if depth > DEPTH_MAX {
+            return Err(token.error(format!("the expression has more than {DEPTH_MAX} levels of parentheses")));
+        }
+        tokens.push(token);
         position += length;
     }
     // The end token spans the last character, so that errors have something to point at.
@@ -85,8 +118,7 @@ fn unexpected_character_error(character: char, position: usize) -> ExpressionErr
     let hint = match character {
         '≤' => "; write <=",
         '≥' => "; write >=",
-        '^' => "; write a power as a product, such as n*n",
-        '!' | '&' | '|' => "; write each comparison as its own expectation",
+        '!' | '&' | '|' => "; combine conditions with the words and, or, not",
         _ => "",
     };
     let message = format!("unexpected {}{hint}", quoted(&character.to_string()));
@@ -101,13 +133,6 @@ fn name_length(rest: &str) -> usize {
         byte => byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'.',
     };
     (0..bytes.len()).find(|&index| !continues_name(index)).unwrap_or(bytes.len())
-}
-
-/// Returns the length of `NAME(NAME)` at the start of `rest`, if that is a known name as a whole, as the metrics of a program are.
-fn known_call_length(rest: &str, is_known: &dyn Fn(&str) -> bool) -> Option<usize> {
-    let argument = rest[name_length(rest)..].strip_prefix('(').filter(|argument| argument.starts_with(char::is_alphabetic))?;
-    let length = rest.len() - argument[name_length(argument)..].strip_prefix(')')?.len();
-    is_known(&rest[..length]).then_some(length)
 }
 
 /// Drops hyphenated parts from the end of `name` until the prefix is a known name, and returns the prefix's length. Returns the
@@ -134,6 +159,7 @@ fn number_length(rest: &str) -> usize {
 }
 
 /// Iterates over tokens. The cursor never advances past the final [`TokenKind::End`].
+#[derive(Clone)]
 pub(crate) struct Cursor<'t, 'a> {
     tokens: &'t [Token<'a>],
     next_index: usize,
@@ -155,6 +181,55 @@ impl<'t, 'a> Cursor<'t, 'a> {
     /// Returns the tokens consumed since the cursor was at [`Cursor::position`] `start`.
     pub(crate) fn taken_since(&self, start: usize) -> &'t [Token<'a>] {
         &self.tokens[start..self.next_index]
+    }
+
+    /// The source of [`Cursor::taken_since`], with single spaces.
+    pub(super) fn text_since(&self, start: usize) -> String {
+        let (mut text, mut end) = (String::new(), usize::MAX);
+        for token in self.taken_since(start) {
+            if token.span.start > end {
+                text.push(' ');
+            }
+            text += token.text;
+            end = token.span.end;
+        }
+        text
+    }
+
+    pub(crate) fn span_since(&self, start: usize) -> Range<usize> {
+        let first = &self.tokens[start];
+        first.span.start..self.taken_since(start).last().unwrap_or(first).span.end
+    }
+
+    /// Whether the cursor is on the right side of a comparison.
+    pub(crate) fn is_in_bound(&self) -> bool {
+        let mut condition = self.taken_since(0).iter().rev().take_while(|token| !["and", "or"].contains(&token.text));
+        condition.any(|token| Comparator::from_symbol(token.text).is_some())
+    }
+
+    /// With the cursor on the name of a call, returns the tokens from the end of its first argument on.
+    pub(crate) fn after_first_argument(&self) -> &'t [Token<'a>] {
+        let (rest, mut depth) = (&self.tokens[self.next_index + 1..], 0);
+        let end = rest.iter().position(|token| {
+            depth += token.change_of_depth();
+            depth == 0 || depth == 1 && token.text == ","
+        });
+        &rest[end.unwrap_or(rest.len())..]
+    }
+
+    /// Consumes a word that the tokenizer may have split at its hyphens.
+    pub(crate) fn take_word(&mut self) -> (String, Range<usize>) {
+        let (start, mut word) = (self.position(), self.take().text.to_string());
+        while self.take_if("-").is_some() {
+            word = format!("{word}-{}", self.take().text);
+        }
+        (word, self.span_since(start))
+    }
+
+    pub(crate) fn expect_end(&self) -> Result<(), ExpressionError> {
+        let next = self.peek();
+        let unexpected = || next.error(format!("unexpected {}; write one of + - * / between two values", next.describe()));
+        if next.kind == TokenKind::End { Ok(()) } else { Err(next.single_equals_error().unwrap_or_else(unexpected)) }
     }
 
     /// Returns the token after the next one without consuming either.

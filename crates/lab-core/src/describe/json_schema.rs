@@ -240,7 +240,7 @@ fn user_defined_keys_schema(key: &Key) -> Value {
     let value = match key.name {
         "regions" | "roles" => type_schema(ValueType::Set),
         "service-by-kind" | "delay-by-kind" => latency_schema(),
-        "expect" | "metrics" | "where" => type_schema(ValueType::Text),
+        "expect" | "measures" | "metrics" | "where" => type_schema(ValueType::Text),
         _ => json!({}),
     };
     let table = json!({ "type": "object", "additionalProperties": value });

@@ -101,7 +101,7 @@ impl Base {
         let options =
             scenario.shift_remove("protocol")?.get(protocol.name).and_then(Value::as_object).cloned().unwrap_or_default();
         let summary = scenario.shift_remove("summary").and_then(|summary| summary.as_str().map(str::to_string));
-        scenario.retain(|key, _| !["schema", "name", "teaches", "expect", "explore", "ci"].contains(&key.as_str()));
+        scenario.retain(|key, _| !["schema", "name", "teaches", "measures", "expect", "explore", "ci"].contains(&key.as_str()));
         let has_places = scenario.contains_key("regions") || scenario.contains_key("roles");
         let is_section = |value: &Value| value.is_object() || value.get(0).is_some_and(Value::is_object);
         let (world, keys): (Map<_, _>, Map<_, _>) = scenario.into_iter().partition(|(_, value)| is_section(value));

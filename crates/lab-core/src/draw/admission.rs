@@ -30,7 +30,10 @@ impl<'p> Admission<'p> {
     /// Returns the scenario with its setup, whose faults take long to draw, or `None` if it is refused.
     pub(super) fn admit(&self, drawn: Plan) -> Option<(Plan, Setup)> {
         // All seeds are judged by the same bounds, so a key that a bound uses must keep its value.
-        let setup = (drawn.expectations == self.written.expectations).then(|| drawn.setup(self.seed))?;
+        // So must a key in the filter of a named measure, because all seeds have the same metrics.
+        let has_same_metrics =
+            drawn.additions().derived_metrics.iter().all(|derived| self.written.slices.contains(&derived.metric));
+        let setup = (drawn.expectations == self.written.expectations && has_same_metrics).then(|| drawn.setup(self.seed))?;
         self.trial(&drawn, &setup).admits(&drawn.options).then_some((drawn, setup))
     }
 
@@ -103,7 +106,7 @@ fn concerns(promise: &Promise, plan: &Plan) -> bool {
         let mut claims = plan.expectations.iter().map(|expectation| &expectation.claim);
         plan.protocol.checks.iter().any(|check| check.name == *subject)
             || claims
-                .any(|claim| claim.check() == Some(*subject) || claim.metric().is_some_and(|metric| *metric.name == **subject))
+                .any(|claim| claim.check() == Some(*subject) || claim.inputs().iter().any(|metric| *metric.name == **subject))
     };
     promise.subjects.is_empty() || promise.subjects.iter().any(is_judged)
 }

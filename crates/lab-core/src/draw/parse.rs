@@ -18,7 +18,8 @@ use serde_json::Value;
 const DURATIONS: &str = "durations";
 
 /// The top-level keys that say what is run and how it is judged, which must be the same for all seeds.
-const FIXED_KEYS: &[&str] = &["schema", "name", "seed", "branches", "variant", "draw", "expect", "alerts", "monitoring", "ci"];
+const FIXED_KEYS: &[&str] =
+    &["schema", "name", "seed", "branches", "variant", "draw", "measures", "expect", "alerts", "monitoring", "ci"];
 
 pub(crate) fn add_draws(root: &SpannedValue<'_>, mut plan: Plan) -> ParseResult<Plan> {
     plan.set_draws(parse_draws(root, &plan)?);

@@ -1,36 +1,11 @@
-//! Parses the bound of an expectation such as `messages.total <= 2*nodes`: an expression over `nodes`, parameters and options.
+//! The constants of a scenario's expressions, such as `nodes`, and the conversion between dimensions and the units of metrics.
 
 use super::{ExpressionError, Scope};
-use crate::arithmetic::{self, Cursor, Dimension, NameResolver, Quantity, Rational, Token};
+use crate::arithmetic::{Dimension, NameResolver, Quantity, Rational, Token};
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::{OptionValue, Value};
-
-/// Evaluates a bound and converts it to `unit`, the unit of `metric`.
-pub(super) fn parse_bound(
-    cursor: &mut Cursor<'_, '_>,
-    metric: &str,
-    unit: Unit,
-    scope: &Scope<'_>,
-) -> Result<f64, ExpressionError> {
-    let bound = arithmetic::evaluate_sum(cursor, scope)?;
-    let (expected, found) = (dimension_of(unit), bound.quantity.dimension);
-    if found != expected {
-        let example = match unit {
-            Unit::Seconds => "2s\" or \"150ms",
-            Unit::Bytes => "200B\" or \"10KB",
-            Unit::Ratio => "0.99\" or \"99%",
-            Unit::Count => "400",
-        };
-        let is_event_rate = found == Dimension::Rate && unit == Unit::Count;
-        let (expected, found) = (expected.describe(), found.describe());
-        let message = format!("{metric} is {expected}, but the bound is {found}; write a value such as \"{example}\"");
-        let help = is_event_rate.then(|| format!("for events in simulated time, write rate({metric}) < 1/h"));
-        return Err(ExpressionError { help, ..ExpressionError::new(message, bound.span) });
-    }
-    in_unit(bound.quantity, unit).ok_or_else(|| ExpressionError::new("this duration is too large to represent", bound.span))
-}
 
 pub(crate) fn dimension_of(unit: Unit) -> Dimension {
     match unit {
@@ -40,18 +15,54 @@ pub(crate) fn dimension_of(unit: Unit) -> Dimension {
     }
 }
 
+pub(crate) fn dimension_per_second(unit: Unit) -> Dimension {
+    match unit {
+        Unit::Count => Dimension::Rate,
+        Unit::Bytes => Dimension::Bandwidth,
+        Unit::Seconds | Unit::Ratio => dimension_of(unit),
+    }
+}
+
+/// The unit in which reports show values of this dimension. Rates and bandwidths are per second.
+pub(crate) fn unit_of(dimension: Dimension) -> Unit {
+    match dimension {
+        Dimension::Plain | Dimension::Rate => Unit::Count,
+        Dimension::Time => Unit::Seconds,
+        Dimension::Data | Dimension::Bandwidth => Unit::Bytes,
+    }
+}
+
 /// Converts an exact quantity to the unit of a metric. Quantities hold times in nanoseconds, whereas metrics use seconds.
 pub(crate) fn in_unit(quantity: Quantity, unit: Unit) -> Option<f64> {
+    let second = Rational::from_integer(i128::from(SECOND))?;
     let value = match unit {
-        Unit::Seconds => quantity.value.checked_div(Rational::from_integer(i128::from(SECOND))?)?,
+        Unit::Seconds => quantity.value.checked_div(second)?,
+        _ if quantity.dimension.is_per_second() => quantity.value.checked_mul(second)?,
         Unit::Bytes | Unit::Ratio | Unit::Count => quantity.value,
     };
     Some(value.to_f64())
 }
 
-/// Built-in variables for the size of a majority and the round-trip time. A parameter or option with the same name shadows them.
+/// Built-in variables. A parameter or option with the same name shadows them.
 const QUORUM: &str = "quorum";
 const RTT: &str = "rtt";
+pub(crate) const DURATION: &str = "duration";
+
+impl Scope<'_> {
+    pub(super) fn numeric_names(&self) -> Vec<&str> {
+        let is_numeric = |value: &OptionValue| {
+            matches!(value, OptionValue::Basic(Value::Integer(_) | Value::Duration(_)) | OptionValue::Float(_))
+        };
+        let options = self.options.iter_all().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
+        // Do not list built-in names that a parameter shadows.
+        let built_in = ["nodes", QUORUM]
+            .into_iter()
+            .chain(self.rtt.map(|_| RTT))
+            .chain(self.duration().map(|_| DURATION))
+            .filter(|name| !self.parameters.has(name));
+        built_in.chain(options).chain(self.parameters.names()).collect()
+    }
+}
 
 impl NameResolver for Scope<'_> {
     fn value(&self, name: &str) -> Option<Quantity> {
@@ -68,13 +79,14 @@ impl NameResolver for Scope<'_> {
             (Some(_), _) => return None,
             (None, QUORUM) => (i128::from(self.nodes / 2 + 1), Dimension::Plain),
             (None, RTT) => (i128::from(self.rtt?), Dimension::Time),
+            (None, DURATION) => (i128::from(self.duration()?), Dimension::Time),
             (None, _) => return None,
         };
         Some(Quantity { value: Rational::from_integer(number)?, dimension })
     }
 
     fn is_known(&self, name: &str) -> bool {
-        ["nodes", QUORUM, RTT].contains(&name) || self.parameters.has(name) || self.options.get(name).is_some()
+        ["nodes", QUORUM, RTT, DURATION].contains(&name) || self.parameters.has(name) || self.options.get(name).is_some()
     }
 
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {
@@ -82,13 +94,7 @@ impl NameResolver for Scope<'_> {
             let error = token.error("rtt is undefined, because the latencies between replicas vary");
             return error.with_help("define it: [parameters] rtt = …");
         }
-        let is_numeric = |value: &OptionValue| {
-            matches!(value, OptionValue::Basic(Value::Integer(_) | Value::Duration(_)) | OptionValue::Float(_))
-        };
-        let options = self.options.iter_all().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
-        // Do not list built-in names that a parameter shadows.
-        let built_in = ["nodes", QUORUM].into_iter().chain(self.rtt.map(|_| RTT)).filter(|name| !self.parameters.has(name));
-        let names: Vec<&str> = built_in.chain(options).chain(self.parameters.names()).collect();
+        let names = self.numeric_names();
         let suggestion = did_you_mean(token.text, names.iter().copied());
         let error = token.error(format!("{} is not a numeric value{suggestion}", token.describe()));
         error.with_help(format!("a bound can use: {}", names.join(", ")))

@@ -1,15 +1,12 @@
 //! Judges an expectation over several runs: estimates its statistic, rate or pooled quantile, and compares that with the bound.
 
-use super::format::{describe_interval, format_number, format_value};
+use super::format::{describe_interval, format_metric, format_number, format_value};
 use super::judge::NO_ANSWERED_OPERATION;
 use super::verdict::{ExpectationVerdict, StoppingRule, VerdictStatus};
-use super::{Comparator, Comparison, MetricRef, Statistic};
-use crate::metrics::{self, Unit};
+use super::{Comparator, Comparison, Estimator, MetricRef, Rigour, Statistic};
+use crate::metrics::Unit;
 use crate::numbers::count_with_noun;
-use crate::statistics::{
-    ConfidenceSequence, Interval, Latencies, MeanMethod, MergedLatencies, Moments, OrderStatistics, Quantile, interval_between,
-    quantile_ranks, sequential_quantile_ranks, share_interval,
-};
+use crate::statistics::{ConfidenceSequence, Interval, Latencies, MeanMethod, MergedLatencies, Quantile, share_interval};
 use std::borrow::Cow;
 
 impl Comparison {
@@ -23,28 +20,12 @@ impl Comparison {
     ) -> ExpectationVerdict {
         let missing_count = measured.clone().filter(Option::is_none).count() as u64;
         let values = measured.map(|value| value.unwrap_or(self.worst_value()));
-        let (mean, moments) = Moments::in_passes(values.clone());
-        let (runs, level, support) = (moments.count, self.level(), metrics::support(&metric.name, metric.unit));
-        let value_at = |rank: u64| OrderStatistics::of(values.clone(), runs, [rank]).at(rank);
-        let (value, interval) = match statistic {
-            Statistic::Mean if self.confidence.is_some() => (mean, Some(moments.conservative_interval(support, level))),
-            Statistic::Mean => (mean, Some(moments.interval(support, level))),
-            Statistic::Min => (value_at(1), None),
-            Statistic::Max => (value_at(runs), None),
-            Statistic::StandardDeviation => {
-                (moments.standard_deviation().filter(|value| !value.is_nan()).unwrap_or(f64::INFINITY), None)
-            }
-            Statistic::Quantile(quantile) => {
-                let (lower, upper) = match rule {
-                    StoppingRule::FixedSample => quantile_ranks(runs, quantile, level),
-                    StoppingRule::Sequential { .. } => sequential_quantile_ranks(runs, quantile, level),
-                };
-                let rank = quantile.rank(runs);
-                let found = OrderStatistics::of(values.clone(), runs, [lower, Some(rank), upper].into_iter().flatten());
-                (found.at(rank), Some(interval_between((lower, upper), |rank| found.at(rank))))
-            }
-        };
-        let observed = format!("{statistic} is {} over {runs} runs", format_value(value, metric.unit));
+        let support = metric.support();
+        let estimator = Estimator::new(values, support);
+        let is_sequential = rule != StoppingRule::FixedSample;
+        let rigour = Rigour { level: self.level(), is_decisive: self.confidence.is_some(), is_sequential };
+        let ((value, interval), moments) = (estimator.estimate(statistic, rigour), estimator.moments);
+        let observed = format!("{statistic} is {} over {} runs", format_metric(value, metric), moments.count);
         let mut verdict = self.compare_with_bound(value, interval, observed, metric.unit);
         if statistic == Statistic::Mean && self.confidence.is_none() {
             verdict.observed += match moments.method(support) {

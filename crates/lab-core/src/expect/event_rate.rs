@@ -5,15 +5,12 @@
 
 use super::MetricSource;
 use super::format::{format_number, format_value, percent};
-use super::parse::{parse_comparator, parse_confidence, parse_metric};
 use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
-use super::{Claim, Comparison, ExpressionError, MetricRef, Scope, Statistic, Subject, range};
-use crate::arithmetic::{self, Cursor, Dimension, Rational, Token, TokenKind};
+use super::{Claim, Comparison, MetricRef};
 use crate::metrics::{Unit, nature_of};
 use crate::numbers::{count_with_noun, format_count};
 use crate::statistics::{Interval, poisson_interval};
-use quorate_engine::time::SECOND;
-use quorate_harness::registry::Nature;
+use quorate_harness::registry::{Nature, Protocol};
 
 /// The name of the length of a run, in seconds.
 pub(crate) const SIMULATED_TIME: &str = "time.simulated";
@@ -21,6 +18,16 @@ const PER_HOUR: &str = "/h";
 const SECONDS_PER_HOUR: f64 = 3_600.0;
 
 impl MetricRef {
+    /// This count divided by the hours of the run. `None` unless it counts events.
+    pub(super) fn per_hour(&self, protocol: Option<&Protocol>) -> Option<MetricRef> {
+        let is_mean = match &self.of {
+            MetricSource::Metric(name) => protocol.and_then(|protocol| nature_of(protocol, name)) == Some(Nature::Number),
+            MetricSource::Messages(filter) => filter.per_op,
+        };
+        (self.unit == Unit::Count && !is_mean)
+            .then(|| MetricRef { name: format!("{}{PER_HOUR}", self.name).into(), ..self.clone() })
+    }
+
     /// Whether this is a count divided by the hours of the run.
     pub(crate) fn is_event_rate(&self) -> bool {
         self.name.ends_with(PER_HOUR)
@@ -28,7 +35,9 @@ impl MetricRef {
 
     /// Whether judging this metric needs the value of that name.
     pub(crate) fn needs(&self, name: &str) -> bool {
-        *self.name == *name || self.is_event_rate() && name == SIMULATED_TIME
+        *self.name == *name
+            || self.is_event_rate() && name == SIMULATED_TIME
+            || self.inputs().iter().any(|input| *input.name == *name)
     }
 
     /// The value in a run of this length. `count` returns the value of the metric's source.
@@ -51,37 +60,6 @@ impl Claim {
     }
 }
 
-/// Parses `rate(METRIC) < 1/h`. Returns `None` for any other form, such as a bound that is not a rate.
-pub(super) fn parse(tokens: &[Token<'_>], scope: &Scope<'_>) -> Result<Option<Comparison>, ExpressionError> {
-    let mut cursor = Cursor::new(tokens);
-    let Some(_) = cursor.take_if("rate").and_then(|_| cursor.take_if("(")) else { return Ok(None) };
-    let metric_token = cursor.take();
-    let Ok(metric) = parse_metric(metric_token, &mut cursor, scope) else { return Ok(None) };
-    let Some(Ok(comparator)) = cursor.take_if(")").map(|_| parse_comparator(cursor.take())) else { return Ok(None) };
-    let start = cursor.position();
-    let bound = arithmetic::evaluate_sum(&mut cursor, scope)?;
-    if bound.quantity.dimension != Dimension::Rate {
-        return Ok(None);
-    }
-    let is_mean = match &metric.of {
-        MetricSource::Metric(name) => nature_of(scope.protocol, name) == Some(Nature::Number),
-        MetricSource::Messages(filter) => filter.per_op,
-    };
-    if metric.unit != Unit::Count || is_mean {
-        return Err(metric_token.error(format!("{} does not count events, so it has no rate in time", metric.name)));
-    }
-    let per_hour = Rational::from_integer(3_600 * i128::from(SECOND)).and_then(|hour| bound.quantity.value.checked_mul(hour));
-    let per_hour =
-        per_hour.ok_or_else(|| ExpressionError::new("this rate is too large to represent", bound.span.clone()))?.to_f64();
-    let subject = Subject::Statistic(Statistic::Mean, MetricRef { name: format!("{}{PER_HOUR}", metric.name).into(), ..metric });
-    range::check_bound(&subject, comparator, per_hour, cursor.taken_since(start), bound.span)?;
-    let confidence = parse_confidence(&mut cursor, &subject)?;
-    match cursor.peek() {
-        next if next.kind == TokenKind::End => Ok(Some(Comparison { subject, comparator, bound: per_hour, confidence })),
-        next => Err(next.error(format!("unexpected {}; an expectation is a single comparison", next.describe()))),
-    }
-}
-
 /// The events of several runs.
 #[derive(Default)]
 pub(crate) struct EventCounts {
@@ -94,8 +72,8 @@ pub(crate) struct EventCounts {
 }
 
 impl EventCounts {
-    pub(crate) fn add_run(&mut self, comparison: &Comparison, run: &impl RunResults) {
-        let (Some(rate), Some(length_s)) = (run.metric(comparison.subject.name()), run.metric(SIMULATED_TIME)) else {
+    pub(crate) fn add_run(&mut self, per_hour: &str, run: &impl RunResults) {
+        let (Some(rate), Some(length_s)) = (run.metric(per_hour), run.metric(SIMULATED_TIME)) else {
             self.runs_without_value += 1;
             return;
         };
@@ -115,10 +93,22 @@ impl EventCounts {
         ((self.squares * self.hours / self.events - self.events) / (self.runs - 1) as f64).max(1.0)
     }
 
+    /// The events per hour, with their interval.
+    pub(crate) fn estimate(&self, level: f64) -> (f64, Interval) {
+        let (events, hours) = self.as_independent_events();
+        let Interval { low, high } = poisson_interval(round(events), level);
+        (round(self.events / self.hours), Interval { low: low / hours, high: high / hours })
+    }
+
     /// The events and the hours, both divided by the dispersion, so that a burst weighs about as much as one event.
     pub(crate) fn as_independent_events(&self) -> (f64, f64) {
         (self.events / self.dispersion(), self.hours / self.dispersion())
     }
+}
+
+/// Keeps a rate that is exactly the bound from falling on either side by chance.
+fn round(value: f64) -> f64 {
+    format!("{value:.9e}").parse().unwrap_or(value)
 }
 
 pub(super) fn format_rate(per_hour: f64) -> String {
@@ -133,12 +123,8 @@ impl Comparison {
             let value = Some(self.worst_value());
             return ExpectationVerdict { standing: VerdictStatus::Failed, observed, value, ..ExpectationVerdict::default() };
         }
-        // Rounding keeps a rate that is exactly the bound from falling on either side by chance.
-        let round = |value: f64| format!("{value:.9e}").parse().unwrap_or(value);
-        let (rate, level) = (round(counts.events / counts.hours), self.level());
-        let (events, hours) = counts.as_independent_events();
-        let Interval { low, high } = poisson_interval(round(events), level);
-        let interval = Interval { low: low / hours, high: high / hours };
+        let level = self.level();
+        let (rate, interval) = counts.estimate(level);
         let standing = match self.confidence {
             Some(_) => self.judge_interval(interval),
             None => VerdictStatus::from_bool(self.accepts(rate)),

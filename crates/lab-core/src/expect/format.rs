@@ -1,5 +1,6 @@
 //! Formats the values and intervals in verdicts.
 
+use super::MetricRef;
 use crate::metrics::Unit;
 use crate::statistics::Interval;
 use quorate_engine::time::format_duration;
@@ -32,4 +33,8 @@ pub(super) fn format_value(value: f64, unit: Unit) -> String {
 pub(super) fn format_number(value: f64) -> String {
     let text = format!("{value:.6}");
     text.trim_end_matches('0').trim_end_matches('.').to_string()
+}
+
+pub(super) fn format_metric(value: f64, metric: &MetricRef) -> String {
+    format_value(value, metric.unit) + metric.period_suffix()
 }

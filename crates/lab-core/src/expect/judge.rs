@@ -8,7 +8,7 @@
 //! Likewise, a run in which the condition of a rate is undecided counts against the rate. The exception is a run whose
 //! replicas were still converging because clients sent until its end: it leaves a bound on convergence undecided.
 
-use super::format::format_value;
+use super::format::{format_metric, format_value};
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
 use crate::metrics::Unit;
@@ -19,7 +19,7 @@ impl Expectation {
     pub fn judge_one(&self, run: &impl RunResults) -> ExpectationVerdict {
         if let Some(comparison) = self.claim.event_rate() {
             let mut counts = EventCounts::default();
-            counts.add_run(comparison, run);
+            counts.add_run(comparison.subject.name(), run);
             return comparison.judge_events(&counts).with_counts_of_one_run();
         }
         let value = match &self.claim {
@@ -64,7 +64,9 @@ impl Claim {
     fn judge_as_harm(&self, run: &impl RunResults) -> VerdictStatus {
         let status = self.judge_run(run);
         let Claim::Compare(comparison) = self else { return status };
-        let asks_for_short_time = comparison.subject.unit() == Unit::Seconds && comparison.worst_value() == f64::INFINITY;
+        let is_measured_time =
+            comparison.subject.unit() == Unit::Seconds && !self.metric().is_some_and(super::MetricRef::is_derived);
+        let asks_for_short_time = is_measured_time && comparison.worst_value() == f64::INFINITY;
         let lacks_value = comparison.measured(run).is_none() && !asks_for_short_time;
         if status == VerdictStatus::Failed && lacks_value { VerdictStatus::Held } else { status }
     }
@@ -76,8 +78,15 @@ impl Claim {
         else {
             return None;
         };
-        crate::expect::checks::premature_metric_reason(&metric.name, run)
-            .filter(|_| !comparison.accepts(comparison.value_of(run)))
+        if comparison.accepts(comparison.value_of(run)) {
+            return None;
+        }
+        metric.inputs().iter().find_map(|input| match input.check() {
+            Some(_) => {
+                run.metric(&input.name).or(run.metric(&metric.name)).is_none().then_some("a check in the condition is undecided")
+            }
+            None => crate::expect::checks::premature_metric_reason(&input.name, run),
+        })
     }
 
     /// If a single run cannot decide the claim, returns a noun phrase for the error message, such as "a rate".
@@ -103,7 +112,11 @@ impl Claim {
                 Subject::EachRun(metric) | Subject::Statistic(_, metric) if !self.pools_latencies() => {
                     match run.metric(&metric.name) {
                         Some(value) if metric.is_event_rate() => super::format_rate(value),
-                        Some(value) => format_value(value, metric.unit),
+                        _ if metric.is_condition() => metric.describe_inputs(run),
+                        Some(value) => format_metric(value, metric),
+                        None if metric.is_derived() => {
+                            format!("this run has no {}, which counts as a failure: {}", metric.name, metric.describe_inputs(run))
+                        }
                         None => format!("this run has no {}, which counts as a failure", metric.name),
                     }
                 }

@@ -1,15 +1,21 @@
 //! Parses and judges expectations, such as `p99(convergence.time) <= 30s`, `messages.total <= nodes * 400`, or the name of a
-//! check. `parse` resolves names against the protocol's metrics, checks and options, so an expectation that could never be judged
+//! check. `names` resolves names against the protocol's metrics, checks and options, so an expectation that could never be judged
 //! is reported as a scenario error. `judge` evaluates expectations on measured runs, and `sequential_test` decides when more runs
 //! are unnecessary.
 
+mod aggregate;
 mod bound;
 pub(crate) mod checks;
+mod derived;
 mod estimate;
+mod estimator;
 mod event_rate;
 mod format;
+mod formula;
 mod judge;
+mod leaf;
 mod metric_ref;
+mod names;
 mod parse;
 mod program;
 mod range;
@@ -22,14 +28,18 @@ mod tests;
 mod verdict;
 
 pub use crate::arithmetic::ExpressionError;
-pub(crate) use bound::{dimension_of, in_unit};
+pub use crate::arithmetic::comparator::Comparator;
+pub(crate) use bound::{DURATION, dimension_of, dimension_per_second, in_unit, unit_of};
+pub(crate) use derived::{Derivation, DerivedMetric, NamedMeasure};
+pub(crate) use estimator::{Estimator, Rigour};
 use event_rate::format_rate;
 pub(crate) use event_rate::{EventCounts, SIMULATED_TIME};
+pub(crate) use formula::{Aggregate, Formula, Infinite, Term};
 pub(crate) use judge::describe_unjudged;
+pub(crate) use leaf::parse_message_filter;
 pub use metric_ref::{MessageFilter, MetricRef, MetricSource};
-pub(crate) use parse::{
-    parse_comparator, parse_message_filter, parse_metric, parse_over_operations, parse_statistic, takes_filter,
-};
+pub(crate) use names::{Names, Place};
+pub(crate) use parse::ClaimBuilder;
 pub use sequential_test::SequentialTest;
 pub use stored::Intern;
 pub(crate) use tally::ExpectationTally;
@@ -99,15 +109,6 @@ pub enum Statistic {
     Quantile(Quantile),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Comparator {
-    Less,
-    AtMost,
-    Greater,
-    AtLeast,
-    Equal,
-}
-
 /// The names that an expectation may use.
 #[derive(Clone, Copy)]
 pub struct Scope<'a> {
@@ -125,9 +126,14 @@ impl Expectation {
     /// Parses the text of an expectation.
     ///
     /// # Errors
-    /// Returns the first error, with its position in the text.
+    /// Returns the first error, with its position in the text. An expression over metrics is an error here, because only the
+    /// parser of scenarios can make runs compute it.
     pub fn parse(name: &str, text: &str, scope: &Scope<'_>) -> Result<Expectation, ExpressionError> {
-        let claim = parse::parse_claim(text, scope)?;
+        let mut builder = ClaimBuilder::new(Names::new(Place::Scenario, Some(*scope), &[]));
+        let claim = builder.parse(text)?;
+        if let Some(derived) = builder.derived {
+            return Err(derived.formula.error("runs compute this expression only if it is in the scenario; add it to [expect]"));
+        }
         Ok(Expectation { name: name.to_string(), text: text.to_string(), claim })
     }
 
@@ -223,41 +229,6 @@ impl Subject {
 pub(crate) const LATENCY: &str = "op.latency";
 const WINDOW_LATENCY: &str = "window.latency";
 const POOLED_WINDOW_LATENCY: &str = "window.latency, over = operations";
-
-impl Comparator {
-    const ALL: [Comparator; 5] =
-        [Comparator::Less, Comparator::AtMost, Comparator::Greater, Comparator::AtLeast, Comparator::Equal];
-
-    pub(crate) fn symbol(self) -> &'static str {
-        match self {
-            Comparator::Less => "<",
-            Comparator::AtMost => "<=",
-            Comparator::Greater => ">",
-            Comparator::AtLeast => ">=",
-            Comparator::Equal => "==",
-        }
-    }
-
-    pub(crate) fn is_upper_bound(self) -> bool {
-        matches!(self, Comparator::Less | Comparator::AtMost)
-    }
-
-    pub fn holds(self, value: f64, bound: f64) -> bool {
-        match self {
-            Comparator::Less => value < bound,
-            Comparator::AtMost => value <= bound,
-            Comparator::Greater => value > bound,
-            Comparator::AtLeast => value >= bound,
-            Comparator::Equal => value == bound,
-        }
-    }
-}
-
-impl fmt::Display for Comparator {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.symbol())
-    }
-}
 
 impl Statistic {
     /// Parses a name such as `mean`, `median` or `p99`.

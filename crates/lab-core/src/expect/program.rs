@@ -1,24 +1,20 @@
 //! What expectations can say about a real program's own records: `assertion(MESSAGE)`, and metrics such as `program.max(NAME)`.
 
 use super::{ExpressionError, MetricRef};
-use crate::arithmetic::{self, Cursor, Token, TokenKind};
-use crate::expect::checks::is_assertion;
+use crate::arithmetic::{Cursor, Token};
 use crate::metrics::{self, PROGRAM, Unit};
 use quorate_harness::hosted::intern;
 use quorate_harness::options::metric_of_table;
 
 const PREFIX: &str = "program.";
 
-/// Like [`arithmetic::tokenize`], but an assertion in a rate is one name, whatever its message. A metric of the program without a
-/// statistic, `program.NAME`, gets the one that its context implies.
-pub(super) fn tokenize<'t>(text: &'t str, is_known: &dyn Fn(&str) -> bool) -> Result<Vec<Token<'t>>, ExpressionError> {
-    let assertion = assertion_in_rate(text).unwrap_or(0..0);
-    let masked = [&text[..assertion.start], &"x".repeat(assertion.len()), &text[assertion.end..]].concat();
-    let unmask =
-        |Token { kind, span, .. }| Token { kind, text: if kind == TokenKind::End { "" } else { &text[span.clone()] }, span };
-    let mut tokens: Vec<Token<'t>> = arithmetic::tokenize(&masked, is_known)?.into_iter().map(unmask).collect();
+/// Gives each metric of the program without a statistic, `program.NAME`, the one that its context implies.
+pub(super) fn imply_statistics(tokens: &mut [Token<'_>]) {
     for index in 0..tokens.len() - 1 {
         let Some(name) = tokens[index].text.strip_prefix(PREFIX).filter(|_| tokens[index + 1].text != "(") else { continue };
+        if index > 0 && !["(", "and", "or"].contains(&tokens[index - 1].text) {
+            continue;
+        }
         let function = index.checked_sub(2).filter(|start| tokens[start + 1].text == "(").map(|start| tokens[start].text);
         let statistic = match (function, tokens[index + 1].text) {
             (Some(statistic @ ("max" | "min" | "mean")), ")") => statistic,
@@ -28,36 +24,43 @@ pub(super) fn tokenize<'t>(text: &'t str, is_known: &dyn Fn(&str) -> bool) -> Re
         };
         tokens[index].text = intern(&format!("{PREFIX}{statistic}({name})"));
     }
-    Ok(tokens)
 }
 
-/// The place of `assertion(…)` in `rate(assertion(…)) >= 10%`.
-fn assertion_in_rate(text: &str) -> Option<std::ops::Range<usize>> {
-    let subject = text[..text.rfind(['<', '>', '='])?].trim_end_matches(['<', '>', '=']).trim_end();
-    let inside = subject.trim_start().strip_prefix("rate")?.trim_start().strip_prefix('(')?.trim_start();
-    let (start, assertion) = (subject.len() - inside.len(), inside.strip_suffix(')')?.trim_end());
-    is_assertion(assertion).then_some(start..start + assertion.len())
+/// The length of `assertion(MESSAGE)`, if that starts at `start`. The parentheses of a message must match only if the assertion is
+/// one of several conditions.
+pub(super) fn assertion_length(text: &str, start: usize) -> Option<usize> {
+    let (before, rest) = text.split_at(start);
+    rest.strip_prefix("assertion(")?;
+    let ends = || rest.match_indices(')').map(|(index, _)| index + 1);
+    let matching = ends().find(|end| rest[..*end].matches('(').count() == rest[..*end].matches(')').count());
+    let closes_rate = |end: &usize| {
+        let after = rest[*end..].trim_start().strip_prefix(')').map(str::trim_start);
+        after.is_some_and(|after| after.is_empty() || after.starts_with(['<', '>', '=']))
+    };
+    match before.split_whitespace().collect::<String>().as_str() {
+        _ if matching.is_some_and(|end| matches!(rest[end..].split_whitespace().next(), Some("and" | "or"))) => matching,
+        "" => ends().next_back(),
+        "rate(" => ends().rfind(closes_rate),
+        _ => matching,
+    }
 }
 
 /// Parses a metric of the program that begins with `token`. Returns `None` for any other metric.
 pub(super) fn parse_metric(token: &Token<'_>, cursor: &mut Cursor<'_, '_>) -> Option<Result<MetricRef, ExpressionError>> {
     let rest = token.text.strip_prefix(PREFIX)?;
-    // `tokenize` has completed this name.
+    // `imply_statistics` has completed this name.
     if metrics::program_part(token.text).is_some() {
         return Some(Ok(MetricRef::metric(intern(token.text), Unit::Count)));
     }
     let has_name = cursor.take_if("(").is_some();
-    let name = if has_name { cursor.take().text } else { rest };
+    let word = has_name.then(|| cursor.take_word().0);
+    let name = word.as_deref().unwrap_or(rest);
     if !has_name || PROGRAM.iter().all(|metric| metric.name != token.text) || !name.starts_with(char::is_alphabetic) {
         let name = if name.starts_with(char::is_alphabetic) { name } else { "NAME" };
         let forms = PROGRAM.map(|metric| format!("{}({name})", metric.name)).join(", ");
         return Some(Err(token.error(format!("a program reports several values in a run; write one of {forms}"))));
     }
-    let mut name = name.to_string();
-    while cursor.take_if("-").is_some() {
-        name += &format!("-{}", cursor.take().text);
-    }
-    Some(cursor.expect(")").map(|_| MetricRef::metric(metric_of_table(token.text, &name), Unit::Count)))
+    Some(cursor.expect(")").map(|_| MetricRef::metric(metric_of_table(token.text, name), Unit::Count)))
 }
 
 impl MetricRef {

@@ -3,18 +3,17 @@
 //! A bound outside the metric's range, such as 80 for a ratio between 0 and 1, probably uses the wrong unit and is an error. A
 //! bound at the edge of the range that every run satisfies, such as `messages.total >= 0`, only causes a warning.
 
-use super::{Comparator, Comparison, ExpressionError, Statistic, Subject};
-use crate::arithmetic::{FUNCTIONS, Token, TokenKind};
+use super::{Comparator, Comparison, ExpressionError, Formula, Statistic, Subject};
+use crate::arithmetic::{Node, Origin};
 use crate::metrics::{self, Unit};
 use crate::statistics::Support;
-use std::ops::Range;
 
 fn value_range(subject: &Subject) -> (f64, f64) {
     let support = match subject {
         Subject::Rate(_) => Support::Share,
         Subject::Operations(_) => Support::NonNegative,
         Subject::Statistic(Statistic::StandardDeviation, metric) if metric.unit != Unit::Ratio => Support::NonNegative,
-        Subject::EachRun(metric) | Subject::Statistic(_, metric) => metrics::support(&metric.name, metric.unit),
+        Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.support(),
     };
     match support {
         Support::Share => (0.0, 1.0),
@@ -29,24 +28,26 @@ pub(super) fn check_bound(
     subject: &Subject,
     comparator: Comparator,
     bound: f64,
-    bound_tokens: &[Token<'_>],
-    span: Range<usize>,
+    written: &Formula,
 ) -> Result<(), ExpressionError> {
+    if matches!(subject, Subject::Rate(_)) && !(0.0..=1.0).contains(&bound) {
+        return Err(written.error("a rate lies between 0 and 1; write a value such as \"99%\""));
+    }
     let (low, high) = value_range(subject);
     let is_out_of_range = bound < low || bound > high;
     // `< low` and `> high` can never hold, even though their bounds lie within the range.
     let never_holds = is_out_of_range && !always_holds(comparator, bound, low, high)
         || comparator == Comparator::Less && bound == low
         || comparator == Comparator::Greater && bound == high;
-    let is_computed = bound_tokens.iter().any(|token| token.kind == TokenKind::Name && !FUNCTIONS.contains(&token.text));
+    let is_computed = !matches!(written.node, Node::Constant(_, Origin::Literals));
     // A lone value above 1 for a ratio is a percentage without its `%`, so reject it even if it comes from a parameter.
-    let looks_like_percentage = bound_tokens.len() == 1 && high == 1.0 && bound > 1.0;
+    let looks_like_percentage = matches!(written.node, Node::Constant(_, Origin::Name)) && high == 1.0 && bound > 1.0;
     if !(is_out_of_range || never_holds) || is_computed && !looks_like_percentage {
         return Ok(());
     }
     let name = subject.name();
     let effect = if never_holds { "no value satisfies" } else { "every value satisfies" };
-    let text: String = bound_tokens.iter().map(|token| token.text).collect();
+    let text = written.text.clone();
     let shown = if is_computed { format!("{text}, which is {bound}") } else { text };
     let (range, advice) = if high != 1.0 {
         ("is never below 0", "write a bound above 0".to_string())
@@ -55,7 +56,7 @@ pub(super) fn check_bound(
     } else {
         ("lies between 0 and 1", "write a bound between them, such as 99%".to_string())
     };
-    Err(ExpressionError::new(format!("{name} {range}, so {effect} {comparator} {shown}; {advice}"), span))
+    Err(written.error(format!("{name} {range}, so {effect} {comparator} {shown}; {advice}")))
 }
 
 /// Whether all values from `low` to `high` satisfy the bound.

@@ -1,9 +1,8 @@
 //! Generates remarks about estimates from too few runs: why the estimate is unreliable, and how many runs would suffice.
 
-use super::format::{format_value, percent};
+use super::format::{format_metric, percent};
 use super::verdict::{StoppingRule, VerdictStatus};
 use super::{Comparator, Comparison, MetricRef, Statistic};
-use crate::metrics;
 use crate::numbers::format_count;
 use crate::statistics::{Moments, Quantile, Support, runs_to_bound, sequential_runs_to_bound, share_interval};
 
@@ -19,7 +18,7 @@ impl Comparison {
         rule: StoppingRule,
         status: VerdictStatus,
     ) -> Option<String> {
-        let support = metrics::support(&metric.name, metric.unit);
+        let support = metric.support();
         match statistic {
             Statistic::Mean if self.confidence.is_some() => {
                 (status == VerdictStatus::Undecided).then(|| self.why_mean_is_undecided(moments, support, metric)).flatten()
@@ -42,7 +41,7 @@ impl Comparison {
             return Some(format!("undecided: the values are so skewed that their mean needs {} runs", format_count(needed)));
         }
         moments.all_equal().then(|| {
-            let rate = format!("rate({} {} {}) >= 99%", metric.name, self.comparator, format_value(self.bound, metric.unit));
+            let rate = format!("rate({} {} {}) >= 99%", metric.name, self.comparator, format_metric(self.bound, metric));
             format!("undecided: all runs have the same value, which does not bound the true mean; write {rate} instead")
         })
     }

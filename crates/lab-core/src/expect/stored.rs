@@ -34,6 +34,9 @@ fn store_claim(claim: &Claim) -> Value {
         Subject::Rate(condition) => json!({ "rate": store_claim(condition) }),
         Subject::Operations(quantile) => json!({ "statistic": quantile.to_string() }),
     };
+    if let Some(derivation) = claim.metric().and_then(MetricRef::encoded_derivation) {
+        stored["derivation"] = derivation.into();
+    }
     stored["comparator"] = comparator.symbol().into();
     stored["bound"] = bound.to_bits().into();
     stored["confidence"] = confidence.map(f64::to_bits).into();
@@ -45,7 +48,11 @@ fn load_claim(stored: &Value, intern: Intern) -> Option<Claim> {
         return Some(Claim::Check(intern(check)));
     }
     let metric = |name: &str| {
-        Some(MetricRef { name: name.into(), unit: parse_unit(stored["unit"].as_str()?)?, of: MetricSource::Metric(intern(name)) })
+        Some(MetricRef {
+            name: name.into(),
+            unit: parse_unit(stored["unit"].as_str()?)?,
+            of: MetricSource::Metric(intern(stored["derivation"].as_str().unwrap_or(name))),
+        })
     };
     let subject = match (stored["metric"].as_str(), stored["statistic"].as_str().map(Statistic::from_name)) {
         (Some(name), None) => Subject::EachRun(metric(name)?),
@@ -55,7 +62,7 @@ fn load_claim(stored: &Value, intern: Intern) -> Option<Claim> {
     };
     Some(Claim::Compare(Comparison {
         subject,
-        comparator: Comparator::ALL.into_iter().find(|comparator| stored["comparator"] == comparator.symbol())?,
+        comparator: Comparator::from_symbol(stored["comparator"].as_str()?)?,
         bound: f64::from_bits(stored["bound"].as_u64()?),
         confidence: stored["confidence"].as_u64().map(f64::from_bits),
     }))

@@ -1,34 +1,57 @@
 //! Plots the cumulative distribution of a metric over the runs.
 
-use super::labels::{capitalise, metric_label};
+use super::labels::{capitalise, expression_label, metric_label};
 use super::{Figure, figure, format_seed_count, scale_for};
-use crate::metrics::{self, Unit};
+use crate::expect::{ClaimBuilder, Place};
+use crate::metrics::Unit;
+use crate::monitoring::check_inputs;
 use crate::numbers::count_with_noun;
-use crate::plan::Plan;
+use crate::plan::{Plan, PlanScope};
 use crate::statistics::sorted;
-use crate::suggest::did_you_mean;
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
+use quorate_harness::hosted::intern;
 
 /// The maximum number of steps of a curve. More would not be visible.
 const STEPS_MAX: usize = 400;
 
+pub(super) const NO_STATISTIC: &str = "a distribution shows the value of each run; name one metric, without a statistic";
+
 /// The figure of one metric.
 #[doc(hidden)]
 pub struct DistributionFigure {
-    metric: &'static str,
-    unit: Unit,
+    pub(super) metric: &'static str,
+    pub(super) unit: Unit,
 }
 
 impl DistributionFigure {
     /// # Errors
-    /// Fails if the protocol has no such metric.
+    /// Fails unless `name` is a metric that the runs of the plan measure.
     pub fn new(plan: &Plan, name: &str) -> Result<DistributionFigure, String> {
-        let all = || metrics::for_protocol(plan.protocol.0);
-        let metric = all().find(|metric| metric.name == name.trim()).ok_or_else(|| {
-            let suggestion = did_you_mean(name, all().map(|metric| metric.name));
-            format!("{} has no metric {name:?}{suggestion}; name one metric, without a statistic", plan.protocol.name)
-        })?;
-        Ok(DistributionFigure { metric: metric.name, unit: Unit::of_metric(metric) })
+        let mut extended = plan.clone();
+        let figure = DistributionFigure::measuring(&mut extended, name)?;
+        if extended.slices == plan.slices {
+            Ok(figure)
+        } else {
+            Err(format!("the runs do not measure {name}; add it to [measures]"))
+        }
+    }
+
+    /// Makes the runs of the plan measure a metric or an expression.
+    pub(crate) fn measuring(plan: &mut Plan, text: &str) -> Result<DistributionFigure, String> {
+        let scope = PlanScope::of(plan);
+        let names = scope.names(Place::Result);
+        let formula = names.parse(text).map_err(|error| error.describe(text))?;
+        if formula.over_runs().is_some() {
+            return Err(NO_STATISTIC.to_string());
+        }
+        check_inputs(plan, &formula.inputs())?;
+        let mut builder = ClaimBuilder::new(names);
+        let metric = builder.metric(&formula).map_err(|error| error.describe(text))?;
+        match builder.derived {
+            Some(derived) => plan.add_derived_metric(derived),
+            None => plan.add_message_count(&metric),
+        }
+        Ok(DistributionFigure { metric: intern(&metric.name), unit: metric.unit })
     }
 
     pub fn metric(&self) -> &'static str {
@@ -40,6 +63,10 @@ impl DistributionFigure {
     /// # Errors
     /// Fails if no run has a value.
     pub fn draw(&self, plan: &Plan, groups: &[(String, Vec<Option<f64>>)]) -> Result<Figure, String> {
+        self.draw_for(&plan.name, groups)
+    }
+
+    pub(super) fn draw_for(&self, scenario: &str, groups: &[(String, Vec<Option<f64>>)]) -> Result<Figure, String> {
         let line = |((name, values), style): (&(String, Vec<Option<f64>>), usize)| Series {
             name: if name.is_empty() { "all runs".to_string() } else { name.clone() },
             in_legend: !name.is_empty(),
@@ -51,11 +78,11 @@ impl DistributionFigure {
         if series.iter().all(|series| series.points.is_empty()) {
             return Err(format!("no run has a value of {}", self.metric));
         }
-        let label = metric_label(self.metric);
+        let label = if self.metric.contains(['(', ' ']) { expression_label(self.metric) } else { metric_label(self.metric) };
         let x = Axis::new(label.clone(), self.unit.into(), scale_for(&series, |point| point.x, 8.0)).with_tight_ends();
         let y = Axis::new("runs with at most this value", quorate_figure::Unit::Share, Scale::Linear).including([0.0, 1.0]);
         let seeds = format_seed_count(groups[0].1.len() as u64);
-        let mut note = format!("Scenario {}: {}, {seeds} per curve.", plan.name, self.metric);
+        let mut note = format!("Scenario {scenario}: {}, {seeds} per curve.", self.metric);
         let missing = groups.iter().flat_map(|(_, values)| values).filter(|value| !value.is_some_and(f64::is_finite)).count();
         if missing > 0 {
             note += &format!(" Curves end below 100 % because of {} without a value.", count_with_noun(missing as u64, "run"));

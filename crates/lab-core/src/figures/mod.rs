@@ -14,7 +14,7 @@ mod operations;
 mod over_time;
 mod run_data;
 mod scaling_law;
-mod sweep;
+pub(crate) mod sweep;
 
 pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
 pub use claims::claims_figure;

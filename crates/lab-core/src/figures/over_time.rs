@@ -2,12 +2,11 @@
 
 use super::labels::signal_label;
 use super::{band_of_runs, format_seed_count};
-use crate::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser, default_interval};
+use crate::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser};
 use crate::plan::{Plan, PlanScope};
 use crate::run::RunReport;
 use crate::statistics::{Quantile, sorted};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::monitoring::Monitoring;
 use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_figure::{Axis, Bound, Chart, Curve, Lane, Mark, Plot, PlotAxis, Point, Scale, Unit};
@@ -53,9 +52,7 @@ impl MetricsFigure {
     /// # Errors
     /// Fails if one of them is neither.
     pub fn new(plan: &mut Plan, chosen: &[String]) -> Result<MetricsFigure, String> {
-        if plan.monitoring().is_none() {
-            plan.settings_mut().monitoring = Some(Monitoring::every(default_interval(plan.duration)));
-        }
+        plan.take_samples();
         let Dashboard { interval, metrics, alerts } = Dashboard::of(plan).ok_or("the scenario's monitoring is invalid")?;
         let scope = PlanScope::of(plan);
         let parser = SignalParser { scope: scope.scope(), defined: metrics };

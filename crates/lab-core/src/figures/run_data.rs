@@ -124,10 +124,10 @@ pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
         let shows_convergence = has_gradual_spread && (answered_max < 20 || run.faults.is_empty());
         return if shows_convergence { FigureKind::Convergence } else { FigureKind::Availability };
     }
-    let metrics = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric());
-    let expected_kind = metrics.map(|metric| &*metric.name).find_map(|name| match name {
-        _ if name.starts_with("convergence.") && has_gradual_spread => Some(FigureKind::Convergence),
-        _ if name.starts_with("op.latency") && answered_max > 0 => Some(FigureKind::Latency),
+    let mut metrics = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
+    let expected_kind = metrics.find_map(|metric| match &*metric.name {
+        name if name.starts_with("convergence.") && has_gradual_spread => Some(FigureKind::Convergence),
+        name if name.starts_with("op.latency") && answered_max > 0 => Some(FigureKind::Latency),
         _ => None,
     });
     expected_kind.unwrap_or(if has_gradual_spread || answered_max == 0 { FigureKind::Convergence } else { FigureKind::Latency })

@@ -2,12 +2,14 @@
 //! measure, with a line for each combination of the other keys, or as a LaTeX table.
 
 mod chart;
+pub(crate) mod distribution;
 mod expression;
 pub(super) mod keys;
 mod layout;
 mod measure;
 mod plots;
 mod shown;
+pub(crate) mod source;
 mod table;
 mod verdicts;
 
@@ -17,7 +19,7 @@ pub use measure::SweepMeasure;
 pub use table::SweepTable;
 
 use super::Figure;
-use crate::expect::{Claim, Comparison, Expectation, Subject};
+use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use crate::plan::Plan;
 use crate::sweep::{Manifest, PointSummariser, PointSummary};
 use layout::Layout;
@@ -61,7 +63,8 @@ impl SweepFigure {
     pub fn new(manifest: &Manifest, options: &SweepFigureOptions) -> Result<SweepFigure, String> {
         let layout = Layout::new(&manifest.axes, options, false)?;
         let text = options.y.as_deref().unwrap_or(MEASURE_DEFAULT).trim();
-        let measure = SweepMeasure::parse(manifest, text).map_err(|reason| format!("--y {text}: {reason}"))?;
+        let measure =
+            SweepMeasure::parse(manifest, text, &|_| None).map_err(|refusal| format!("--y {text}: {}", refusal.reason))?;
         if measure.expression.is_some() {
             return Err(format!("--y {text}: only a SweepChart can draw an expression"));
         }
@@ -97,6 +100,7 @@ pub fn default_measure(plan: &Plan) -> Option<String> {
 /// Like [`default_measure`], for a sweep whose scenario is not at hand.
 pub fn expected_measure(expectations: &[Expectation]) -> Option<String> {
     expectations.iter().find_map(|expectation| match &expectation.claim {
+        claim if claim.metric().is_some_and(MetricRef::is_derived) => Some(format!("expect.{}", expectation.name)),
         Claim::Compare(Comparison { subject: Subject::Statistic(..), .. }) if expectation.claim.pools_latencies() => {
             Some("window.latency".to_string())
         }

@@ -1,45 +1,42 @@
-//! A *measure* is the statistic that a table cell computes from its runs, such as `p99(op.latency)`.
+//! A *measure* is one number for a set of runs, such as `p99(op.latency)`. Tables, searches, figures and comparisons show measures.
 
-mod names;
-mod parse;
+pub(crate) mod stored;
 
-pub(crate) use names::to_rational;
-pub(crate) use parse::{parse, unit_of};
+pub(crate) use stored::{Refusal, StoredNames};
 
-use crate::arithmetic::{self, ExpressionError};
-use crate::expect::{Expectation, MetricRef, MetricSource, RunResults, Scope, Statistic, VerdictStatus, in_unit};
-use crate::metrics::{self, Unit};
-use crate::monitoring::check_alert_exists;
-use crate::plan::{Plan, PlanScope};
-use crate::run::{SeedResult, Unanswered};
-use crate::statistics::{
-    Interval, Latencies, LatencyScope, MeanMethod, Moments, PooledLatencies, Quantile, Support, mean, quantile_interval, sorted,
-    standard_deviation, standard_error,
+use crate::arithmetic::{Dimension, ExpressionError, Node, Quantity};
+use crate::expect::{
+    Aggregate, ClaimBuilder, Estimator, EventCounts, Expectation, Formula, Infinite, MetricRef, MetricSource, NamedMeasure,
+    Names, Place, Rigour, RunResults, Statistic, Term, VerdictStatus, in_unit, unit_of,
 };
-use names::MetricNames;
+use crate::metrics::Unit;
+use crate::monitoring::check_inputs;
+use crate::plan::{Plan, PlanScope};
+use crate::run::Unanswered;
+use crate::statistics::{Interval, Latencies, LatencyScope, MeanMethod, PooledLatencies, Support, standard_error};
 use std::borrow::Cow;
 
-/// A measure, parsed for the scenario of one cell.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Measure {
-    /// How the values of the runs are combined.
-    pub(crate) statistic: Statistic,
+    pub(crate) aggregate: Aggregate,
+    /// The value that each run contributes.
+    pub(crate) formula: Formula,
     pub(crate) unit: Unit,
-    per_run: RunValue,
+    pub(crate) dimension: Dimension,
+    pub(crate) inputs: Vec<MetricRef>,
+    /// In a table or a search, the condition of a rate as an expectation, if it bounds one metric.
+    bound: Option<Box<Expectation>>,
 }
 
-/// The value that each run contributes.
-#[derive(Clone, PartialEq, Debug)]
-enum RunValue {
-    Metric(MetricRef),
-    /// An expression, with the metrics that it uses.
-    Expression(String, Vec<&'static str>),
-    /// 1 if the check holds, otherwise 0; see [`MetricRef::of_check`].
-    Check(MetricRef),
-    /// 1 if the comparison holds, otherwise 0.
-    Condition(Box<Expectation>),
-    /// A latency quantile over the pooled operations of all runs.
-    PooledLatency(Quantile, LatencyScope),
+/// What becomes of a run without a value.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Missing {
+    /// In figures and comparisons, it is left out.
+    Omitted,
+    /// In tables, it is left out too, except that it does not meet a comparison.
+    Unmet,
+    /// In searches, it counts as this infinity.
+    Worst(f64),
 }
 
 /// The result of a measure over the runs of a cell.
@@ -59,6 +56,8 @@ pub(crate) struct Estimate {
     trials: Option<usize>,
     /// The number of runs without a value.
     pub(crate) missing_count: usize,
+    /// The number of further runs that lack a metric, but count for or against a condition.
+    pub(crate) incomplete_count: usize,
 }
 
 /// The confidence level of reported intervals.
@@ -77,130 +76,166 @@ impl Measure {
 
     /// Makes the runs of a scenario measure what this needs.
     pub(crate) fn add_to(&self, plan: &mut Plan) {
-        self.metric().into_iter().for_each(|metric| plan.add_message_count(metric));
-        for name in self.metric_names().into_iter().filter(|name| metrics::program_part(name).is_some()) {
-            plan.add_message_count(&MetricRef::metric(name, Unit::Count));
-        }
+        plan.add_inputs_of(&self.formula);
     }
 
     pub(crate) fn in_plan(text: &str, plan: &Plan) -> Result<Measure, ExpressionError> {
-        let measure = parse(text, &PlanScope::of(plan).scope())?;
-        check_alert_exists(plan, measure.metric()).map_err(|message| ExpressionError::new(message, 0..text.len()))?;
+        let measure = Measure::in_table(text, PlanScope::of(plan).names(Place::Table))?;
+        check_inputs(plan, &measure.inputs).map_err(|message| ExpressionError::new(message, 0..text.len()))?;
         Ok(measure)
     }
 
-    /// The value and its 95 % interval, if a run without a value counts as `worst`, which is infinite.
-    pub(crate) fn estimate_with_worst_case(&self, runs: &[SeedResult], plan: &Plan, worst: f64) -> (f64, Option<Interval>) {
-        let cell_scope = PlanScope::of(plan);
-        let is_rate = matches!(self.per_run, RunValue::Check(_) | RunValue::Condition(_));
-        let missing = if is_rate { worst.clamp(0.0, 1.0) } else { worst };
-        let values = runs.iter().map(|run| self.value(run, &cell_scope.scope()).unwrap_or(missing)).collect();
-        let estimate = self.estimate_from(values, runs);
-        (estimate.value.filter(|value| !value.is_nan()).unwrap_or(worst), estimate.interval)
+    fn in_table(text: &str, names: Names<'_>) -> Result<Measure, ExpressionError> {
+        let mut measure = Measure::parse(text, names)?;
+        if measure.formula.is_condition {
+            let claim = ClaimBuilder::new(names).claim(&measure.formula)?;
+            if measure.formula.as_bound().is_some() && !claim.metric().is_some_and(MetricRef::is_derived) {
+                measure.bound = Some(Box::new(Expectation { name: String::new(), text: text.to_string(), claim }));
+            }
+        } else if measure.formula.metric().is_none() {
+            // A table shows an expression over shares as a plain number.
+            measure.unit = unit_of(measure.dimension);
+        }
+        Ok(measure)
+    }
+
+    /// A value of one run stands for its mean, and a condition for its rate.
+    fn parse(text: &str, names: Names<'_>) -> Result<Measure, ExpressionError> {
+        let whole = names.parse(text)?;
+        let (aggregate, formula) = match whole.over_runs() {
+            Some(parts) => parts,
+            None => whole.require_value_of_run().map(|()| (Aggregate::Statistic(Statistic::Mean), &whole))?,
+        };
+        let mut formula = formula.clone();
+        // Each run has computed a named measure, with the values that its seed drew.
+        if let Some(derived) = names.named(&formula.text).and_then(NamedMeasure::derived_metric)
+            && !formula.is_condition
+            && aggregate != Aggregate::EventRate
+        {
+            formula.node = Node::Leaf(Box::new(Term::Metric(derived.metric)));
+        }
+        Ok(Measure {
+            aggregate,
+            unit: formula.unit(),
+            dimension: whole.dimension,
+            inputs: formula.inputs(),
+            formula,
+            bound: None,
+        })
+    }
+
+    pub(crate) fn statistic(&self) -> Statistic {
+        match self.aggregate {
+            Aggregate::Statistic(statistic) => statistic,
+            Aggregate::Pooled(quantile, _) => Statistic::Quantile(quantile),
+            Aggregate::Share | Aggregate::EventRate => Statistic::Mean,
+        }
+    }
+
+    /// The period to which the values of a rate or a bandwidth refer.
+    pub(crate) fn period(&self) -> Option<&'static str> {
+        self.dimension.is_per_second().then_some(if self.aggregate == Aggregate::EventRate { "hour" } else { "second" })
+    }
+
+    /// Converts a quantity of the measure's dimension to the unit of its values.
+    pub(crate) fn in_unit(&self, quantity: Quantity) -> Option<f64> {
+        Some(in_unit(quantity, self.unit)? * if self.aggregate == Aggregate::EventRate { 3_600.0 } else { 1.0 })
     }
 
     /// The registered metrics that the measure uses.
     pub(crate) fn metric_names(&self) -> Vec<&'static str> {
-        match (&self.per_run, self.metric()) {
-            (RunValue::Expression(_, names), _) => names.clone(),
-            (RunValue::Check(_), _) => Vec::new(),
-            (_, Some(MetricRef { of: MetricSource::Metric(name), .. })) => vec![name],
-            _ => Vec::new(),
-        }
+        let metrics = self.inputs.iter().flat_map(MetricRef::inputs).filter(|metric| metric.check().is_none());
+        metrics.filter_map(|metric| if let MetricSource::Metric(name) = metric.of { Some(name) } else { None }).collect()
     }
 
     /// Returns `None` unless the measure times only the operations that were answered.
     pub(crate) fn latency_scope(&self) -> Option<LatencyScope> {
-        match self.per_run {
-            RunValue::PooledLatency(_, scope) => Some(scope),
-            _ => self.metric_names().into_iter().find(|name| Unanswered::affects(name)).map(LatencyScope::of_metric),
-        }
-    }
-
-    /// Returns the underlying metric, or `None` if the measure is an expression or a pooled quantile.
-    pub(crate) fn metric(&self) -> Option<&MetricRef> {
-        match &self.per_run {
-            RunValue::Metric(metric) | RunValue::Check(metric) => Some(metric),
-            RunValue::Condition(expectation) => expectation.reading(),
-            RunValue::Expression(..) | RunValue::PooledLatency(..) => None,
-        }
+        self.metric_names().into_iter().find(|name| Unanswered::affects(name)).map(LatencyScope::of_metric)
     }
 
     /// The range of values that a run can contribute.
     fn support(&self) -> Support {
-        match &self.per_run {
-            RunValue::Metric(metric) => metrics::support(&metric.name, metric.unit),
-            RunValue::Check(_) | RunValue::Condition(_) => Support::Share,
-            RunValue::Expression(..) => Support::Real,
-            RunValue::PooledLatency(..) => Support::NonNegative,
-        }
+        let of_expression = if self.unit == Unit::Ratio { Support::Share } else { Support::Real };
+        self.formula.metric().map_or(of_expression, MetricRef::support)
     }
 
-    /// Evaluates the measure over the runs of a cell.
-    pub(crate) fn estimate<S: RunResults>(&self, runs: &[S], scope: &Scope<'_>) -> Estimate {
-        self.estimate_from(runs.iter().filter_map(|run| self.value(run, scope)).collect(), runs)
-    }
-
-    fn estimate_from<S: RunResults>(&self, values: Vec<f64>, runs: &[S]) -> Estimate {
-        let estimate = Estimate { missing_count: runs.len() - values.len(), ..Estimate::default() };
-        if values.is_empty() {
-            return estimate;
-        }
-        let if_bounded = |interval: Interval| Some(interval).filter(|interval| *interval != Interval::UNBOUNDED);
-        if let RunValue::PooledLatency(quantile, covered) = self.per_run {
-            let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(|run| covered.select(run.latencies())).collect();
-            let pooled = PooledLatencies::of(latencies.iter().map(|run| &**run));
-            let [interval, wide_interval] = [LEVEL, WIDE_LEVEL].map(|level| if_bounded(pooled.interval(quantile, level)));
-            return Estimate { value: pooled.all().quantile(quantile), interval, wide_interval, ..estimate };
-        }
-        let sorted_values = sorted(&values);
-        match self.statistic {
-            Statistic::Mean => {
-                let (moments, support) = (Moments::of(&values), self.support());
-                let is_proportion = support == Support::Share && moments.is_binary && values.len() > 1;
-                let method = moments.method(support);
-                // Hoeffding's interval around equal shares would suggest a variation that no run showed.
-                let is_constant_share = support == Support::Share && method == Some(MeanMethod::EqualValues);
-                Estimate {
-                    value: Some(mean(&values)),
-                    interval: if_bounded(moments.interval(support, LEVEL)).filter(|_| !is_constant_share),
-                    method,
-                    wide_interval: if_bounded(moments.conservative_interval(support, WIDE_LEVEL)),
-                    standard_error: standard_error(&values),
-                    trials: is_proportion.then_some(values.len()),
-                    ..estimate
-                }
-            }
-            Statistic::Min => Estimate { value: Some(sorted_values[0]), ..estimate },
-            Statistic::Max => Estimate { value: Some(sorted_values[sorted_values.len() - 1]), ..estimate },
-            Statistic::StandardDeviation => Estimate { value: Some(standard_deviation(&values).unwrap_or(0.0)), ..estimate },
-            Statistic::Quantile(quantile) => {
-                let [interval, wide_interval] =
-                    [LEVEL, WIDE_LEVEL].map(|level| if_bounded(quantile_interval(&sorted_values, quantile, level)));
-                Estimate { value: Some(quantile.of(&sorted_values)), interval, wide_interval, ..estimate }
-            }
-        }
+    pub(crate) fn lacks_input(&self, run: &impl RunResults) -> bool {
+        self.inputs.iter().any(|input| run.metric(&input.name).is_none())
     }
 
     /// The value that one run contributes.
-    fn value(&self, run: &impl RunResults, scope: &Scope<'_>) -> Option<f64> {
-        match &self.per_run {
-            RunValue::Metric(metric) | RunValue::Check(metric) => run.metric(&metric.name),
-            RunValue::PooledLatency(quantile, covered) => covered.select(run.latencies()).quantile(*quantile),
-            RunValue::Condition(expectation) => match expectation.judge_one(run).standing {
-                VerdictStatus::Held => Some(1.0),
-                VerdictStatus::Failed => Some(0.0),
-                VerdictStatus::Undecided => None,
-            },
-            RunValue::Expression(text, _) => {
-                let names = MetricNames { scope, value_in_run: Some(&|name| run.metric(name)) };
-                in_unit(arithmetic::evaluate(text, &names).ok()?, self.unit)
-            }
+    pub(crate) fn value(&self, run: &impl RunResults, missing: Missing) -> Option<f64> {
+        match self.bound.as_ref().map(|bound| bound.judge_one(run).standing) {
+            Some(VerdictStatus::Undecided) => return None,
+            Some(status) if !self.lacks_input(run) => return Some(f64::from(status == VerdictStatus::Held)),
+            _ => {}
         }
+        let infinite = if missing == Missing::Omitted { Infinite::Times } else { Infinite::TimesAndCounts };
+        self.formula.value(infinite, &|name| run.metric(name)).or_else(|| {
+            let is_undecided = self.inputs.iter().any(|input| input.check().is_some() && run.metric(&input.name).is_none());
+            (missing == Missing::Unmet && self.formula.is_condition && !is_undecided).then_some(0.0)
+        })
+    }
+
+    pub(crate) fn estimate(&self, runs: &[impl RunResults], missing: Missing) -> Estimate {
+        self.estimate_with_wide_level(runs, missing, WIDE_LEVEL)
+    }
+
+    pub(crate) fn estimate_with_wide_level(&self, runs: &[impl RunResults], missing: Missing, wide_level: f64) -> Estimate {
+        let (mut values, mut estimate) = (Vec::new(), Estimate::default());
+        for run in runs {
+            let value = self.value(run, missing);
+            estimate.missing_count += usize::from(value.is_none());
+            estimate.incomplete_count += usize::from(value.is_some() && self.lacks_input(run));
+            values.extend(match missing {
+                Missing::Worst(worst) => value.or(Some(if self.formula.is_condition { worst.clamp(0.0, 1.0) } else { worst })),
+                Missing::Omitted | Missing::Unmet => value,
+            });
+        }
+        if values.is_empty() {
+            return estimate;
+        }
+        let (support, levels) = (self.support(), [LEVEL, wide_level]);
+        let estimator = Estimator::new(values.iter().copied(), support);
+        let (value, intervals) = match self.aggregate {
+            Aggregate::Pooled(quantile, scope) => {
+                let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(|run| scope.select(run.latencies())).collect();
+                let pooled = PooledLatencies::of(latencies.iter().map(|run| &**run));
+                (pooled.all().quantile(quantile), levels.map(|level| Some(pooled.interval(quantile, level))))
+            }
+            Aggregate::EventRate if estimator.moments.mean.is_finite() => {
+                let mut counts = EventCounts::default();
+                runs.iter().for_each(|run| counts.add_run(&self.inputs[0].name, run));
+                estimate.standard_error = standard_error(&values);
+                (Some(counts.estimate(LEVEL).0), levels.map(|level| Some(counts.estimate(level).1)))
+            }
+            _ => {
+                if self.statistic() == Statistic::Mean {
+                    let is_proportion = support == Support::Share && estimator.moments.is_binary && values.len() > 1;
+                    estimate.method = estimator.moments.method(support);
+                    estimate.standard_error = standard_error(&values);
+                    estimate.trials = is_proportion.then_some(values.len());
+                }
+                let at = |level, is_decisive| {
+                    estimator.estimate(self.statistic(), Rigour { level, is_decisive, is_sequential: false })
+                };
+                let (value, interval) = at(LEVEL, false);
+                // Hoeffding's interval around equal shares would suggest a variation that no run showed.
+                let is_constant_share = support == Support::Share && estimate.method == Some(MeanMethod::EqualValues);
+                (Some(value), [interval.filter(|_| !is_constant_share), at(wide_level, true).1])
+            }
+        };
+        let [interval, wide_interval] = intervals.map(|interval| interval.filter(|interval| *interval != Interval::UNBOUNDED));
+        Estimate { value, interval, wide_interval, ..estimate }
     }
 }
 
 impl Estimate {
+    pub(crate) fn describe_incomplete_runs(&self, runs: usize) -> Option<String> {
+        let count = self.incomplete_count;
+        (count > 0).then(|| format!("{count} of {runs} runs count although a metric of the condition has no value"))
+    }
+
     /// The standard error under the hypothesis that the true mean is `expected`. For a proportion this is the binomial standard
     /// error; otherwise it is the sample's.
     pub(crate) fn standard_error_under(&self, expected: f64) -> Option<f64> {
@@ -215,6 +250,7 @@ impl Estimate {
 mod tests {
     use super::*;
     use crate::arithmetic::Parameters;
+    use crate::expect::Scope;
     use quorate_check::Verdict;
     use quorate_harness::options::Values;
     use quorate_protocols::registry;
@@ -227,6 +263,7 @@ mod tests {
             match name {
                 "messages.total" => Some(self.0),
                 "convergence.time" => self.1,
+                "op.latency" => Some(0.0025),
                 "availability.minority" => Some(0.25),
                 "rate(converges)" if !matches!(self.2, Verdict::Unknown(_)) => Some(f64::from(self.2 == Verdict::Ok)),
                 _ => None,
@@ -250,8 +287,9 @@ mod tests {
 
     fn evaluate(text: &str, runs: &[Run]) -> Result<(Estimate, Unit), String> {
         with_scope(|scope| {
-            let measure = parse(text, scope).map_err(|error| format!("{:?}: {}", &text[error.span], error.message))?;
-            Ok((measure.estimate(runs, scope), measure.unit))
+            let measure = Measure::in_table(text, Names::new(Place::Table, Some(*scope), &[]))
+                .map_err(|error| format!("{:?}: {}", &text[error.span], error.message))?;
+            Ok((measure.estimate(runs, Missing::Unmet), measure.unit))
         })
     }
 
@@ -280,6 +318,18 @@ mod tests {
             ("messages.total / (messages.total - 2)", (8.0 / 6.0 + 1.2 + 1.1) / 3.0, Unit::Count, 1),
             ("rate(messages.total >= 2*nodes)", 0.75, Unit::Ratio, 0),
             ("rate(convergence.time <= 1s)", 0.5, Unit::Ratio, 0),
+            ("rate(convergence.time > 1s)", 0.5, Unit::Ratio, 0),
+            ("rate(1s >= convergence.time)", 0.5, Unit::Ratio, 0),
+            ("rate(2s - convergence.time >= 1s)", 0.5, Unit::Ratio, 0),
+            ("rate(convergence.rounds > 5)", 1.0, Unit::Ratio, 0),
+            ("rate(availability > 0)", 0.0, Unit::Ratio, 0),
+            ("rate(availability > 0 or messages.total > 10)", 0.5, Unit::Ratio, 0),
+            ("rate(converges and messages.total < 10)", 1.0 / 3.0, Unit::Ratio, 1),
+            ("rate(p99(convergence.time) <= 1s with 99% confidence)", 0.5, Unit::Ratio, 0),
+            ("rate(p99(op.latency, over = operations) > 3ms)", 1.0, Unit::Ratio, 0),
+            ("max(messages.total) * 2", 22.0, Unit::Count, 0),
+            ("max(messages.total / convergence.time)", 44.0, Unit::Count, 1),
+            ("min(ln(messages.total - 2) / ln(6))", 1.0, Unit::Count, 1),
             ("rate(converges)", 2.0 / 3.0, Unit::Ratio, 1),
             ("availability(minority)", 0.25, Unit::Ratio, 0),
             ("p99(op.latency, over = operations)", 0.004, Unit::Seconds, 0),
@@ -313,16 +363,20 @@ mod tests {
     fn malformed_measures_are_rejected_with_a_position() {
         for (text, expected) in [
             ("messages.totl", r#""messages.totl": "messages.totl" is not a metric; did you mean "messages.total"?"#),
-            ("men(messages.total)", r#""men": "men" is not a statistic; did you mean "mean"?"#),
-            ("p99(messages.total", r#""p99": unknown function "p99""#),
+            ("men(messages.total)", r#""men": "men" is not a statistic or a function; did you mean "mean"?"#),
+            ("p99(messages.total", r#""l": expected ")", found the end"#),
             ("max(messages.total", r#""l": expected ")", found the end"#),
-            ("p99(messages.total) + 1", r#""p99": unknown function "p99""#),
+            ("p99(messages.total) + 1", r#""p99(messages.total)": p99(messages.total) is not a metric of one run"#),
             ("p99(op.latency, over = operations 2)", r#""2": expected ")""#),
-            ("mean()", r#""mean()": the measure uses no metric"#),
+            ("mean()", r#"")": expected a metric"#),
             ("messages.total messages.total", r#""messages.total": unexpected "messages.total"; write one of"#),
             ("fanout + 1", r#""fanout + 1": the measure uses no metric"#),
             ("bytes.total * bytes.total", r#""bytes.total * bytes.total": cannot multiply a size by a size"#),
-            ("rate(messages.total)", r#""messages.total": messages.total is a metric; compare it with a bound"#),
+            ("rate(bytes.total)", r#""bytes.total": bytes.total does not count events"#),
+            ("rate(1 < messages.total < 9)", r#""<": comparisons cannot be chained"#),
+            ("rate(converges and ops.ok)", r#""ops.ok": "ops.ok" is not a condition"#),
+            ("rate(ops.ok < op.latency)", r#""ops.ok < op.latency": cannot compare a plain number and a time"#),
+            ("sqrt(bytes.total)", r#""bytes.total": sqrt takes a plain number, not a size"#),
             ("availability(both)", r#""both": "both" is neither a side nor a kind of operation"#),
         ] {
             match evaluate(text, &[]) {

@@ -30,8 +30,13 @@ fn rules(plan: &Plan) -> impl Iterator<Item = &AlertRule> {
     plan.monitoring().into_iter().flat_map(|monitoring| &monitoring.alerts)
 }
 
-pub(crate) fn check_alert_exists(plan: &Plan, metric: Option<&MetricRef>) -> Result<(), String> {
-    let Some(MetricRef { of: MetricSource::Metric(name), .. }) = metric else { return Ok(()) };
+/// Fails if an input of a formula refers to something that the scenario lacks.
+pub(crate) fn check_inputs(plan: &Plan, inputs: &[MetricRef]) -> Result<(), String> {
+    inputs.iter().try_for_each(|metric| check_alert_exists(plan, metric))
+}
+
+fn check_alert_exists(plan: &Plan, metric: &MetricRef) -> Result<(), String> {
+    let MetricSource::Metric(name) = &metric.of else { return Ok(()) };
     let names = || rules(plan).map(|rule| rule.name.as_str());
     match split_alert_metric(name) {
         Some((alert, _)) if names().all(|name| name != alert) && plan.protocol.metrics.iter().all(|own| own.name != *name) => {

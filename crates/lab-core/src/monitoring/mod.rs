@@ -10,12 +10,12 @@ mod signal;
 mod total;
 
 pub(crate) use alert::{Alert, AlertHistory};
-pub(crate) use alert_metrics::{alert_metric_refs, alert_metric_values, check_alert_exists};
+pub(crate) use alert_metrics::{alert_metric_refs, alert_metric_values, check_inputs};
 pub(crate) use parse::SignalParser;
 pub(crate) use signal::Signal;
 
 use crate::arithmetic::ExpressionError;
-use crate::numbers::round_slice_length;
+use crate::expect::{MetricRef, MetricSource};
 use crate::plan::{Plan, PlanScope};
 use fault_periods::{FaultPeriods, fault_periods};
 use quorate_check::Verdict;
@@ -23,12 +23,6 @@ use quorate_engine::monitoring::{Monitoring, Sample};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time};
 use quorate_harness::registry::Check;
-
-const DEFAULT_INTERVALS_MAX: u64 = 200;
-
-pub(crate) fn default_interval(duration: Nanos) -> Nanos {
-    round_slice_length(duration, DEFAULT_INTERVALS_MAX)
-}
 
 /// A scenario's named metrics and its alerts.
 pub(crate) struct Dashboard {
@@ -79,4 +73,14 @@ impl<'r> SampledRun<'r> {
         let failed_later = self.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)) && !has_time(check));
         sample.violations + if sample.until == self.end() { failed_later.count() as u64 } else { 0 }
     }
+}
+
+/// The values over the whole run of those metrics over time that the plan's measures use.
+pub(crate) fn sampled_metric_values(run: SampledRun<'_>) -> Vec<(&'static str, f64)> {
+    let value_of = |metric: &MetricRef| {
+        let (name, signal) =
+            names::signals(run.plan.protocol.0).into_iter().find(|(name, _)| metric.of == MetricSource::Metric(name))?;
+        Some((name, signal.over_whole_run(run)?))
+    };
+    run.plan.slices.iter().filter(|metric| run.plan.is_sampled(metric)).filter_map(value_of).collect()
 }

@@ -1,25 +1,23 @@
-//! Parses metrics over time, and the conditions of alerts:
+//! The vocabulary of metrics over time, and of the conditions of alerts:
 //!
 //! ```text
-//! condition = signal ( "<" | "<=" | ">" | ">=" | "==" ) bound
-//! signal    = term [ "/" term ]
-//! term      = NAME [ "(" "role" "=" ROLE ")" ] | "rate" "(" term ")" | "facts" "(" "kind" "=" FACT ")"
-//!           | ( "messages" | "bytes" ) "(" filter { "," filter } ")"                  as in expectations
+//! term = NAME [ "(" "role" "=" ROLE ")" ] | "rate" "(" term ")" | "facts" "(" "kind" "=" FACT ")"
+//!      | ( "messages" | "bytes" ) "(" filter { "," filter } ")"                  as in expectations
 //! ```
 
 use super::signal::{Signal, Source};
 use super::{Alert, names};
-use crate::arithmetic::{self, Cursor, Dimension, ExpressionError, LENGTH_MAX, NameResolver, Rational, Token, TokenKind};
-use crate::expect::{MessageFilter, Scope, in_unit, parse_comparator, parse_message_filter};
+use crate::arithmetic::{self, Comparator, Cursor, Dimension, Expression, ExpressionError, NameResolver, Token, Vocabulary};
+use crate::expect::{MessageFilter, Scope, parse_message_filter};
 use crate::metrics;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::monitoring::AlertRule;
-use quorate_engine::time::SECOND;
 use std::ops::Range;
 
 /// Each definition can double the size of the one before.
 const SOURCES_MAX: usize = 16;
+const SIZE_MAX: usize = arithmetic::LENGTH_MAX;
 
 type Parsed<T> = Result<T, ExpressionError>;
 
@@ -37,43 +35,44 @@ impl SignalParser<'_> {
     }
 
     pub(crate) fn parse_signal(&self, text: &str) -> Parsed<Signal> {
-        self.parse_whole(text, |cursor| self.quotient(cursor))
+        to_signal(&self.parse(text, false)?)
     }
 
     pub(crate) fn parse_alert(&self, rule: &AlertRule) -> Parsed<Alert> {
-        self.parse_whole(&rule.condition, |cursor| {
-            let signal = self.quotient(cursor)?;
-            let metric = rule.condition[..cursor.peek().span.start].trim().to_string();
-            let comparator = parse_comparator(cursor.take())?;
-            let threshold = self.threshold(cursor, &metric, &signal)?;
-            Ok(Alert { rule: rule.clone(), metric, signal, comparator, threshold })
-        })
+        let condition = self.parse(&rule.condition, true)?;
+        let Some((subject, comparator, bound)) = condition.as_bound() else {
+            // The signal of any other condition is 1 while it holds.
+            let signal = to_signal(&condition)?;
+            return Ok(Alert {
+                rule: rule.clone(),
+                metric: condition.text,
+                signal,
+                comparator: Comparator::AtLeast,
+                threshold: 1.0,
+            });
+        };
+        let (signal, metric) = (to_signal(subject)?, rule.condition[subject.span.clone()].to_string());
+        let threshold = bound.evaluate(&mut |_| None).expect("a bound is constant");
+        if threshold < 0.0 && !signal.is_signed() {
+            return Err(bound.error(format!("{metric} is never negative; write a threshold of at least 0")));
+        }
+        if threshold > 1.0 && signal.unit == metrics::Unit::Ratio {
+            return Err(bound.error(format!("{metric} lies between 0 and 1; write a value such as 5%")));
+        }
+        Ok(Alert { rule: rule.clone(), metric, signal, comparator, threshold })
     }
 
-    fn parse_whole<T>(&self, text: &str, parse: impl FnOnce(&mut Cursor<'_, '_>) -> Parsed<T>) -> Parsed<T> {
-        if text.len() > LENGTH_MAX {
-            let message = format!("the text has {} characters; write at most {LENGTH_MAX}", text.len());
-            return Err(ExpressionError::new(message, 0..text.len()));
-        }
-        let is_known = |name: &str| self.scope.is_known(name) || self.defined.iter().any(|(own, _)| own == name);
-        let tokens = arithmetic::tokenize(text, &is_known)?;
+    fn parse(&self, text: &str, must_be_condition: bool) -> Parsed<Expression<Signal>> {
+        let built_in = names::signals(self.scope.protocol);
+        let is_signal =
+            |name: &str| self.defined.iter().any(|(own, _)| own == name) || built_in.iter().any(|(own, _)| *own == name);
+        let tokens = arithmetic::tokenize(text, &|name| self.scope.is_known(name) || is_signal(name))?;
         let mut cursor = Cursor::new(&tokens);
-        let result = parse(&mut cursor)?;
-        match cursor.peek() {
-            next if next.kind == TokenKind::End => Ok(result),
-            next => Err(next.error(format!("unexpected {}; write one metric, or the quotient of two", next.describe()))),
+        let expression = arithmetic::parse(&mut cursor, self)?;
+        if must_be_condition && !expression.is_condition {
+            return Err(cursor.peek().instead_of("one of <= < >= > =="));
         }
-    }
-
-    fn quotient(&self, cursor: &mut Cursor<'_, '_>) -> Parsed<Signal> {
-        let dividend = self.term(cursor)?;
-        let Some(slash) = cursor.take_if("/") else { return Ok(dividend) };
-        let divisor = self.term(cursor)?;
-        if dividend.sources().len() + divisor.sources().len() > SOURCES_MAX {
-            return Err(slash.error(format!("this combines more than {SOURCES_MAX} metrics; simplify it")));
-        }
-        let (above, below) = (dividend.dimension().describe(), divisor.dimension().describe());
-        dividend.divided_by(divisor).ok_or_else(|| slash.error(format!("cannot divide {above} by {below}")))
+        cursor.expect_end().map(|()| expression)
     }
 
     fn term(&self, cursor: &mut Cursor<'_, '_>) -> Parsed<Signal> {
@@ -125,31 +124,44 @@ impl SignalParser<'_> {
         let help = format!("metrics over time are: {}, messages(kind = KIND), facts(kind = FACT), rate(COUNT)", names.join(", "));
         Err(token.error(format!("{} is not a metric over time{advice}", token.describe())).with_help(help))
     }
+}
 
-    fn threshold(&self, cursor: &mut Cursor<'_, '_>, metric: &str, signal: &Signal) -> Parsed<f64> {
-        let bound = arithmetic::evaluate_sum(cursor, &self.scope)?;
-        let error = |message: String| ExpressionError::new(message, bound.span.clone());
-        let value = match (signal.dimension(), bound.quantity.dimension) {
-            (Dimension::Rate, Dimension::Rate) | (Dimension::Bandwidth, Dimension::Bandwidth) => {
-                let second = Rational::from_integer(SECOND.into());
-                second.and_then(|second| bound.quantity.value.checked_mul(second)).map(Rational::to_f64)
-            }
-            (expected, found) if expected == found => in_unit(bound.quantity, signal.unit),
-            (expected, found) => {
-                let (example, expected, found) = (example_of(expected), expected.describe(), found.describe());
-                return Err(error(format!(
-                    "{metric} is {expected}, but the threshold is {found}; write a value such as {example}"
-                )));
-            }
+impl Vocabulary for SignalParser<'_> {
+    type Leaf = Signal;
+
+    fn constants(&self) -> &dyn NameResolver {
+        &self.scope
+    }
+
+    fn operand(&self, cursor: &mut Cursor<'_, '_>) -> Option<Parsed<Expression<Signal>>> {
+        let name = cursor.peek();
+        let is_arithmetic = match cursor.peek_second().text {
+            "(" => arithmetic::function_names().contains(&name.text),
+            _ => self.scope.is_known(name.text),
         };
-        match value {
-            None => Err(error("the threshold is too large to represent".to_string())),
-            Some(..0.0) => Err(error(format!("{metric} is never negative; write a threshold of at least 0"))),
-            Some(value) if value > 1.0 && signal.unit == metrics::Unit::Ratio => {
-                Err(error(format!("{metric} lies between 0 and 1; write a value such as 5%")))
-            }
-            Some(value) => Ok(value),
+        // If a metric has the name of a parameter or a function, only a threshold means the latter.
+        if is_arithmetic && (cursor.is_in_bound() || self.find(name).is_err()) {
+            return None;
         }
+        Some(self.term(cursor).map(|signal| Expression::of_leaf(signal.clone(), signal.dimension())))
+    }
+
+    fn wrong_bound(&self, subject: &Expression<Signal>, bound: &Expression<Signal>) -> ExpressionError {
+        let (example, expected, found) =
+            (example_of(subject.dimension), subject.dimension.describe(), bound.dimension.describe());
+        bound.error(format!("{} is {expected}, but the threshold is {found}; write a value such as {example}", subject.text))
+    }
+}
+
+fn to_signal(expression: &Expression<Signal>) -> Parsed<Signal> {
+    let signal = Signal::of_expression(expression);
+    match signal.sources().len() {
+        0 => Err(expression.error("this uses no metric over time; write one, such as ops.goodput")),
+        1..=SOURCES_MAX if signal.size() <= SIZE_MAX => Ok(signal),
+        1..=SOURCES_MAX => {
+            Err(expression.error(format!("with its named metrics, this has more than {SIZE_MAX} operands and operators")))
+        }
+        _ => Err(expression.error(format!("this combines more than {SOURCES_MAX} metrics; simplify it"))),
     }
 }
 
@@ -163,16 +175,9 @@ fn example_of(dimension: Dimension) -> &'static str {
     }
 }
 
-/// Parses `KEY = VALUE`. The tokenizer may have split the value at its hyphens.
+/// Parses `KEY = VALUE`.
 fn filter_value(cursor: &mut Cursor<'_, '_>, key: &str) -> Parsed<(String, Range<usize>)> {
     cursor.expect(key)?;
     cursor.expect("=")?;
-    let first = cursor.take();
-    let (mut value, mut span) = (first.text.to_string(), first.span.clone());
-    while cursor.take_if("-").is_some() {
-        let part = cursor.take();
-        value += &format!("-{}", part.text);
-        span.end = part.span.end;
-    }
-    Ok((value, span))
+    Ok(cursor.take_word())
 }

@@ -2,8 +2,8 @@
 
 use super::SampledRun;
 use super::total::{Aggregate, Total, slide};
-use crate::arithmetic::Dimension;
-use crate::expect::{MessageFilter, dimension_of};
+use crate::arithmetic::{Binary, Dimension, Expression, Node};
+use crate::expect::{MessageFilter, dimension_of, dimension_per_second, unit_of};
 use crate::metrics::Unit;
 use crate::numbers::format_value;
 use quorate_engine::collections::ChunkSet;
@@ -21,7 +21,9 @@ pub(crate) struct Signal {
 #[derive(Clone)]
 enum Formula {
     Sampled(Source, Aggregate),
+    /// Unlike an expression, a quotient does not round its parts, which are never negative.
     Quotient(Box<[Signal; 2]>),
+    Expression(Box<Expression<Signal>>),
 }
 
 /// A part of a sample. Durations are in ns.
@@ -46,15 +48,22 @@ impl Signal {
         Signal { formula: Formula::Sampled(source, aggregate), unit, is_per_second: false }
     }
 
+    pub(super) fn of_expression(expression: &Expression<Signal>) -> Signal {
+        let unsigned = |side: &Expression<Signal>| side.leaf().filter(|signal| !signal.is_signed()).cloned();
+        let simple = match &expression.node {
+            Node::Binary(Binary::Divide, sides) => {
+                unsigned(&sides[0]).and_then(|dividend| dividend.divided_by(unsigned(&sides[1])?))
+            }
+            _ => expression.leaf().cloned(),
+        };
+        let (unit, is_per_second) = (unit_of(expression.dimension), expression.dimension.is_per_second());
+        simple.unwrap_or_else(|| Signal { formula: Formula::Expression(Box::new(expression.clone())), unit, is_per_second })
+    }
+
     /// `None` if the quotient has no supported unit.
     pub(super) fn divided_by(self, divisor: Signal) -> Option<Signal> {
-        let (unit, is_per_second) = match self.dimension().divided_by(divisor.dimension())? {
-            Dimension::Plain => (Unit::Count, false),
-            Dimension::Time => (Unit::Seconds, false),
-            Dimension::Data => (Unit::Bytes, false),
-            Dimension::Rate => (Unit::Count, true),
-            Dimension::Bandwidth => (Unit::Bytes, true),
-        };
+        let dimension = self.dimension().divided_by(divisor.dimension())?;
+        let (unit, is_per_second) = (unit_of(dimension), dimension.is_per_second());
         Some(Signal { formula: Formula::Quotient(Box::new([self, divisor])), unit, is_per_second })
     }
 
@@ -75,7 +84,12 @@ impl Signal {
                 Formula::Sampled(Source::Observed { name, role: Some(role.to_string()) }, *aggregate)
             }
             Formula::Quotient(parts) => Formula::Quotient(Box::new(parts.each_ref().map(|part| part.for_role(role)))),
-            other => other.clone(),
+            Formula::Expression(expression) => {
+                let mut expression = expression.clone();
+                expression.change_leaves(&|signal| *signal = signal.for_role(role));
+                Formula::Expression(expression)
+            }
+            other @ Formula::Sampled(..) => other.clone(),
         };
         Signal { formula, ..*self }
     }
@@ -84,6 +98,7 @@ impl Signal {
         match &self.formula {
             Formula::Sampled(source, _) => vec![source],
             Formula::Quotient(parts) => parts.iter().flat_map(Signal::sources).collect(),
+            Formula::Expression(expression) => expression.leaves().flat_map(Signal::sources).collect(),
         }
     }
 
@@ -109,10 +124,19 @@ impl Signal {
     }
 
     pub(super) fn dimension(&self) -> Dimension {
-        match (self.unit, self.is_per_second) {
-            (Unit::Bytes, true) => Dimension::Bandwidth,
-            (_, true) => Dimension::Rate,
-            (unit, false) => dimension_of(unit),
+        if self.is_per_second { dimension_per_second(self.unit) } else { dimension_of(self.unit) }
+    }
+
+    pub(super) fn is_signed(&self) -> bool {
+        matches!(&self.formula, Formula::Expression(expression) if expression.may_be_negative(&Signal::is_signed))
+    }
+
+    /// The number of operands and operators.
+    pub(super) fn size(&self) -> usize {
+        match &self.formula {
+            Formula::Sampled(..) => 1,
+            Formula::Quotient(parts) => 1 + parts.iter().map(Signal::size).sum::<usize>(),
+            Formula::Expression(expression) => expression.parts().map(|part| part.leaf().map_or(1, Signal::size)).sum(),
         }
     }
 
@@ -133,6 +157,15 @@ impl Signal {
             Formula::Sampled(source, aggregate) => {
                 let intervals: Vec<Total> = run.samples().iter().map(|sample| source.read(run, sample, *aggregate)).collect();
                 slide(&intervals, width, *aggregate)
+            }
+            Formula::Expression(expression) => {
+                let leaves: Vec<_> = expression.leaves().map(|signal| signal.values(run, width)).collect();
+                let value_at = |interval: usize| {
+                    let mut values = leaves.iter().map(|values| values[interval]);
+                    let value = expression.evaluate(&mut |_| values.next()?)?;
+                    Some(if self.unit == Unit::Seconds { libm::round(value * SECOND as f64) } else { value })
+                };
+                (0..run.samples().len()).map(value_at).collect()
             }
             Formula::Quotient(parts) => {
                 let scale = |signal: &Signal| if signal.is_per_second { SECOND as f64 } else { 1.0 };

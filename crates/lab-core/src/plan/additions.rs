@@ -1,5 +1,12 @@
 //! What a plan has gained since its release. A setting that the engine reads belongs in its `Settings` instead.
 
+use crate::expect::{DerivedMetric, NamedMeasure};
+
 /// The further fields of a [`Plan`](super::Plan). The default describes a plan that a program has built itself.
 #[derive(Clone, PartialEq, Default, Debug)]
-pub(crate) struct Additions {}
+pub(crate) struct Additions {
+    /// The entries of `[measures]`.
+    pub(crate) measures: Vec<NamedMeasure>,
+    /// The entries of `slices` that each run computes from its other metrics.
+    pub(crate) derived_metrics: Vec<DerivedMetric>,
+}

@@ -8,6 +8,7 @@ mod branches;
 pub(crate) mod editing_session;
 mod engine_network;
 pub(crate) mod faults;
+mod measures;
 mod network;
 mod scope;
 mod traces;
@@ -19,6 +20,7 @@ pub(crate) use branches::branch_off;
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub(crate) use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};
+pub(crate) use measures::default_interval;
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
 pub(crate) use scope::PlanScope;
 pub(crate) use traces::{LISTED_ROWS_MAX, VALUE_BYTES_MAX, reference_table, select_rows, with_mean_size};
@@ -231,10 +233,13 @@ impl Plan {
             || self.populations.iter().any(|entry| entry.population.mix.updates == 0)
     }
 
-    /// Makes every run measure `metric` if it is a filtered message count, a rate of events or a check. Ignores other metrics and
-    /// duplicates.
+    /// Makes every run measure `metric` if runs do so only on request. Ignores other metrics and duplicates.
     pub(crate) fn add_message_count(&mut self, metric: &MetricRef) {
-        if (metric.is_filtered() || metric.is_event_rate()) && !self.slices.contains(metric) {
+        if self.is_sampled(metric) {
+            self.take_samples();
+        }
+        let is_on_request = metric.is_filtered() || metric.is_derived() || metric.is_event_rate() || self.is_sampled(metric);
+        if (is_on_request || *metric.name == *SIMULATED_TIME) && !self.slices.contains(metric) {
             self.slices.push(metric.clone());
         }
         // Sweeps can then plot each of them.

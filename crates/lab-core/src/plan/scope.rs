@@ -2,7 +2,7 @@
 
 use super::Plan;
 use crate::arithmetic::Parameters;
-use crate::expect::Scope;
+use crate::expect::{Names, Place, Scope};
 use quorate_harness::options::Values;
 
 /// Owns the values that a [`Scope`] refers to.
@@ -25,5 +25,10 @@ impl<'a> PlanScope<'a> {
     pub(crate) fn scope(&self) -> Scope<'_> {
         let PlanScope { plan, parameters, fixed_options } = self;
         Scope { protocol: plan.protocol.0, options: fixed_options, nodes: plan.nodes, parameters, rtt: plan.network.rtt() }
+            .with_duration(plan.duration)
+    }
+
+    pub(crate) fn names(&self, place: Place) -> Names<'_> {
+        Names::new(place, Some(self.scope()), &self.plan.additions().measures)
     }
 }

@@ -51,6 +51,7 @@ impl MultiRunReport<'_> {
                 }
                 _ => verdict.observed.clone(),
             },
+            claim if claim.is_condition() => verdict.observed.clone(),
             Claim::Compare(comparison) => {
                 let unit = comparison.subject.unit();
                 let interval = verdict.interval.map_or_else(String::new, |Interval { low, high }| {

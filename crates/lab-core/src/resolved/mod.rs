@@ -147,6 +147,7 @@ impl Plan {
             .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(|rule| ALERT.write(rule)))
             .with_some("schedule", schedule::schedule_json(&self.schedule, settings, self.nodes))
             .with_some("explore", settings.search_bounds.map(|_| EXPLORE.write(&bounds_of(settings))))
+            .with_entries("measures", self.additions().measures.iter().map(|measure| (&measure.name, json!(measure.text))))
             .with("expect", expect)
             .with("ci", CI.write(&self.ci))
             .with_section(&TOP_LEVEL, self)

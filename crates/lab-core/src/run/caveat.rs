@@ -45,7 +45,7 @@ impl Caveat {
         let claims: Vec<&Claim> = expectations.into_iter().map(|expectation| &expectation.claim).collect();
         let has_any = |name| metric(name).is_some_and(|count| count > 0.0);
         let bounds_convergence =
-            claims.iter().filter_map(|claim| claim.metric()).any(|metric| metric.name.starts_with("convergence."));
+            claims.iter().flat_map(|claim| claim.inputs()).any(|metric| metric.name.starts_with("convergence."));
         // A program has no coverage in any run, and no time without an update.
         let is_program = metric("per_op.all_messages").is_some();
         let caveats = [

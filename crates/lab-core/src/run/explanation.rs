@@ -19,7 +19,11 @@ impl RunReport<'_> {
     /// Returns `None` if the expectation is not a bound.
     fn explain_bound(&self, expectation: &Expectation, observed: &str) -> Option<String> {
         let Claim::Compare(Comparison { subject, .. }) = &expectation.claim else { return None };
-        let measured = expectation.claim.metric().and_then(|metric| Some((metric, self.metric(&metric.name)?)));
+        let measured = expectation
+            .claim
+            .metric()
+            .filter(|metric| !metric.is_condition())
+            .and_then(|metric| Some((metric, self.metric(&metric.name)?)));
         let finding = match (measured, subject) {
             (Some((metric, value)), _) => {
                 let info = metrics::for_protocol(self.plan.protocol.0).find(|info| info.name == &*metric.name);

@@ -51,7 +51,7 @@ pub(crate) use window::{WindowedRun, busiest_queue};
 
 use crate::expect::{ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::launch::run_protocol;
-use crate::monitoring::{SampledRun, alert_metric_values};
+use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
@@ -214,12 +214,18 @@ fn measure_run(
         report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
     let of_parts = parts::reported(plan, &report.metrics);
-    report.metrics.extend(alert_metric_values(SampledRun { plan, outcome: &report.outcome, checks: &report.checks }));
+    let sampled = SampledRun { plan, outcome: &report.outcome, checks: &report.checks };
+    report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
     let mut value_of = |metric: &MetricRef| match metric.check() {
         Some(check) => expected_checks::measure(plan, &job, &mut report, check),
         None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, metric),
     };
-    let slices = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
+    let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
+    for derived in &plan.additions().derived_metrics {
+        if let Some(index) = plan.slices.iter().position(|slice| slice.name == derived.metric.name) {
+            slices[index].1 = derived.formula.value(derived.infinite, &|name| find_metric(&metrics, &slices, name));
+        }
+    }
     Ok(RunReport {
         plan,
         seed,

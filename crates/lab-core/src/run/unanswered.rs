@@ -94,9 +94,11 @@ impl Unanswered {
 fn latency_scope(protocol: Option<&Protocol>, claim: &Claim) -> Option<LatencyScope> {
     match claim {
         Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => latency_scope(protocol, condition),
-        Claim::Compare(Comparison { subject, .. }) => {
-            Unanswered::affects_in(protocol, subject.name()).then(|| LatencyScope::of_metric(subject.name()))
+        Claim::Compare(_) if !claim.pools_latencies() => {
+            let latency = claim.inputs().into_iter().find(|metric| Unanswered::affects_in(protocol, &metric.name));
+            latency.map(|metric| LatencyScope::of_metric(&metric.name))
         }
+        Claim::Compare(Comparison { subject, .. }) => subject.pooled().map(|(_, scope)| scope),
         Claim::Check(_) => None,
     }
 }

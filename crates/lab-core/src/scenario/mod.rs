@@ -92,11 +92,11 @@ fn extreme_of_means(plan: &Plan, expectation: &Expectation) -> Option<String> {
 
 /// Warns of a bound on the rounds of a class without any, or on the convergence of a program whose nodes are not read repeatedly.
 fn unmeasured_convergence(plan: &Plan, expectation: &Expectation) -> Option<String> {
-    let counts_rounds = expectation.claim.metric().is_some_and(|metric| *metric.name == *"convergence.rounds");
+    let counts_rounds = expectation.claim.inputs().iter().any(|metric| *metric.name == *"convergence.rounds");
     if counts_rounds && plan.checksum_of_class().is_some() && plan.options.get("interval").is_none() {
         return Some("the class has no rounds; give it an option interval = duration(…), or bound convergence.time".to_string());
     }
-    let is_convergence = expectation.claim.metric().is_some_and(|metric| metric.name.starts_with("convergence."));
+    let is_convergence = expectation.claim.inputs().iter().any(|metric| metric.name.starts_with("convergence."));
     let is_own = plan.entry().capabilities.options_define_test
         && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
     if is_own && is_convergence && !plan.has_probes() {

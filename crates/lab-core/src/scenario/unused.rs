@@ -84,11 +84,11 @@ fn ineffective_override(overrides: &[Override], running: &[&str]) -> Option<Stri
 /// Reports the overridden parameters on which no run depends. The parser rejects those that nothing uses at all.
 fn idle_parameters(root: &SyntaxNode, running: &[&str]) -> Vec<String> {
     let Some(parameters) = root.get("parameters").map(SyntaxNode::entries) else { return Vec::new() };
-    let is_for_runs = |key: &str| !["parameters", "protocol", "expect", "name", "summary", "teaches"].contains(&key);
+    let is_for_runs = |key: &str| !["parameters", "protocol", "measures", "expect", "name", "summary", "teaches"].contains(&key);
     let sections = root.entries().iter().filter(|entry| is_for_runs(&entry.key)).map(|entry| &entry.node);
     let mut for_runs: Vec<&SyntaxNode> =
         sections.chain(running.iter().filter_map(|name| root.get("protocol")?.get(name))).collect();
-    let mut for_expectations: Vec<&SyntaxNode> = root.get("expect").into_iter().collect();
+    let mut for_expectations: Vec<&SyntaxNode> = root.get("expect").into_iter().chain(root.get("measures")).collect();
     let mut warnings = Vec::new();
     // A parameter can use only earlier ones, so one pass from the end finds all indirect uses.
     for parameter in parameters.iter().rev() {

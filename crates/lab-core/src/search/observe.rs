@@ -4,7 +4,6 @@ use super::bracket::Batch;
 use super::sample::Sample;
 use super::trial::judge;
 use crate::expect::{Claim, Comparator, Comparison, EventCounts, Expectation, RunResults, Statistic, Subject, VerdictStatus};
-use crate::metrics::{self, Unit};
 use crate::plan::Plan;
 use crate::run::SeedResult;
 use crate::statistics::{Latencies, LatencyScope, Quantile, Support};
@@ -30,7 +29,7 @@ fn demand_of(expectation: &Expectation) -> Result<Demand<'_>, String> {
     let Claim::Compare(comparison) = claim else { return Ok(Demand::EveryRun(claim)) };
     let Comparison { subject, comparator, bound, .. } = comparison;
     let (is_upper_bound, is_exact) = (comparator.is_upper_bound(), *comparator == Comparator::Equal);
-    let is_at_limit = |name: &str, unit: Unit| match metrics::support(name, unit) {
+    let is_at_limit = |support: Support| match support {
         Support::Real => false,
         _ if *bound == 0.0 => is_upper_bound || is_exact,
         support => support == Support::Share && *bound == 1.0 && !is_upper_bound,
@@ -39,13 +38,13 @@ fn demand_of(expectation: &Expectation) -> Result<Demand<'_>, String> {
     let pooled = subject.pooled().map(|pooled| Demand::Operations(comparison, pooled));
     let demand = match subject {
         Subject::EachRun(_) => Some(Demand::EveryRun(claim)),
-        Subject::Rate(condition) if is_at_limit("", Unit::Ratio) => {
+        Subject::Rate(condition) if is_at_limit(Support::Share) => {
             Some(if *bound == 0.0 { Demand::NoRun(condition) } else { Demand::EveryRun(condition) })
         }
-        Subject::Statistic(Statistic::Mean, metric) if is_at_limit(&metric.name, metric.unit) => Some(Demand::EveryRun(claim)),
+        Subject::Statistic(Statistic::Mean, metric) if is_at_limit(metric.support()) => Some(Demand::EveryRun(claim)),
         Subject::Statistic(Statistic::Max | Statistic::Min, metric) if is_exact => {
             let is_far_end = matches!(subject, Subject::Statistic(Statistic::Max, _)) == (*bound == 0.0);
-            (is_at_limit(&metric.name, metric.unit) && is_far_end).then_some(Demand::EveryRun(claim))
+            (is_at_limit(metric.support()) && is_far_end).then_some(Demand::EveryRun(claim))
         }
         _ if is_exact => None,
         Subject::Rate(_) => share(if is_upper_bound { 1.0 - bound } else { *bound }),
@@ -93,7 +92,7 @@ pub(super) fn observe(plan: &Plan, runs: &[SeedResult]) -> Result<Batch, String>
             }
             Demand::Events(comparison) => {
                 let mut counts = EventCounts::default();
-                runs.iter().for_each(|run| counts.add_run(comparison, run));
+                runs.iter().for_each(|run| counts.add_run(comparison.subject.name(), run));
                 (counts.runs_without_value, Some(events_as_share(comparison, &counts, count)))
             }
             Demand::Mean(comparison, name) => {

@@ -57,7 +57,7 @@ impl Trial {
         let Ok(plan) = &self.plan else { return };
         let mut needed = self.measure.as_ref().map_or_else(Vec::new, Measure::metric_names);
         needed.extend([LatencyScope::Run, LatencyScope::Window].into_iter().flat_map(Unanswered::metrics_of));
-        for metric in plan.expectations.iter().filter_map(Expectation::reading) {
+        for metric in plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs()) {
             if let MetricSource::Metric(name) = metric.of {
                 needed.push(name);
             }

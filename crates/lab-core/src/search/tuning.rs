@@ -7,9 +7,8 @@ use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError, Simulator};
 use crate::expect::{RunResults, VerdictStatus};
-use crate::measure::Measure;
+use crate::measure::{Estimate, Measure, Missing};
 use crate::metrics::Unit;
-use crate::plan::Plan;
 use crate::run::{SeedResult, Unanswered};
 use crate::statistics::Interval;
 use crate::text::Override;
@@ -57,20 +56,24 @@ impl TuningQuestion {
         if let Ok(plan) = &mut trial.plan {
             trial.measure = Some(Measure::for_plan(&self.measure, plan).map_err(|error| {
                 let is_key = trial.setting.iter().any(|change| change.key == self.measure);
-                let help = match is_key {
-                    true => Some("to find the extreme value of a key, use --smallest or --largest".to_string()),
-                    false => error.help,
+                let error = if is_key {
+                    error.with_help("to find the extreme value of a key, use --smallest or --largest")
+                } else {
+                    error
                 };
-                let help = help.map_or_else(String::new, |help| format!("\nhelp: {help}"));
-                SearchError::Input(format!("--{} {}: {}{help}", self.goal.name(), self.measure, error.message))
+                SearchError::Input(format!("--{} {}: {}", self.goal.name(), self.measure, error.describe(&self.measure)))
             })?);
         }
         Ok(trial)
     }
 
     /// The measure with its 95 % interval. A run without a value counts as the worst case, as in expectations.
-    pub(super) fn estimate(&self, measure: &Measure, plan: &Plan, runs: &[SeedResult]) -> (f64, Option<Interval>) {
-        measure.estimate_with_worst_case(runs, plan, self.goal.cost_of(f64::INFINITY))
+    pub(super) fn estimate(&self, measure: &Measure, runs: &[SeedResult]) -> (f64, Estimate) {
+        let worst = self.goal.cost_of(f64::INFINITY);
+        let estimate = measure.estimate(runs, Missing::Worst(worst));
+        // The worst case makes a standard deviation infinite, which must not win.
+        let is_defined = |value: &f64| value.is_finite() || !value.is_nan() && estimate.missing_count == 0;
+        (estimate.value.filter(is_defined).unwrap_or(worst), estimate)
     }
 }
 
@@ -147,14 +150,14 @@ pub fn tune(question: &TuningQuestion, budget: Budget, simulator: &dyn Simulator
         None => return Err(always_invalid(&tuner.trials[0])),
     };
     let (Ok(plan), Some(measure)) = (&trial.plan, &trial.measure) else { return Err(always_invalid(&trial)) };
-    let (value, interval) = question.estimate(measure, plan, &trial.runs);
+    let (value, estimate) = question.estimate(measure, &trial.runs);
     Ok(Tuning {
         scenario: plan.name.clone(),
         question: TuningQuestion { method, ..question.clone() },
-        notes: notes_on(&trial, measure, value, &space),
+        notes: notes_on(&trial, measure, &estimate, &space),
         winner,
         value,
-        interval,
+        interval: estimate.interval,
         unit: measure.unit,
         rejected: confirmations.into_iter().map(|(_, report)| report).collect(),
         is_exhaustive: tuner.trials.len() as u64 == combinations && tuner.trials.iter().all(|trial| trial.runs_missing(1) == 0),
@@ -168,11 +171,14 @@ fn always_invalid(trial: &Trial) -> SearchError {
     SearchError::AlwaysInvalid(trial.setting.clone(), trial.plan.as_ref().err().cloned().unwrap_or_default())
 }
 
-fn notes_on(winner: &Trial, measure: &Measure, value: f64, space: &Space) -> Vec<String> {
+fn notes_on(winner: &Trial, measure: &Measure, estimate: &Estimate, space: &Space) -> Vec<String> {
     let mut notes = Vec::new();
-    if !value.is_finite() {
-        notes.push("Some runs have no value of the measure, which counts as the worst case.".to_string());
+    let (missing, runs) = (estimate.missing_count, winner.runs.len());
+    if missing > 0 {
+        notes.push(format!("{missing} of {runs} runs have no value of the measure, which counts as the worst case."));
     }
+    notes.extend(estimate.describe_incomplete_runs(runs).map(|note| note + "."));
+    notes.extend(measure.period().map(|period| format!("The measure is per {period}.")));
     let unanswered = measure.latency_scope().and_then(|scope| {
         Unanswered::in_scope(scope, |name| winner.runs.iter().filter_map(|run| RunResults::metric(run, name)).sum())
     });

@@ -11,7 +11,7 @@ use serde_json::Value;
 use std::mem::discriminant;
 
 /// Overrides of these keys say what to test rather than what happens in a run.
-const NO_CAUSES: [&str; 7] = ["expect", "ci", "seed", "branches", "name", "summary", "teaches"];
+const NO_CAUSES: [&str; 8] = ["measures", "expect", "ci", "seed", "branches", "name", "summary", "teaches"];
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Control {

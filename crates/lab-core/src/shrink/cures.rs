@@ -76,7 +76,7 @@ impl Cause {
         // The runs of real programs are too slow for guesses about a check.
         self.is_guessed = self.cures.is_empty() && (self.failure.is_bound || !starts[0].entry().capabilities.is_slow);
         // What cures a program's late convergence is in its code. A guess would only find that a single node agrees at once.
-        let mut metrics = starts[0].expectations.iter().filter_map(|expectation| expectation.claim.metric());
+        let mut metrics = starts[0].expectations.iter().flat_map(|expectation| expectation.claim.inputs());
         let is_program_late =
             starts[0].entry().capabilities.is_opaque && metrics.any(|metric| metric.name.starts_with("convergence."));
         if self.is_guessed && !is_program_late {

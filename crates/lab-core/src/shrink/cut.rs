@@ -18,8 +18,8 @@ impl Shrinker<'_> {
         let failure = &self.cause.failure;
         // Every protocol has undecided work if the run ends early enough.
         let expected = self.plan.expectations.iter().find(|expectation| expectation.name == failure.property);
-        let metric = expected.and_then(|expectation| expectation.claim.metric());
-        if metric.is_some_and(|metric| self.plan.entry().declared.undecided_metric == Some(&metric.name)) {
+        let mut metrics = expected.into_iter().flat_map(|expectation| expectation.claim.inputs());
+        if metrics.any(|metric| self.plan.entry().declared.undecided_metric == Some(&metric.name)) {
             return false;
         }
         let Ok(report) = run(&self.plan, self.plan.seed) else { return false };

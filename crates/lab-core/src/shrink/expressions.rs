@@ -7,7 +7,7 @@ use crate::schedule::parse_json_scenario;
 use serde_json::Value;
 
 /// Keys that hold free text, or whose expressions a plan keeps.
-const SKIPPED_KEYS: [&str; 4] = ["name", "summary", "teaches", "expect"];
+const SKIPPED_KEYS: [&str; 5] = ["name", "summary", "teaches", "measures", "expect"];
 
 /// How many entries of a list to search for the one that an expression belongs to. Explicit faults precede the random ones.
 const ENTRIES_MAX: usize = 32;
@@ -92,7 +92,7 @@ impl Restorer<'_> {
     }
 }
 
-fn has_word(text: &str, word: &str) -> bool {
+pub(super) fn has_word(text: &str, word: &str) -> bool {
     let is_letter = |character: char| character.is_ascii_alphabetic();
     text.match_indices(word).any(|(at, _)| !text[..at].ends_with(is_letter) && !text[at + word.len()..].starts_with(is_letter))
 }

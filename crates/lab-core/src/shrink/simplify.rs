@@ -1,10 +1,12 @@
 //! Shrinking passes that simplify values: they try ideal hosts and links, default options, and rounded times.
 
+use super::expressions::has_word;
 use super::{Failure, Shrinker, is_degradation};
+use crate::arithmetic::NameResolver;
 use crate::document;
 use crate::draw::DrawnValue;
-use crate::expect::{Claim, Expectation};
-use crate::plan::{Ci, NetworkPlan, Plan, PopulationEntry};
+use crate::expect::{Claim, DURATION, Expectation, MetricRef};
+use crate::plan::{Ci, NetworkPlan, Plan, PlanScope, PopulationEntry};
 use crate::resolved::option_json;
 use crate::schedule::parse_json_scenario;
 use crate::text::NO_BACKOFF;
@@ -37,12 +39,37 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
         plan.expectations =
             vec![Expectation { name: property.to_string(), text: check.name.to_string(), claim: Claim::Check(check.name) }];
     }
-    plan.slices.retain(|slice| plan.expectations.iter().filter_map(Expectation::reading).any(|metric| metric.needs(&slice.name)));
-    if plan.monitoring().is_some() && plan.slices.iter().all(|slice| !slice.name.starts_with("alerts.")) {
+    keep_only_expected_measures(plan);
+    if plan.monitoring().is_some()
+        && plan.slices.iter().all(|slice| !slice.name.starts_with("alerts.") && !plan.is_sampled(slice))
+    {
         plan.settings_mut().monitoring = None;
     }
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
+}
+
+fn keep_only_expected_measures(plan: &mut Plan) {
+    let mut texts: Vec<String> = plan.expectations.iter().map(|expectation| expectation.text.clone()).collect();
+    let mut needed: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
+    let additions = plan.additions_mut();
+    // A measure can use only earlier ones, so one pass from the end finds all indirect uses.
+    for measure in std::mem::take(&mut additions.measures).into_iter().rev() {
+        if texts.iter().any(|text| has_word(text, &measure.name)) {
+            texts.push(measure.text.clone());
+            needed.extend(measure.formula.inputs().into_iter().chain(measure.derived_metric().map(|derived| derived.metric)));
+            additions.measures.insert(0, measure);
+        }
+    }
+    additions.derived_metrics.retain(|derived| needed.contains(&derived.metric));
+    plan.slices.retain(|slice| needed.iter().any(|metric| metric.needs(&slice.name)));
+    // A shorter run must be judged by the same bound, so a parameter hides the built-in name.
+    let is_hidden = plan.parameters.iter().any(|(name, _)| name == DURATION) || plan.options.get(DURATION).is_some();
+    let mut words = texts.iter().flat_map(|text| text.split(|c: char| !(c.is_alphanumeric() || c == '_' || c == '.')));
+    if !is_hidden && words.any(|word| word.rsplit("..").next() == Some(DURATION)) {
+        let duration = PlanScope::of(plan).scope().value(DURATION).expect("a plan has a duration");
+        plan.parameters.push((DURATION.to_string(), duration));
+    }
 }
 
 /// Returns the rounded median, which serves as the constant that replaces a random duration.

@@ -158,11 +158,11 @@ impl Moments {
             Support::Share => hoeffding_interval(self.mean, self.count, level),
             // With confidence `level`, at least `fraction` of the population is no smaller than the sample minimum. The remaining
             // values are at least 0, which gives a lower bound on the mean.
-            Support::NonNegative => {
+            Support::NonNegative if self.min >= 0.0 => {
                 let fraction = pow((1.0 - level) / 2.0, 1.0 / self.count as f64);
                 Interval { low: self.min * fraction, high: f64::INFINITY }
             }
-            Support::Real => Interval::UNBOUNDED,
+            Support::NonNegative | Support::Real => Interval::UNBOUNDED,
         }
     }
 }

@@ -71,7 +71,7 @@ impl Evidence {
         let current = self.points.last_mut().expect("the point was just added");
         let outcome = current.outcome_index(run.checks);
         current.runs.push(outcome);
-        if expectations.iter().any(|expectation| expectation.claim.pools_latencies()) {
+        if plan.pools_latencies() {
             current.latencies.push(run.latencies);
         } else if plan.window_margins().is_some() {
             current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.latencies)).into_owned());
@@ -93,6 +93,12 @@ impl Evidence {
 
     pub(super) fn of_point(&self, point: u64) -> Option<&PointEvidence> {
         self.points.binary_search_by_key(&point, |evidence| evidence.point).ok().map(|index| &self.points[index])
+    }
+
+    /// The latencies of a row's run, if they are stored.
+    pub(crate) fn latencies(&self, point: u64, row: u64) -> Option<&Latencies> {
+        let evidence = self.of_point(point)?;
+        evidence.latencies.get(row.checked_sub(evidence.first_row)? as usize)
     }
 
     /// The expectations at a point, or `None` if none of the rows belongs to the point.

@@ -147,7 +147,7 @@ impl Sweep {
     pub fn leave_empty(&mut self, column: usize) -> Result<(), String> {
         let name = &self.manifest.columns[column].name;
         let mut expected = self.plans.iter().flat_map(|plan| &plan.expectations).filter_map(Expectation::reading);
-        if expected.any(|metric| *metric.name == **name) {
+        if expected.any(|metric| metric.needs(name)) {
             return Err(format!("an expectation needs {name}"));
         }
         self.column_indices.iter_mut().flatten().filter(|index| **index == column).for_each(|index| *index = NOT_STORED);

@@ -5,8 +5,8 @@ use super::museum::BugRuns;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::Quantity;
+use crate::expect::Statistic;
 use crate::expect::checks::ANSWERED;
-use crate::expect::{Statistic, dimension_of, in_unit};
 use crate::measure::Measure;
 use crate::plan::{Plan, PlanScope};
 use crate::run::{Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
@@ -139,11 +139,11 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
     let written = &row.measures[column];
     let measure = Measure::in_plan(written.text(), plan).map_err(|error| written.expression_problem(&cell_suffix, error))?;
     let convert = |quantity: Quantity, noun: &str| {
-        let (expected, found) = (dimension_of(measure.unit), quantity.dimension);
+        let (expected, found) = (measure.dimension, quantity.dimension);
         if found != expected {
             return Err(format!("the measure is {}, but {noun} is {}{cell_suffix}", expected.describe(), found.describe()));
         }
-        in_unit(quantity, measure.unit).ok_or_else(|| format!("this duration is too large to represent{cell_suffix}"))
+        measure.in_unit(quantity).ok_or_else(|| format!("this duration is too large to represent{cell_suffix}"))
     };
     let claimed = row.claimed[column]
         .as_ref()
@@ -160,7 +160,7 @@ fn plan_cell(table: &Table, row: usize, column: usize, runs: CellRuns, plan: &Pl
         Tolerance::Absolute(value, location) => {
             Margin::Absolute(convert(*value, "this tolerance").map_err(|message| location.problem(message))?)
         }
-        Tolerance::Sigmas(sigmas, location) => match measure.statistic {
+        Tolerance::Sigmas(sigmas, location) => match measure.statistic() {
             Statistic::Mean => Margin::Sigmas(*sigmas),
             other => {
                 return Err(

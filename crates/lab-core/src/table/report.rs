@@ -5,12 +5,11 @@ use super::museum;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
 use super::scenarios::SkipReason;
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
-use crate::expect::{RunResults, VerdictStatus, in_unit};
-use crate::measure::{Estimate, unit_of};
+use crate::expect::{RunResults, VerdictStatus, in_unit, unit_of};
+use crate::measure::{Estimate, Missing};
 use crate::metrics;
 use crate::metrics::Unit;
 use crate::numbers::format_count;
-use crate::plan::PlanScope;
 use crate::run::{CheckSummary, Overloaded, SeedResult, Unanswered, digest_of_runs, summarise_checks};
 use crate::statistics::{Interval, MeanMethod, Support, error_bar};
 use quorate_engine::outcome::Digest;
@@ -203,7 +202,7 @@ impl TablePlan {
 /// Builds a cell that shows only the claimed value, because its protocol is not in the registry.
 fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
     // The protocol's metrics are unknown, so the unit comes from the claim.
-    let unit = claim.and_then(|claim| unit_of(claim.quantity.dimension));
+    let unit = claim.map(|claim| unit_of(claim.quantity.dimension));
     let claimed = claim.zip(unit).and_then(|(claim, unit)| Some((in_unit(claim.quantity, unit)?, claim.shown.clone())));
     Cell { verdict: Some(CellVerdict::NotBuilt), claimed, unit, notes: vec![reason.to_string()], ..Cell::default() }
 }
@@ -211,10 +210,12 @@ fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
 /// Evaluates a cell over `runs`, the prefix of its scenario's runs that the cell uses.
 fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[SeedResult]) -> Cell {
     let scenario = &plan.scenarios[cell.runs.scenario];
-    let estimate = cell.measure.estimate(runs, &PlanScope::of(&scenario.plan).scope());
+    let estimate = cell.measure.estimate(runs, Missing::Unmet);
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(describe_missing_values(&estimate, runs.len()));
+    notes.extend(estimate.describe_incomplete_runs(runs.len()));
+    notes.extend(cell.measure.period().map(|period| format!("the values are per {period}")));
     notes.extend(Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical()).map(|overloaded| overloaded.to_string()));
     let total_of = |name: &str| runs.iter().filter_map(|run| run.metric(name)).sum::<f64>();
     let unanswered = cell.measure.latency_scope().and_then(|scope| Unanswered::in_scope(scope, total_of));

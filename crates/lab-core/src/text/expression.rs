@@ -46,9 +46,8 @@ impl SpannedValue<'_> {
     /// Whether the text contains the name of a parameter.
     pub(crate) fn contains_parameter(&self, text: &str) -> bool {
         let parameters = self.context.parameters;
-        text.len() <= arithmetic::LENGTH_MAX
-            && arithmetic::tokenize(text, &|name| parameters.has(name))
-                .is_ok_and(|tokens| tokens.iter().any(|token| parameters.has(token.text)))
+        arithmetic::tokenize(text, &|name| parameters.has(name))
+            .is_ok_and(|tokens| tokens.iter().any(|token| parameters.has(token.text)))
     }
 
     /// Converts `value` to an integer. `text` is the expression that produced the value, for the error message.

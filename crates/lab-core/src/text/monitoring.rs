@@ -4,8 +4,8 @@ use super::error::{ParseResult, Problems};
 use super::schema::scenario::ALERT;
 use super::spanned_value::SpannedValue;
 use crate::expect::Scope;
-use crate::monitoring::{SignalParser, check_alert_exists, default_interval};
-use crate::plan::Plan;
+use crate::monitoring::SignalParser;
+use crate::plan::default_interval;
 use crate::units::quoted;
 use quorate_engine::monitoring::{AlertRule, Monitoring};
 use quorate_engine::time::{Nanos, format_duration};
@@ -113,11 +113,4 @@ fn check_periods(entry: &SpannedValue<'_>, rule: &AlertRule, interval: Nanos) ->
         return problem("window", rule.window, &format!("more than {WINDOW_INTERVALS_MAX} times"));
     }
     Ok(())
-}
-
-/// Fails if an expectation refers to an alert that the scenario lacks.
-pub(super) fn check_expected_alerts(section: &SpannedValue<'_>, plan: &Plan) -> ParseResult<()> {
-    plan.expectations.iter().try_for_each(|expectation| {
-        check_alert_exists(plan, expectation.reading()).map_err(|message| section.problem_at(&expectation.name, message))
-    })
 }

@@ -5,7 +5,7 @@ use super::error::{ParseResult, Problem, Problems};
 use super::protocol;
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
-use crate::arithmetic::{self, ExpressionError, FUNCTIONS, NameResolver, Parameters, Quantity, Rational, Token};
+use crate::arithmetic::{self, ExpressionError, NameResolver, Parameters, Quantity, Rational, Token};
 use crate::metrics;
 use crate::suggest::did_you_mean;
 use crate::units::{self, quoted};
@@ -18,6 +18,9 @@ const NAME_LENGTH_MAX: usize = 64;
 
 /// Names that already have a meaning in expectations or node sets.
 const RESERVED_NAMES: [&str; 5] = ["nodes", "all", "mean", "with", "confidence"];
+
+/// A parameter may have the name of any other function.
+const RESERVED_FUNCTIONS: [&str; 4] = ["min", "max", "floor", "ceil"];
 
 /// Evaluates the parameters in file order, so that each parameter can use the earlier ones.
 pub(crate) fn parse_parameters(root: &SpannedValue<'_>, problems: &mut Problems) -> Parameters {
@@ -67,7 +70,7 @@ pub(crate) fn unused_overrides(root: &SpannedValue<'_>, parameters: &Parameters)
 }
 
 /// Fails if the name is malformed or would make expressions ambiguous.
-fn check_name(name: &str, value: &SpannedValue<'_>, protocol: Option<&Protocol>, names: &[&str]) -> ParseResult<()> {
+pub(super) fn check_name(name: &str, value: &SpannedValue<'_>, protocol: Option<&Protocol>, names: &[&str]) -> ParseResult<()> {
     if let Some(rule) = violated_naming_rule(name) {
         let suggestion = did_you_mean(name, names.iter().copied().filter(|other| *other != name));
         return Err(value.problem(format!("invalid name {}: {rule}{suggestion}", quoted(name))));
@@ -91,7 +94,7 @@ fn check_name(name: &str, value: &SpannedValue<'_>, protocol: Option<&Protocol>,
 fn existing_meaning(name: &str, protocol: Option<&Protocol>) -> Option<String> {
     match protocol {
         _ if RESERVED_NAMES.contains(&name) => Some("a reserved word".to_string()),
-        _ if FUNCTIONS.contains(&name) => Some("a function".to_string()),
+        _ if RESERVED_FUNCTIONS.contains(&name) => Some("a function".to_string()),
         _ if units::is_period(name) => Some("a unit of time".to_string()),
         Some(protocol) if has_option(protocol, name) => Some(format!("an option of {}", protocol.name)),
         Some(protocol) if metrics::for_protocol(protocol).any(|metric| metric.name == name) => Some("a metric".to_string()),

@@ -5,12 +5,12 @@ use super::clients::parse_one_at_a_time;
 use super::clocks::parse_clock_group;
 use super::disks::parse_disk_group;
 use super::error::{ParseResult, Problems};
-use super::expectations::parse_expectations;
+use super::expectations::Questions;
 use super::explore::parse_explore;
 use super::hosts::{parse_hosts, parse_node_groups};
 use super::layout;
 use super::matrix::BuiltInMatrix;
-use super::monitoring::{check_expected_alerts, parse_monitoring};
+use super::monitoring::parse_monitoring;
 use super::nodes::Cluster;
 use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
@@ -19,7 +19,7 @@ use super::spanned_value::SpannedValue;
 use super::window::check_window;
 use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
-use crate::expect::{Expectation, MetricRef, Scope};
+use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
 use crate::plan::{Additions, Ci, Plan, ProtocolRef, SCHEMA, engine_network};
 use quorate_engine::setup::{StopCondition, TieBreak};
@@ -97,11 +97,12 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
     random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
-    let scope = Scope { protocol, options: &fixed_options, nodes, parameters: root.context.parameters, rtt: network.rtt() };
+    let scope = Scope { protocol, options: &fixed_options, nodes, parameters: root.context.parameters, rtt: network.rtt() }
+        .with_duration(duration);
     let engine_network = engine_network(&network, &regions, nodes);
     let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
     settings.monitoring = parse_monitoring(root, scope, duration, problems);
-    let expectations = parse_expectations(root.get("expect"), &scope, problems);
+    let questions = Questions::parse(root, scope, problems);
     let variant = variant?;
     if !problems.list.is_empty() {
         return None;
@@ -131,7 +132,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
         trace: editing_session,
         workload,
         schedule,
-        expectations,
+        expectations: Vec::new(),
         slices: Vec::new(),
         ci,
         // `TOP_LEVEL` fills these in.
@@ -143,12 +144,10 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     };
     let mut plan = TOP_LEVEL.read_all(Some(root), plan, problems);
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
-    problems.record(root.get("expect").map_or(Ok(()), |section| check_expected_alerts(&section, &plan)))?;
+    plan.slices = alert_metric_refs(&plan);
+    problems.record(questions.add_to(&mut plan, root))?;
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
     super::own_requests::expect_own_checks(&mut plan);
-    plan.slices = alert_metric_refs(&plan);
-    let metrics: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
-    metrics.iter().for_each(|metric| plan.add_message_count(metric));
     Some(plan)
 }
 

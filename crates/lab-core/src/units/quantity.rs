@@ -58,6 +58,10 @@ impl Dimension {
         Dimension::from_exponents((time - other_time, data - other_data))
     }
 
+    pub(crate) fn is_per_second(self) -> bool {
+        matches!(self, Dimension::Rate | Dimension::Bandwidth)
+    }
+
     /// Names the dimension in error messages.
     pub(crate) fn describe(self) -> &'static str {
         match self {

@@ -16,7 +16,7 @@ use std::ops::Range;
 
 /// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
 pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, CliError> {
-    let mut sweep = plan_sweep(loader, flags)?;
+    let mut sweep = plan_sweep(loader, flags, &flags.summary.columns)?;
     let folder = Folder::new(&flags.out);
     summary::check_flags(flags, &sweep)?;
     let pool = thread_pool(flags.threads)?;

@@ -310,14 +310,14 @@ pub(crate) struct DiffFlags {
     /// Largest regression to accept, relative to the baseline mean, such as 5%.
     #[arg(long, value_name = "PART", value_parser = margin, default_value = "0%")]
     pub(crate) margin: f64,
-    /// Compare only these metrics, separated by commas.
-    #[arg(long, value_name = "M", value_delimiter = ',')]
+    /// Compare only these metrics or measures, such as "p99(op.latency)", separated by commas.
+    #[arg(long, value_name = "M")]
     pub(crate) metric: Vec<String>,
     /// Treat lower values of these metrics as better. This is already the default for costs, times and failures.
-    #[arg(long, value_name = "M", value_delimiter = ',')]
+    #[arg(long, value_name = "M")]
     pub(crate) less: Vec<String>,
     /// Treat higher values of these metrics as better.
-    #[arg(long, value_name = "M", value_delimiter = ',')]
+    #[arg(long, value_name = "M")]
     pub(crate) more: Vec<String>,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]

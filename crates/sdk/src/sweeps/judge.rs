@@ -1,10 +1,9 @@
 //! Judges the points of a stored sweep.
 
 use super::read::{Reader, Results};
-use super::scenario_copy;
 use crate::resources::spill;
 use crate::terminal::CliError;
-use quorate_lab::expect::Expectation;
+use quorate_lab::expect::{Expectation, VerdictStatus};
 use quorate_lab::sweep::{PointJudge, PointVerdict};
 
 /// Returns the expectations at a point, and moves `reader` to its first row. The parts of earlier releases have no evidence, so
@@ -13,8 +12,7 @@ pub(crate) fn expectations(results: &Results, reader: &mut Reader<'_>, point: u6
     reader.seek(results.manifest.rows_of(point).start);
     reader.open_part()?;
     let stored = reader.evidence()?.and_then(|evidence| evidence.expectations(point)).map(<[Expectation]>::to_vec);
-    Ok(stored
-        .or_else(|| Some(scenario_copy::plan(&results.loader, &results.folder.path, &results.manifest, point)?.expectations)))
+    Ok(stored.or_else(|| Some(results.plan(point)?.expectations)))
 }
 
 pub(super) fn point_judge<'e>(results: &Results, point: u64, expectations: &'e [Expectation]) -> PointJudge<'e> {
@@ -28,14 +26,29 @@ pub(crate) fn judge_points(results: &Results, points: &[u64]) -> Result<Vec<Poin
         let Some(expectations) = expectations(results, &mut results.reader(Vec::new()), point)? else {
             return Ok(Vec::new());
         };
-        let mut judge = point_judge(results, point, &expectations);
-        let (columns, rows) = (judge.columns().to_vec(), results.manifest.rows_of(point));
-        let mut reader = results.reader(columns.clone());
-        reader.seek(rows.start);
-        while let Some(block) = reader.next(rows.end)? {
-            judge.add_rows(&block, &columns, reader.evidence()?).map_err(spill::error)?;
-        }
-        verdicts.push(judge.finish().map_err(spill::error)?);
+        verdicts.push(judge_point(results, point, &expectations)?);
     }
     Ok(verdicts)
+}
+
+/// Adds the values that a figure or a table reads from further expectations. The verdicts stay as they are.
+pub(crate) fn add_probes(results: &Results, probes: &[Expectation], verdicts: &mut [PointVerdict]) -> Result<(), CliError> {
+    for verdict in verdicts.iter_mut().filter(|_| !probes.is_empty()) {
+        for mut finding in judge_point(results, verdict.point, probes)?.findings.into_iter().take(probes.len()) {
+            finding.verdict.standing = VerdictStatus::Held;
+            verdict.findings.push(finding);
+        }
+    }
+    Ok(())
+}
+
+fn judge_point(results: &Results, point: u64, expectations: &[Expectation]) -> Result<PointVerdict, CliError> {
+    let mut judge = point_judge(results, point, expectations);
+    let (columns, rows) = (judge.columns().to_vec(), results.manifest.rows_of(point));
+    let mut reader = results.reader(columns.clone());
+    reader.seek(rows.start);
+    while let Some(block) = reader.next(rows.end)? {
+        judge.add_rows(&block, &columns, reader.evidence()?).map_err(spill::error)?;
+    }
+    judge.finish().map_err(spill::error)
 }

@@ -27,6 +27,7 @@ use crate::flags::SweepFlags;
 use crate::loading::{Loader, Parser, scenario_file};
 use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, shell_quoted};
 use folder::Folder;
+use quorate_lab::internal::SweepSource;
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
 use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
@@ -53,11 +54,32 @@ pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
     (0..sweep.manifest.partitioning.parts()).map(size).sum()
 }
 
-/// Parses the scenario at every point of the grid, so that errors are reported before anything runs.
-pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Sweep, CliError> {
+/// Parses the scenario at every point of the grid, so that errors are reported before anything runs. The runs also measure what the
+/// lists of `measures` need. That takes further overrides, so that the manifest records how to repeat the sweep.
+pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags, measures: &[String]) -> Result<Sweep, CliError> {
     let overrides = scenario_file::overrides(&flags.set)?;
     let axes = grid(&flags.vary, &overrides).map_err(CliError::Input)?;
     let texts = SourceTexts::read(&flags.file)?;
+    let sweep = plan_grid(loader, flags, &texts, axes.clone(), &flags.set)?;
+    warn_about_unused_settings(&texts, &overrides, &axes, sweep.plans());
+    let added = with_source(&sweep, |source| source.settings_to_measure(measures));
+    if added.is_empty() { Ok(sweep) } else { plan_grid(loader, flags, &texts, axes, &[&flags.set[..], &added].concat()) }
+}
+
+/// Lends what the measures of a sweep can refer to. The expectations are those of the first point.
+pub(crate) fn with_source<T>(sweep: &Sweep, action: impl FnOnce(SweepSource<'_>) -> T) -> T {
+    let plan_at = &|point: u64| sweep.plans().get(point as usize).cloned();
+    action(SweepSource { manifest: &sweep.manifest, expectations: &sweep.plans()[0].expectations, plan_at })
+}
+
+fn plan_grid(
+    loader: &Loader,
+    flags: &SweepFlags,
+    texts: &SourceTexts,
+    axes: Vec<Axis>,
+    set: &[String],
+) -> Result<Sweep, CliError> {
+    let overrides = scenario_file::overrides(set)?;
     let points = axes.iter().try_fold(1u64, |points, axis| points.checked_mul(axis.values.len() as u64));
     let points = points.filter(|points| *points <= POINTS_MAX);
     let Some(points) = points else {
@@ -69,9 +91,8 @@ pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Sweep, C
         plan.map_err(|error| describe_error_at_point(&flags.vary, &varied, error))
     };
     let plans = (0..points).map(plan_point).collect::<Result<Vec<Plan>, CliError>>()?;
-    warn_about_unused_settings(&texts, &overrides, &axes, &plans);
     let first_seed = flags.seed.unwrap_or(plans[0].seed);
-    Sweep::new(&flags.file.to_text(), &flags.set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
+    Sweep::new(&flags.file.to_text(), set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
 }
 
 /// Prints each warning once. Which settings take effect depends on the protocol, so the first point of each protocol stands for

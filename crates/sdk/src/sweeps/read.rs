@@ -6,10 +6,11 @@ use super::part::PartRows;
 use super::part::{self, Part, PartError};
 #[cfg(feature = "parquet")]
 use super::part_rows::PartRows;
-use super::resume_command;
+use super::{resume_command, scenario_copy};
 use crate::loading::Loader;
 use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_engine::outcome::Digest;
+use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
 use std::fmt::Display;
 use std::path::Path;
@@ -77,6 +78,11 @@ impl Results {
             folder.path.to_text(),
             format_ranges(missing),
         )))
+    }
+
+    /// The scenario at a point, if it can still be read.
+    pub(crate) fn plan(&self, point: u64) -> Option<Plan> {
+        scenario_copy::plan(&self.loader, &self.folder.path, &self.manifest, point)
     }
 
     /// Creates a reader at row 0. `columns` are indices into the manifest's columns.

@@ -7,7 +7,7 @@ use super::read::Results;
 use crate::flags::{SummaryFlags, SummaryFormat, SweepFlags};
 use crate::loading::Loader;
 use crate::terminal::{CliError, Status, print, print_json};
-use quorate_lab::figures::SweepTable;
+use quorate_lab::internal::{SweepSource, sweep_table};
 use quorate_lab::sweep::Sweep;
 use std::path::Path;
 
@@ -18,7 +18,7 @@ pub(crate) fn check_flags(flags: &SweepFlags, sweep: &Sweep) -> Result<(), CliEr
         return Err(CliError::Input("--format: --shard and --missing print no summary; give it to quorate merge".to_string()));
     }
     check_columns(&flags.summary)?;
-    SweepTable::new(&sweep.manifest, columns, &sweep.plans()[0].expectations).map(drop).map_err(CliError::Input)
+    super::with_source(sweep, |source| sweep_table(source, columns)).map(drop).map_err(CliError::Input)
 }
 
 fn check_columns(flags: &SummaryFlags) -> Result<(), CliError> {
@@ -42,7 +42,10 @@ pub(crate) fn merge_and_print(loader: &Loader, flags: &SummaryFlags, folder: &Pa
 fn latex_table(loader: &Loader, columns: &[String], folder: &Path) -> Result<String, CliError> {
     let results = Results::open(loader, folder)?;
     let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
-    let table = SweepTable::new(&results.manifest, columns, &expectations).map_err(CliError::Input)?;
+    let source = SweepSource { manifest: &results.manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
+    let (probes, table) = sweep_table(source, columns).map_err(CliError::Input)?;
     let points = Vec::from_iter(0..results.manifest.points());
-    table.to_latex(&merge_folder(loader, folder)?.verdicts, |measure| summarise_measure(&results, measure, &points))
+    let mut verdicts = merge_folder(loader, folder)?.verdicts;
+    judge::add_probes(&results, &probes, &mut verdicts)?;
+    table.to_latex(&verdicts, |measure| summarise_measure(&results, measure, &points))
 }

@@ -5,6 +5,7 @@ use super::layout::{Layout, find_key};
 use super::measure::{Read, SweepMeasure, describe_methods, overloaded_points, unanswered_points};
 use super::plots::{Drawing, group_by_axis};
 use super::shown::{Shown, Values, comparison, find_expectation};
+use super::source::SweepSource;
 use super::verdicts::describe_verdicts;
 use super::{MEASURE_DEFAULT, SweepFigureOptions};
 use crate::escape::one_line;
@@ -29,6 +30,8 @@ pub struct SweepChart {
     pub(super) y: Vec<Shown>,
     /// The expectations whose bounds are drawn, each with the index in `y` of a measure on the same axis.
     pub(super) bounds: Vec<(String, usize)>,
+    /// See [`SweepSource::probes`].
+    pub(crate) probes: Vec<Expectation>,
     must_x_be_numeric: bool,
 }
 
@@ -39,9 +42,14 @@ impl SweepChart {
     /// # Errors
     /// Fails if a key, metric or expectation does not exist, or if the figure would have too many lines.
     pub fn new(manifest: &Manifest, options: &SweepFigureOptions, expectations: &[Expectation]) -> Result<SweepChart, String> {
+        SweepChart::with_source(SweepSource::without_plans(manifest, expectations), options)
+    }
+
+    pub(crate) fn with_source(source: SweepSource<'_>, options: &SweepFigureOptions) -> Result<SweepChart, String> {
+        let SweepSource { manifest, expectations, .. } = source;
         let keys = || manifest.axes.iter().map(|axis| axis.key.as_str());
         let parse_x = |text: &str| {
-            Shown::parse(manifest, "--x", text, expectations).map_err(|error| match find_key(&manifest.axes, "--x", text) {
+            source.parse("--x", text).map_err(|error| match find_key(&manifest.axes, "--x", text) {
                 Err(key_error) if !did_you_mean(text, keys()).is_empty() => key_error,
                 _ => format!("{error}\n--x also takes a varied key: {}", keys().collect::<Vec<_>>().join(", ")),
             })
@@ -53,21 +61,22 @@ impl SweepChart {
             |expectation: &&Expectation| comparison(expectation).is_some_and(|claim| matches!(claim.subject, Subject::Rate(_)));
         let y = match (options.y.as_deref(), expectations.iter().find(is_rate)) {
             (None, Some(rate)) => vec![Shown::Expectation(rate.clone())],
-            (text, _) => Shown::parse_list(manifest, "--y", text.unwrap_or(MEASURE_DEFAULT), expectations)?,
+            (text, _) => source.parse_list("--y", text.unwrap_or(MEASURE_DEFAULT))?,
         };
         if y.len() > MEASURES_MAX {
             return Err(format!("--y: the figure would have {} measures, but the limit is {MEASURES_MAX}", y.len()));
         }
+        let probes = source.probes(y.iter().chain(&x));
         let bound = |(index, shown): (usize, &Shown)| match shown {
-            Shown::Expectation(expectation) => Some((expectation.name.clone(), index)),
-            Shown::Measure(_) => None,
+            Shown::Expectation(expectation) if !probes.contains(expectation) => Some((expectation.name.clone(), index)),
+            _ => None,
         };
         let bounds = y.iter().enumerate().filter_map(bound).collect();
-        Ok(SweepChart { bounds, x, ..SweepChart::of(manifest.clone(), layout, y) })
+        Ok(SweepChart { bounds, probes, x, ..SweepChart::of(manifest.clone(), layout, y) })
     }
 
     pub(super) fn of(manifest: Manifest, layout: Layout, y: Vec<Shown>) -> SweepChart {
-        SweepChart { manifest, layout, x: None, y, bounds: Vec::new(), must_x_be_numeric: false }
+        SweepChart { manifest, layout, x: None, y, bounds: Vec::new(), probes: Vec::new(), must_x_be_numeric: false }
     }
 
     /// Adds the bounds of the expectations that `appearance` names. Also applies it to a figure without values, so that its errors
@@ -115,7 +124,7 @@ impl SweepChart {
         verdicts: &[PointVerdict],
         mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
     ) -> Result<Chart, E> {
-        let mut values = |shown: &Shown| shown.values(self.points().len(), self.manifest.seeds, verdicts, &mut read);
+        let mut values = |shown: &Shown| shown.values(self.points().len(), &self.manifest, verdicts, &mut read);
         let x = self.x.as_ref().map(&mut values).transpose()?;
         let y: Vec<Values> = self.y.iter().map(values).collect::<Result<_, E>>()?;
         let overloaded = overloaded_points(&self.manifest, &mut read)?;
@@ -134,7 +143,9 @@ impl SweepChart {
 
     /// The start of the title.
     fn subject(&self) -> String {
-        if let [Shown::Expectation(expectation)] = &self.y[..] {
+        if let [Shown::Expectation(expectation)] = &self.y[..]
+            && !self.probes.contains(expectation)
+        {
             return format!("Expectation {}", one_line(&expectation.name));
         }
         let mut quantities: Vec<String> = Vec::new();
@@ -171,6 +182,9 @@ impl SweepChart {
             let most = all_values().map(|values| values.most_without_value).max().unwrap_or(0);
             note += &format!(" {} of {} runs have no value.", format_count(missing), format_count(runs));
             note += &format!(" They are left out, up to {} at one point.", format_count(most));
+        }
+        if let Some(count) = all_values().map(|values| values.incomplete_runs).max().filter(|count| *count > 0) {
+            note += &format!(" Counted although a metric has no value: {}.", count_with_noun(count, "run"));
         }
         if drawing
             .x

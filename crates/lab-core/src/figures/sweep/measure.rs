@@ -1,12 +1,12 @@
 //! A measure is one number for each point of a sweep: a statistic of a metric, or of an expression, over the point's runs.
 
-use super::expression::Expression;
-use crate::expect::Statistic;
+use super::expression::{Expression, PlanAt};
+use crate::expect::{Aggregate, MetricRef, Statistic};
 use crate::figures::{OVERLOADED_METRIC, is_overloaded, labels};
+use crate::measure::{Measure, Refusal};
 use crate::metrics::{self, Unit};
 use crate::run::Unanswered;
 use crate::statistics::{MeanMethod, Quantile, Support, error_bar, share_interval};
-use crate::suggest::did_you_mean;
 use crate::sweep::{Column, Manifest, PointSummariser, PointSummary, Rows};
 
 /// A pseudo-metric: the fraction of runs that failed.
@@ -45,65 +45,45 @@ pub(super) type Read<'r, E> = &'r mut dyn FnMut(&SweepMeasure) -> Result<Vec<Poi
 
 impl SweepMeasure {
     /// Parses a text such as `p99(op.latency)`. A metric alone stands for its mean.
-    pub(super) fn parse(manifest: &Manifest, text: &str) -> Result<SweepMeasure, String> {
-        let text = text.trim();
-        let find = |name: &str| manifest.columns.iter().position(|column| without_spaces(&column.name) == without_spaces(name));
-        let call = text.split_once('(').and_then(|(function, rest)| Some((function.trim(), rest.strip_suffix(')')?.trim())));
-        let (statistic, name) = match call {
-            // Some metrics contain parentheses themselves, such as `messages(kind = append)`.
-            Some((function, argument)) if find(text).is_none() && Expression::is_statistic_call(function, argument) => {
-                let statistic = Statistic::from_name(function).ok_or(match function {
-                    "rate" => "write a comparison, as in rate(op.latency <= 10ms); a sweep records other rates only if its scenario expects them",
-                    _ if find(function).is_some() => {
-                        "a sweep has no values by region, service or shard, unless its scenario expects them"
-                    }
-                    _ => {
-                        "unknown statistic; write mean, median, min, max, stddev or a quantile such as p99, as in p99(op.latency)"
-                    }
-                });
-                (statistic?, argument)
+    pub(super) fn parse(manifest: &Manifest, text: &str, plan_at: PlanAt<'_>) -> Result<SweepMeasure, Refusal> {
+        let (text, failed) = (text.trim(), manifest.columns.len());
+        let mut with_failed = manifest.clone();
+        with_failed.columns.push(Column { name: FAILED.to_string(), unit: Unit::Ratio });
+        let expression = Expression::parse(&with_failed, text, plan_at)?;
+        let (measure, statistic) = (expression.measure(), expression.measure().statistic());
+        let is_stored = |metric: &MetricRef| !metric.is_derived() && matches!(measure.aggregate, Aggregate::Statistic(_));
+        match (measure.formula.metric().is_some_and(is_stored), &expression.columns[..]) {
+            (true, []) => Err(format!("{} is a varied key, and not a metric", measure.formula.text).into()),
+            (true, [.., (_, column)]) if *column == failed => Ok(SweepMeasure::new(manifest, None, Statistic::Mean)),
+            (true, [(_, column)]) => Ok(SweepMeasure::new(manifest, Some(*column), statistic)),
+            (_, [.., (_, column)]) if *column == failed => Err(format!("{FAILED} cannot be part of an expression").into()),
+            _ => {
+                let name = if measure.aggregate == Aggregate::Share { text } else { &measure.formula.text };
+                let manifest = Manifest { columns: vec![Column { name: name.to_string(), unit: measure.unit }], ..with_failed };
+                Ok(SweepMeasure { manifest, column: None, statistic, expression: Some(expression) })
             }
-            _ => (Statistic::Mean, text),
-        };
-        if name == FAILED {
-            return Ok(SweepMeasure::new(manifest, None, Statistic::Mean));
         }
-        if without_spaces(name).ends_with(",over=operations") {
-            let is_latency = name.starts_with("op.latency") || name.starts_with("window.latency");
-            return Err(match is_latency {
-                true => "a sweep pools only the latencies that its scenario expects; add this quantile to [expect]".to_string(),
-                false => {
-                    "only latencies are pooled; for a percentile within each run, name a metric such as NAME_p99".to_string()
-                }
-            });
-        }
-        if find(name).is_none() && Expression::has_operator(name) {
-            let expression = Expression::parse(manifest, name)?;
-            let columns = vec![Column { name: name.to_string(), unit: expression.unit }];
-            let manifest = Manifest { columns, ..manifest.clone() };
-            return Ok(SweepMeasure { manifest, column: None, statistic, expression: Some(expression) });
-        }
-        let names = || manifest.columns.iter().map(|column| column.name.as_str());
-        let column = find(name).ok_or_else(|| {
-            let suggestion = did_you_mean(name, names());
-            let listed =
-                if suggestion.is_empty() { format!("; it has {}", names().collect::<Vec<_>>().join(", ")) } else { suggestion };
-            format!("the sweep has no metric {name}{listed}")
-        })?;
-        Ok(SweepMeasure::new(manifest, Some(column), statistic))
     }
 
-    /// Parses `rate(CONDITION)`, the share of the runs in which a comparison holds. Returns `None` for other texts.
-    pub(super) fn parse_rate(manifest: &Manifest, text: &str) -> Option<Result<SweepMeasure, String>> {
-        let condition = Expression::parse_condition(manifest, text.trim().strip_prefix("rate(")?.strip_suffix(')')?)?;
-        let manifest =
-            Manifest { columns: vec![Column { name: text.trim().to_string(), unit: Unit::Ratio }], ..manifest.clone() };
-        Some(condition.map(|condition| SweepMeasure {
-            manifest,
-            column: None,
-            statistic: Statistic::Mean,
-            expression: Some(condition),
-        }))
+    pub(super) fn parsed(&self) -> Option<&Measure> {
+        self.expression.as_ref().map(Expression::measure)
+    }
+
+    /// Whether this is a statistic of one value of each run, and no rate or pooled quantile.
+    pub(super) fn is_statistic(&self) -> bool {
+        self.parsed().is_none_or(|measure| matches!(measure.aggregate, Aggregate::Statistic(_)))
+    }
+
+    /// The number of runs that count for or against a condition although they lack one of its metrics.
+    pub(super) fn incomplete_runs<E>(&self, read: Read<'_, E>) -> Result<u64, E> {
+        let mut counter = self.clone();
+        match &mut counter.expression {
+            Some(expression) if expression.measure().formula.parts().any(|part| part.is_condition) => {
+                expression.counts_incomplete_runs = true
+            }
+            _ => return Ok(0),
+        }
+        Ok(libm::round(read(&counter)?.iter().map(total).sum()) as u64)
     }
 
     /// Whether this is an expression of the varied keys alone, such as a formula from a paper.
@@ -118,7 +98,10 @@ impl SweepMeasure {
 
     /// The indices of the sweep's columns that the measure needs.
     pub fn source_columns(&self) -> Vec<usize> {
-        self.expression.as_ref().map_or_else(|| self.column.into_iter().collect(), Expression::columns)
+        self.expression.as_ref().map_or_else(
+            || self.column.into_iter().collect(),
+            |expression| expression.columns.iter().map(|(_, index)| *index).collect(),
+        )
     }
 
     /// Turns a block of one point's rows, with the [`SweepMeasure::source_columns`], into the rows to summarise.
@@ -156,7 +139,7 @@ impl SweepMeasure {
         }
         let metric = summary.metrics.first()?.as_ref()?;
         let may_be_negative =
-            self.expression.is_some() && self.unit() != Unit::Ratio && (metric.min < 0.0 || self.metric().contains('-'));
+            self.unit() != Unit::Ratio && (metric.min < 0.0 || self.parsed().is_some_and(|measure| measure.formula.is_signed()));
         let support = if may_be_negative { Support::Real } else { metrics::support(self.metric(), self.unit()) };
         let (value, interval) = match self.statistic {
             Statistic::Mean => (metric.mean, error_bar(metric.interval, support)),
@@ -201,10 +184,23 @@ pub(super) fn without_spaces(text: &str) -> String {
     text.split_whitespace().collect()
 }
 
+fn total(summary: &PointSummary) -> f64 {
+    summary.metrics.iter().flatten().map(|metric| metric.mean * metric.values as f64).sum()
+}
+
+pub(super) fn missing_count(summary: &PointSummary) -> u64 {
+    summary.runs - summary.metrics.iter().flatten().map(|metric| metric.values).sum::<u64>()
+}
+
+/// The number of runs without a value of a metric.
+pub(super) fn runs_without<E>(manifest: &Manifest, metric: &str, read: Read<'_, E>) -> Result<u64, E> {
+    let Some(column) = manifest.columns.iter().position(|column| column.name == metric) else { return Ok(0) };
+    Ok(read(&SweepMeasure::new(manifest, Some(column), Statistic::Mean))?.iter().map(missing_count).sum())
+}
+
 /// The sum of a metric over the runs of each point. Empty if the sweep lacks the metric.
 pub(super) fn totals<E>(manifest: &Manifest, metric: &str, read: Read<'_, E>) -> Result<Vec<f64>, E> {
     let Some(column) = manifest.columns.iter().position(|column| column.name == metric) else { return Ok(Vec::new()) };
-    let total = |summary: &PointSummary| summary.metrics.iter().flatten().map(|metric| metric.mean * metric.values as f64).sum();
     Ok(read(&SweepMeasure::new(manifest, Some(column), Statistic::Mean))?.iter().map(total).collect())
 }
 

@@ -1,9 +1,8 @@
 //! A value that a figure or a table shows at each point of a sweep, and its names: a measure, or the value that an expectation
 //! judges.
 
-use super::measure::{Estimate, FAILED, Read, SweepMeasure, statistic_name, without_spaces};
-use crate::escape::one_line;
-use crate::expect::{Claim, Comparison, Expectation, Statistic, Subject};
+use super::measure::{Estimate, FAILED, Read, SweepMeasure, missing_count, runs_without, statistic_name};
+use crate::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::figures::labels;
 use crate::metrics::{self, Unit};
 use crate::run::Unanswered;
@@ -23,80 +22,51 @@ pub(super) struct Values {
     pub(super) runs_without_value: u64,
     /// The most such runs at one point.
     pub(super) most_without_value: u64,
+    /// The runs that lack a metric, but are not left out.
+    pub(super) incomplete_runs: u64,
 }
 
 impl Shown {
-    /// Parses a measure, or else one of `expectations`: its name, `expect.NAME`, or its left side.
-    pub(super) fn parse(manifest: &Manifest, flag: &str, text: &str, expectations: &[Expectation]) -> Result<Shown, String> {
-        let reason = match SweepMeasure::parse(manifest, text) {
-            Ok(measure) => return Ok(Shown::Measure(Box::new(measure))),
-            Err(reason) => reason,
-        };
-        let is_left_side = |expectation: &&Expectation| without_spaces(text) == without_spaces(left_side(&expectation.text));
-        if let Some(expectation) = find_expectation(expectations, text).or_else(|| expectations.iter().find(is_left_side)) {
-            return Ok(Shown::Expectation(expectation.clone()));
-        }
-        let reason = match SweepMeasure::parse_rate(manifest, text) {
-            Some(Ok(measure)) => return Ok(Shown::Measure(Box::new(measure))),
-            Some(Err(reason)) => reason,
-            None => reason,
-        };
-        let names: Vec<_> = expectations.iter().map(|expectation| one_line(&expectation.name)).collect();
-        let hint = format!("\n{flag} also takes the name of an expectation: {}", names.join(", "));
-        Err(format!("{flag} {text}: {reason}{}", if names.is_empty() { "" } else { &hint }))
-    }
-
-    /// Parses a list. Commas within parentheses separate nothing.
-    pub(super) fn parse_list(
-        manifest: &Manifest,
-        flag: &str,
-        text: &str,
-        expectations: &[Expectation],
-    ) -> Result<Vec<Shown>, String> {
-        let mut depth = 0;
-        let is_list = find_expectation(expectations, text).is_none();
-        let items = text.split(|character| {
-            depth += i32::from(character == '(') - i32::from(character == ')');
-            is_list && depth == 0 && character == ','
-        });
-        let mut list = Vec::new();
-        for item in items.map(str::trim) {
-            if item.is_empty() {
-                return Err(format!("{flag} {text}: a measure is empty; write one such as op.latency or \"p99(op.latency)\""));
-            }
-            let shown = Shown::parse(manifest, flag, item, expectations)?;
-            if list.contains(&shown) {
-                return Err(format!("{flag} {item}: this measure appears twice"));
-            }
-            list.push(shown);
-        }
-        Ok(list)
-    }
-
-    /// The left side of an expectation, as a measure if it is one.
+    /// What an expectation bounds, as a measure if it is one.
     pub(super) fn of_subject(manifest: &Manifest, expectation: &Expectation) -> Shown {
-        let measure = SweepMeasure::parse(manifest, left_side(&expectation.text));
-        measure.map_or_else(|_| Shown::Expectation(expectation.clone()), |measure| Shown::Measure(Box::new(measure)))
+        match SweepMeasure::parse(manifest, subject_text(expectation), &|_| None) {
+            Ok(measure) if measure.is_statistic() && !expectation.reading().is_some_and(MetricRef::is_per_second) => {
+                Shown::Measure(Box::new(measure))
+            }
+            _ => Shown::Expectation(expectation.clone()),
+        }
     }
 
     /// Reads the values at `count` points, on which `verdicts` are the verdicts if it is not empty.
-    pub(super) fn values<E>(&self, count: usize, seeds: u64, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<Values, E> {
+    pub(super) fn values<E>(
+        &self,
+        count: usize,
+        manifest: &Manifest,
+        verdicts: &[PointVerdict],
+        read: Read<'_, E>,
+    ) -> Result<Values, E> {
         let (mut runs_without_value, mut most_without_value) = (0, 0);
         let mut estimates: Vec<Option<Estimate>> = match self {
             Shown::Measure(measure) => {
                 let summaries = read(measure)?;
                 for summary in summaries.iter().filter(|_| !measure.counts_failures()) {
-                    let missing = summary.runs - summary.metrics.iter().flatten().map(|metric| metric.values).sum::<u64>();
+                    let missing = missing_count(summary);
                     (runs_without_value, most_without_value) = (runs_without_value + missing, most_without_value.max(missing));
                 }
                 summaries.iter().map(|summary| measure.estimate(summary)).collect()
             }
             Shown::Expectation(expectation) => {
-                verdicts.iter().map(|point| judged_value(finding(point, &expectation.name)?, seeds)).collect()
+                verdicts.iter().map(|point| judged_value(finding(point, &expectation.name)?, manifest.seeds)).collect()
             }
         };
         estimates.resize(count, None);
-        Ok(Values { estimates, runs_without_value, most_without_value })
+        let incomplete_runs = match self {
+            Shown::Measure(measure) => measure.incomplete_runs(read)?,
+            Shown::Expectation(expectation) => {
+                expectation.reading().map_or(Ok(0), |metric| runs_without(manifest, &metric.name, read))?
+            }
+        };
+        Ok(Values { estimates, runs_without_value, most_without_value, incomplete_runs })
     }
 
     /// The metric whose values are shown. There is none for a share of the runs.
@@ -116,16 +86,25 @@ impl Shown {
 
     /// What is counted, if the values are per second.
     pub(super) fn per_second(&self) -> Option<&'static str> {
-        if let Shown::Measure(measure) = self
-            && let Some(expression) = &measure.expression
-        {
-            return expression.is_per_second.then_some("");
+        match self {
+            Shown::Measure(measure) if measure.expression.is_some() => return measure.parsed()?.period().map(|_| ""),
+            Shown::Expectation(expectation)
+                if self.unit() != Unit::Ratio && expectation.reading().is_some_and(MetricRef::is_derived) =>
+            {
+                return expectation.reading()?.is_per_second().then_some("");
+            }
+            _ => {}
         }
         self.metric().filter(|_| matches!(self.unit(), Unit::Count | Unit::Bytes)).and_then(labels::counted_per_second)
     }
 
     /// The metric, if it times only the operations that were answered.
     pub(super) fn latency_metric(&self) -> Option<&str> {
+        if let Shown::Measure(measure) = self
+            && let Some(parsed) = measure.parsed()
+        {
+            return parsed.metric_names().into_iter().find(|metric| Unanswered::affects(metric));
+        }
         self.metric().filter(|metric| Unanswered::affects(metric))
     }
 
@@ -145,7 +124,7 @@ impl Shown {
             Shown::Measure(measure) => return format!("{} of {}", measure.statistic_name(), measure.metric()),
             Shown::Expectation(expectation) => expectation,
         };
-        let subject = left_side(&expectation.text).split_whitespace().collect::<Vec<_>>().join(" ");
+        let subject = subject_text(expectation).split_whitespace().collect::<Vec<_>>().join(" ");
         match &expectation.claim {
             Claim::Check(check) => format!("runs that violate {check}"),
             Claim::Compare(Comparison { subject: Subject::EachRun(_), .. }) => format!("{subject} in the worst run"),
@@ -225,16 +204,23 @@ fn judged_value(Finding { expectation, verdict, .. }: &Finding, runs: u64) -> Op
         let interval = error_bar(share_interval(verdict.failed, runs, 0.95), Support::Share);
         return Some(Estimate::new(verdict.failed as f64 / runs as f64, interval));
     };
-    let support = metrics::support(subject.name(), subject.unit());
+    let support = match subject {
+        Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.support(),
+        _ => metrics::support(subject.name(), subject.unit()),
+    };
     Some(Estimate::new(verdict.value?, verdict.interval.and_then(|interval| error_bar(interval, support))))
 }
 
-/// The text of an expectation before its comparator, such as `rate(convergence.time <= 3s)`.
-fn left_side(text: &str) -> &str {
-    let mut depth = 0;
+/// The text of an expectation without its bound, such as `rate(convergence.time <= 3s)`.
+pub(super) fn subject_text(expectation: &Expectation) -> &str {
+    const COMPARATORS: [char; 3] = ['<', '>', '='];
+    let (text, mut depth) = (expectation.text.trim(), 0);
     let end = text.find(|character| {
         depth += i32::from(character == '(') - i32::from(character == ')');
-        depth == 0 && matches!(character, '<' | '>' | '=')
+        depth == 0 && COMPARATORS.contains(&character)
     });
-    text[..end.unwrap_or(text.len())].trim()
+    let Some((end, claim)) = end.zip(comparison(expectation)).filter(|_| !expectation.claim.is_condition()) else { return text };
+    let (left, right) = text.split_at(end);
+    let is_subject_first = right.starts_with(claim.comparator.symbol()) && left.contains(char::is_alphabetic);
+    if is_subject_first { left.trim() } else { right.trim_start_matches(COMPARATORS).trim() }
 }

@@ -3,6 +3,7 @@
 use super::keys::describe_value;
 use super::measure::{Estimate, Read, SweepMeasure, describe_methods, overloaded_points, totals, unanswered_points};
 use super::shown::{Shown, Values, comparison};
+use super::source::{ADDED_MEASURE, SweepSource};
 use super::verdicts::culprits;
 use crate::expect::{Expectation, VerdictStatus};
 use crate::figures::{format_seed_count, labels};
@@ -28,6 +29,8 @@ pub struct SweepTable {
     /// Empty if the results decide.
     chosen: Vec<Shown>,
     expectations: Vec<Expectation>,
+    /// See [`SweepSource::probes`].
+    pub(crate) probes: Vec<Expectation>,
 }
 
 impl SweepTable {
@@ -36,9 +39,14 @@ impl SweepTable {
     /// # Errors
     /// Fails if a metric or expectation does not exist.
     pub fn new(manifest: &Manifest, columns: &[String], expectations: &[Expectation]) -> Result<SweepTable, String> {
-        let lists = columns.iter().map(|text| Shown::parse_list(manifest, "--columns", text, expectations));
+        SweepTable::with_source(SweepSource::without_plans(manifest, expectations), columns)
+    }
+
+    pub(crate) fn with_source(source: SweepSource<'_>, columns: &[String]) -> Result<SweepTable, String> {
+        let lists = columns.iter().map(|text| source.parse_list("--columns", text));
         let chosen = lists.collect::<Result<Vec<_>, String>>()?.concat();
-        Ok(SweepTable { manifest: manifest.clone(), chosen, expectations: expectations.to_vec() })
+        let probes = source.probes(chosen.iter());
+        Ok(SweepTable { manifest: source.manifest.clone(), chosen, expectations: source.expectations.to_vec(), probes })
     }
 
     /// Formats the table, which needs the package `booktabs`. `verdicts` are those on all points, or empty if they are unknown.
@@ -56,7 +64,7 @@ impl SweepTable {
         let is_default = self.chosen.is_empty();
         let mut measures: Vec<(Shown, Values)> = Vec::new();
         for shown in if is_default { self.default_measures(&mut read)? } else { self.chosen.clone() } {
-            let values = shown.values(count, manifest.seeds, verdicts, &mut read)?;
+            let values = shown.values(count, manifest, verdicts, &mut read)?;
             if !is_default || (measures.len() < DEFAULT_COLUMNS_MAX && values.estimates.iter().any(Option::is_some)) {
                 measures.push((shown, values));
             }
@@ -85,7 +93,8 @@ impl SweepTable {
         let has_held = |point: &PointVerdict| point.verdict == VerdictStatus::Held && !point.findings.is_empty();
         notes.extend((!verdicts.is_empty() && verdicts.iter().all(has_held)).then(|| "All expectations held.".to_string()));
         notes.extend(missing_evidence_note(verdicts).map(str::to_string));
-        notes.extend((!manifest.set.is_empty()).then(|| format!("With {}.", manifest.set.join(", "))));
+        let settings: Vec<&str> = manifest.set.iter().map(String::as_str).filter(|set| !set.starts_with(ADDED_MEASURE)).collect();
+        notes.extend((!settings.is_empty()).then(|| format!("With {}.", settings.join(", "))));
         let caption = format!("Scenario {}, {} per row.", manifest.scenario, format_seed_count(manifest.seeds));
         Ok(Document { name: manifest.scenario.clone(), caption, tabulars: vec![tabular], notes }.to_latex())
     }
@@ -99,6 +108,10 @@ impl SweepTable {
                 let [missing, runs] = [values.runs_without_value, self.manifest.rows()].map(format_count);
                 notes.push(format!("{missing} of {runs} runs have no value for the {}.", shown.name()));
             }
+            if values.incomplete_runs > 0 {
+                let [count, runs] = [values.incomplete_runs, self.manifest.rows()].map(format_count);
+                notes.push(format!("{count} of {runs} runs count for the {} although a metric has no value.", shown.name()));
+            }
             if shown.confidence_percent() != 95.0 {
                 notes.push(format!("The intervals of {} are at {} %.", shown.name(), shown.confidence_percent()));
             }
@@ -111,7 +124,8 @@ impl SweepTable {
         let has_load =
             totals(&self.manifest, "ops.ok", read)?.iter().any(|ok| *ok >= LOAD_OPERATIONS_MIN * self.manifest.seeds as f64);
         let usual = if has_load { CLIENT_MEASURES } else { REPLICA_MEASURES };
-        let usual: Vec<Shown> = usual.iter().filter_map(|text| Shown::parse(&self.manifest, "", text, &[]).ok()).collect();
+        let usual: Vec<Shown> =
+            usual.iter().filter_map(|text| SweepSource::without_plans(&self.manifest, &[]).parse("", text).ok()).collect();
         let bounded = self.expectations.iter().filter(|expectation| comparison(expectation).is_some());
         let mut measures: Vec<Shown> = Vec::new();
         for shown in bounded.map(|expectation| Shown::of_subject(&self.manifest, expectation)).chain(usual.clone()) {

@@ -59,7 +59,12 @@ pub(super) fn key_metrics(
     let informative_metric = |name: &str, unit| {
         informative_metric(name, unit).filter(|_| !plan.entry().capabilities.starts_programs || name != "messages.per_op")
     };
-    let referenced: Vec<&MetricRef> = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric()).collect();
+    let referenced: Vec<&MetricRef> = plan
+        .expectations
+        .iter()
+        .filter_map(|expectation| expectation.claim.metric())
+        .filter(|metric| !metric.is_derived())
+        .collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
     let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.entry().capabilities.starts_programs);
@@ -155,6 +160,27 @@ pub(super) fn harm_fact(
         Some(format!("{name} {}", describe(&name, Unit::of_metric(metric))?))
     });
     Some(("Harm", harms.collect::<Vec<_>>().join(", "))).filter(|(_, sentence)| !sentence.is_empty())
+}
+
+/// The short report lists at most this many derived metrics.
+const MEASURES_MAX: usize = 8;
+
+/// Lists the named measures and the expressions that are expected. `value_of` gives a value, and the number of runs that it omits.
+pub(super) fn measures_fact(plan: &Plan, value_of: impl Fn(&str) -> Option<(f64, u64)>) -> Option<(&'static str, String)> {
+    let is_named = |metric: &MetricRef| plan.additions().measures.iter().any(|measure| *measure.name == *metric.name);
+    let describe = |metric: &MetricRef| {
+        let Some((value, missing)) = value_of(&metric.name) else { return format!("{} has no value", metric.name) };
+        let omitted =
+            if missing > 0 { format!(" (no value in {})", numbers::count_with_noun(missing, "run")) } else { String::new() };
+        format!("{} {}{}{omitted}", metric.name, numbers::format_value(value, metric.unit), metric.period_suffix())
+    };
+    let shown = plan.slices.iter().filter(|metric| metric.is_derived() && (is_named(metric) || !metric.is_condition()));
+    let mut items: Vec<String> = shown.map(describe).collect();
+    if items.len() > MEASURES_MAX {
+        let further = items.split_off(MEASURES_MAX).len();
+        items.push(format!("and {further} more"));
+    }
+    (!items.is_empty()).then(|| ("Measures", items.join(", ")))
 }
 
 /// The metrics that [`harm_fact`] does not list.

@@ -133,7 +133,12 @@ impl MultiRunReport<'_> {
         let mut message_count_rows = Vec::new();
         for (message_count, summary) in self.plan.slices.iter().zip(&self.slices) {
             match summary {
-                Some(summary) => message_count_rows.push(metric_row(&message_count.name, summary, message_count.unit)),
+                Some(summary) => {
+                    message_count_rows.push(metric_row(&message_count.name, summary, message_count.unit));
+                    if summary.count < self.seeds {
+                        missing_notes.push(format!("{} ({})", message_count.name, format_count(self.seeds - summary.count)));
+                    }
+                }
                 None => missing_notes.push(format!("{} (all)", message_count.name)),
             }
         }

@@ -56,6 +56,8 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
         "Thresholds on metrics over time. Each adds the metrics alerts.NAME.fired, .false_alarms, .missed, .time_to_fire and .firing_time.").tables(ALERT.keys),
     key("schedule", types::table("[schedule]"), "Scripted outcomes that replace random draws. `quorate run --record` writes a run's schedule.").table(SCHEDULE),
     key("explore", types::table("[explore]"), "Bounds of the exhaustive search of `quorate explore`. Runs ignore them.").table(EXPLORE.keys),
+    key("measures", types::table("[measures]"),
+        "Metrics of your own, each as NAME = \"expression\", such as \"bytes.total / nodes\".").with_shape(ValueShape::Names),
     key("expect", types::table("[expect]"),
         "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
     key("ci", types::table("[ci]"), "How `quorate check` runs the scenario.").table(CI.keys),

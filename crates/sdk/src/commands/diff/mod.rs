@@ -8,9 +8,10 @@ use crate::loading::Loader;
 use crate::terminal::{CliError, PathText, Status, print_as};
 use quorate_engine::collections::ChunkMap;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_lab::metrics;
+use quorate_lab::internal::{MeasuredRuns, has_derived_metric, may_be_derived, split_list};
 use quorate_lab::run::Unanswered;
 use serde_json::{Value, json};
+use std::cell::LazyCell;
 use stored_result::{Row, StoredResult};
 
 /// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
@@ -27,45 +28,52 @@ struct PointComparison {
     /// The first seed that passed in the old result and failed in the new one.
     first_regressed_seed: Option<u64>,
     metrics: Vec<MetricComparison>,
+    /// For each of `metrics`, the number of paired runs without a value, in the old and in the new result.
+    missing: Vec<[usize; 2]>,
     /// The operations that the compared latencies omit, in the old and in the new result.
     unanswered: [Option<Unanswered>; 2],
 }
 
 /// Compares two results. The command fails if a metric became worse by more than the margin.
 pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Status, CliError> {
-    let named_metrics = || flags.metric.iter().chain(&flags.less).chain(&flags.more).filter(|name| *name != FAILED);
-    if let Some(unknown) = named_metrics().find(|name| metrics::unit_of(loader.registry.iter(), name).is_none()) {
-        return Err(CliError::Input(format!("{unknown} is not a metric; see quorate list metrics")));
-    }
+    let [chosen, less, more] = [&flags.metric, &flags.less, &flags.more].map(|lists| items(lists));
     let (before, after) = (StoredResult::open(loader, &flags.before)?, StoredResult::open(loader, &flags.after)?);
-    let names: Vec<String> = before.columns().into_iter().filter(|name| after.columns().contains(name)).collect();
-    if let Some(unknown) = named_metrics().find(|name| !names.contains(name)) {
-        let message = format!("{unknown} is not a metric of both results; their common metrics are: {}", names.join(", "));
-        return Err(CliError::Input(message));
+    let common: Vec<String> =
+        before.columns().into_iter().filter(|name| after.columns().contains(name)).chain([FAILED.to_string()]).collect();
+    let mut names: Vec<String> = common.iter().filter(|name| chosen.is_empty() || chosen.contains(name)).cloned().collect();
+    for text in chosen.iter().chain(&less).chain(&more) {
+        if !common.contains(text) && !names.contains(text) {
+            names.push(text.clone());
+        }
     }
-    let is_wanted = |name: &String| flags.metric.is_empty() || flags.metric.contains(name);
-    let names: Vec<String> = names.into_iter().chain([FAILED.to_string()]).filter(is_wanted).collect();
     let settings: Vec<String> = before.points().into_iter().filter(|point| after.points().contains(point)).collect();
     if settings.is_empty() {
         return Err(CliError::Input("the two sweeps have no parameter combination in common".to_string()));
     }
-    let lower_is_better = flags.less.iter().cloned().chain([FAILED.to_string()]).collect();
+    let lower_is_better = less.into_iter().chain([FAILED.to_string()]).collect();
     // The confidence level applies to all intervals jointly, so the correction for multiple comparisons needs their total number.
     let test_count = names.iter().map(|name| tests_per_metric(name)).sum::<u64>() * settings.len() as u64;
-    let (registry, higher_is_better) = (loader.registry.clone(), flags.more.clone());
+    let (registry, higher_is_better) = (loader.registry.clone(), more);
     let rules = ComparisonRules { registry, margin: flags.margin, lower_is_better, higher_is_better, test_count };
-    let points =
-        settings.iter().map(|point| compare_point(&before, &after, point, &names, &rules)).collect::<Result<Vec<_>, _>>()?;
+    let points = settings
+        .iter()
+        .map(|point| compare_point(loader, flags, [&before, &after], point, &names, &rules))
+        .collect::<Result<Vec<_>, _>>()?;
     let unmatched = Unmatched::of(&before, &after, &points);
     print_as(flags.format, || text(flags, &points, &unmatched), || json(flags, &points, &unmatched))?;
     let regressed = points.iter().flat_map(|point| &point.metrics).any(|metric| metric.finding == Finding::Regression);
     Ok(if regressed { Status::Failed } else { Status::Held })
 }
 
+fn items(lists: &[String]) -> Vec<String> {
+    lists.iter().flat_map(|list| split_list(list)).map(str::to_string).collect()
+}
+
 /// Compares the runs of one point whose seeds occur in both results.
 fn compare_point(
-    before: &StoredResult,
-    after: &StoredResult,
+    loader: &Loader,
+    flags: &DiffFlags,
+    [before, after]: [&StoredResult; 2],
     settings: &str,
     names: &[String],
     rules: &ComparisonRules,
@@ -78,15 +86,32 @@ fn compare_point(
         let point_text = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
         return Err(CliError::Input(format!("the results have no common seed{point_text}, so no runs can be compared")));
     }
-    let mut metrics = Vec::new();
+    let indices: Vec<[usize; 2]> = pairs.iter().map(|pair| (*pair).into()).collect();
+    let (sides, paths) = ([before, after], [&flags.before, &flags.after]);
+    let plans = LazyCell::new(|| sides.map(|side| side.plan(loader, settings)));
+    let (mut metrics, mut missing) = (Vec::new(), Vec::new());
     for name in names {
-        let (old_values, new_values) = match name.as_str() {
-            FAILED => (failure_indicators(&old_rows), failure_indicators(&new_rows)),
-            name => (before.column(settings, name)?, after.column(settings, name)?),
+        let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
+        let is_derived = || plans.iter().all(|plan| plan.as_ref().is_some_and(|plan| has_derived_metric(plan, name)));
+        if is_stored && !(may_be_derived(name) && is_derived()) {
+            let columns = match name.as_str() {
+                FAILED => [failure_indicators(&old_rows), failure_indicators(&new_rows)],
+                name => [before.column(settings, name)?, after.column(settings, name)?],
+            };
+            let values = [0, 1].map(|side| indices.iter().map(|pair| columns[side][pair[side]]).collect::<Vec<_>>());
+            metrics.push(rules.compare(name, &values[0], &values[1]));
+            missing.push(values.map(|values| values.iter().filter(|value| value.is_none()).count()));
+            continue;
+        }
+        let measure = |side: usize| {
+            sides[side].measure(loader, settings, plans[side].as_ref(), name).map_err(|error| match error {
+                CliError::Input(reason) => CliError::Input(format!("{}: {name}: {reason}", paths[side].to_text())),
+                error => error,
+            })
         };
-        let (old_values, new_values): (Vec<_>, Vec<_>) =
-            pairs.iter().map(|(old_index, new_index)| (old_values[*old_index], new_values[*new_index])).unzip();
-        metrics.push(rules.compare(name, &old_values, &new_values));
+        let runs = [measure(0)?, measure(1)?];
+        metrics.push(MeasuredRuns::compare(runs.each_ref(), &indices, name, rules).map_err(CliError::Input)?);
+        missing.push([0, 1].map(|side| indices.iter().filter(|pair| runs[side].lacks_value(pair[side])).count()));
     }
     let row_pairs = || pairs.iter().map(|(old_index, new_index)| (&old_rows[*old_index], &new_rows[*new_index]));
     let has_passed = |row: &Row| row.verdict != "failed";
@@ -102,6 +127,7 @@ fn compare_point(
         identical: row_pairs().filter(|(old, new)| old.digest == new.digest).count() as u64,
         first_regressed_seed: row_pairs().find(|(old, new)| has_passed(old) && !has_passed(new)).map(|(old, _)| old.seed),
         metrics,
+        missing,
     })
 }
 
@@ -168,6 +194,16 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
                 text += &format!("  {:<10} {listed}\n", finding.name());
             }
         }
+        let chosen = items(&flags.metric);
+        for (metric, [before, after]) in point.metrics.iter().zip(&point.missing) {
+            let is_chosen = chosen.contains(&metric.name);
+            if is_chosen && metric.finding == Finding::NotSignificant {
+                text += &format!("  {}: {}\n", metric.name, metric.describe());
+            }
+            if before + after > 0 && (is_chosen || metric.finding != Finding::Identical) {
+                text += &format!("  {}: runs without a value: {before} before, {after} now\n", metric.name);
+            }
+        }
     }
     for (kind, names) in [("metrics", &unmatched.columns), ("points", &unmatched.points)] {
         if !names.is_empty() {
@@ -178,6 +214,12 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
 }
 
 fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> Value {
+    let metric = |(metric, [before, after]): (&MetricComparison, &[usize; 2])| {
+        let mut fields = metric.to_json();
+        fields["missing_before"] = json!(before);
+        fields["missing_after"] = json!(after);
+        fields
+    };
     let point = |point: &PointComparison| {
         json!({
             "point": point.settings,
@@ -186,7 +228,7 @@ fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
             "first_broken_seed": point.first_regressed_seed,
             "unanswered_before": point.unanswered[0].map(Unanswered::share),
             "unanswered_after": point.unanswered[1].map(Unanswered::share),
-            "metrics": point.metrics.iter().map(MetricComparison::to_json).collect::<Vec<_>>(),
+            "metrics": point.metrics.iter().zip(&point.missing).map(metric).collect::<Vec<_>>(),
         })
     };
     json!({

@@ -1,18 +1,23 @@
 //! Reads the inputs of `quorate diff`: a folder or file written by `quorate run --out`, or the folder of a sweep.
 
-use crate::loading::Loader;
+use crate::loading::{Loader, RunResult};
 use crate::sweeps::read::{Reader, Results};
 use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
+use quorate_lab::internal::MeasuredRuns;
+use quorate_lab::metrics;
+use quorate_lab::plan::Plan;
 use quorate_lab::run::Unanswered;
 use serde_json::Value;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub(super) enum StoredResult {
     Runs {
+        /// The file that holds the scenario.
+        report: PathBuf,
         /// Runs in the order of the file.
         rows: Vec<Row>,
         columns: Vec<String>,
@@ -92,6 +97,44 @@ impl StoredResult {
         Ok(Unanswered::from_totals([unknown?, ok?, refused?]))
     }
 
+    /// The scenario at a point, if it can still be read.
+    pub(super) fn plan(&self, loader: &Loader, point: &str) -> Option<Plan> {
+        match self {
+            StoredResult::Runs { report, .. } => RunResult::read(loader, report).ok().map(|result| result.plan),
+            StoredResult::Sweep(results) => results.plan(point_number(results, point)),
+        }
+    }
+
+    /// Parses a measure, and reads what it needs of the runs of a point.
+    pub(super) fn measure(
+        &self,
+        loader: &Loader,
+        point: &str,
+        plan: Option<&Plan>,
+        text: &str,
+    ) -> Result<MeasuredRuns, CliError> {
+        let unit_of = |index: usize, name: &str| match self {
+            StoredResult::Runs { .. } => metrics::unit_of(loader.registry.iter(), name),
+            StoredResult::Sweep(results) => Some(results.manifest.columns[index].unit),
+        };
+        let columns = self.columns().iter().enumerate().map(|(index, name)| (name.clone(), unit_of(index, name))).collect();
+        let mut runs = MeasuredRuns::new(text, columns, plan).map_err(CliError::Input)?;
+        for (name, values) in &mut runs.columns {
+            *values = self.column(point, name)?;
+        }
+        if runs.needs_latencies() {
+            let not_stored =
+                || CliError::Input("the result lacks the latencies of single operations; quorate sweep stores them".to_string());
+            let StoredResult::Sweep(results) = self else { return Err(not_stored()) };
+            let ((mut reader, end), number) = (reader(results, point, Vec::new()), point_number(results, point));
+            while let Some(block) = reader.next(end)? {
+                let evidence = reader.evidence()?.ok_or_else(not_stored)?;
+                (block.first..).take(block.verdicts.len()).for_each(|row| runs.add_latencies(evidence, number, row));
+            }
+        }
+        Ok(runs)
+    }
+
     /// The values of a metric, in the order of the runs.
     pub(super) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
         let column_index = self.columns().iter().position(|column| column == name);
@@ -115,10 +158,13 @@ fn settings(results: &Results, point: u64) -> String {
     varied_set_args(&results.manifest, point).join(" ")
 }
 
+fn point_number(results: &Results, point: &str) -> u64 {
+    (0..results.manifest.points()).find(|number| settings(results, *number) == point).unwrap_or(0)
+}
+
 /// Returns a reader positioned at the first row of a point, and the row at which the point ends.
 fn reader<'r>(results: &'r Results, point: &str, columns: Vec<usize>) -> (Reader<'r>, u64) {
-    let point_index = (0..results.manifest.points()).find(|number| settings(results, *number) == point);
-    let rows = results.manifest.rows_of(point_index.unwrap_or(0));
+    let rows = results.manifest.rows_of(point_number(results, point));
     let mut reader = results.reader(columns);
     reader.seek(rows.start);
     (reader, rows.end)
@@ -162,5 +208,6 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
     if rows.is_empty() {
         return Err(CliError::Input(format!("{}: the file contains no runs", path.to_text())));
     }
-    Ok(StoredResult::Runs { rows, columns, values })
+    let report = if path.ends_with("runs.jsonl") { path.with_file_name("report.json") } else { path.to_path_buf() };
+    Ok(StoredResult::Runs { report, rows, columns, values })
 }

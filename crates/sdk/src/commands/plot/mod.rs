@@ -56,6 +56,13 @@ fn wants_sweep_figure(flags: &PlotFlags) -> bool {
     !flags.vary.is_empty() && matches!(flags.kind, None | Some(PlotKind::Sweep))
 }
 
+fn distributed_metric(flags: &PlotFlags) -> Result<&str, CliError> {
+    match &flags.y[..] {
+        [metric] => Ok(metric),
+        _ => Err(CliError::Input("--kind cdf: name one metric, such as --y convergence.time".to_string())),
+    }
+}
+
 /// Rejects unusable output destinations before anything runs.
 fn check_output(flags: &PlotFlags) -> Result<(), CliError> {
     flags.out.iter().try_for_each(|out| check_extension("-o", out))?;

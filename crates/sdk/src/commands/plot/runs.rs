@@ -8,9 +8,8 @@ use crate::running::seeds::{RunError, extract_from_seeds};
 use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::RunResults;
-use quorate_lab::figures::{
-    Chart, DistributionFigure, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw, draw_default,
-};
+use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw, draw_default};
+use quorate_lab::internal::distribution_figure;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunReport;
 use quorate_lab::sweep::{grid, settings};
@@ -134,12 +133,14 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Di
 }
 
 fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Digest), CliError> {
-    let [metric] = &flags.y[..] else {
-        return Err(CliError::Input("--kind cdf: name one metric, such as --y convergence.time".to_string()));
-    };
-    let figure = DistributionFigure::new(&groups[0].plan, metric).map_err(|reason| CliError::Input(format!("--y: {reason}")))?;
+    let text = super::distributed_metric(flags)?;
+    let figures: Vec<_> = groups.iter_mut().map(|group| distribution_figure(&mut group.plan, text)).collect();
+    let figure = figures[0].as_ref().map_err(|reason| CliError::Input(format!("--y {text}: {reason}")))?;
     groups.iter_mut().for_each(|group| _ = group.seeds.get_or_insert(super::SEEDS_DEFAULT));
-    let runs = groups.iter().map(|group| group.run(flags, |report| (report.outcome.digest, report.metric(figure.metric()))));
+    let runs = groups.iter().zip(&figures).map(|(group, own)| {
+        // Another protocol may lack the metric.
+        group.run(flags, |report| (report.outcome.digest, own.as_ref().ok().and_then(|own| report.metric(own.metric()))))
+    });
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
     let values: Vec<_> = runs.iter().map(|(name, runs)| (name.clone(), runs.iter().map(|(_, value)| *value).collect())).collect();
     let figure = figure.draw(&groups[0].plan, &values).map_err(|reason| no_figure(flags, &reason))?;

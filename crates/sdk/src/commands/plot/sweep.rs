@@ -1,25 +1,30 @@
 //! Draws figures of sweeps. Columns are read in blocks, so memory use does not grow with the number of rows.
 
-use super::{SEEDS_DEFAULT, reject_flags};
+use super::{NAMED_BOUND, SEEDS_DEFAULT, distributed_metric, reject_flags};
 use crate::flags::{PlotFlags, PlotKind, SweepFlags};
 use crate::loading::Loader;
 use crate::resources::parallel::thread_pool;
 use crate::sweeps::judge::{self, judge_points};
 use crate::sweeps::measures::draw_summaries;
 use crate::sweeps::read::Results;
-use crate::sweeps::{plan_sweep, run_parts};
+use crate::sweeps::{plan_sweep, run_parts, with_source};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::Expectation;
 use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
-use quorate_lab::sweep::{Manifest, RowDigest};
+use quorate_lab::internal::{SweepDistribution, SweepSource, sweep_chart};
+use quorate_lab::sweep::RowDigest;
 use std::path::Path;
 
 pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> Result<(Chart, Digest), CliError> {
     reject_flags(flags, "this is the result of a sweep", &["--seeds", "--seed", "--set", "--vary"])?;
     let results = Results::open(loader, folder)?;
     let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
-    draw_results(flags, &results, &plan_figure(flags, &results.manifest, &expectations)?)
+    let source = SweepSource { manifest: &results.manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
+    if flags.kind == Some(PlotKind::Cdf) {
+        return draw_distribution(flags, &results, source);
+    }
+    draw_results(flags, &results, &plan_figure(flags, source)?)
 }
 
 /// Runs a scenario over a grid and draws the result.
@@ -38,34 +43,59 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, path: &Path) -> 
         summary: Default::default(),
         threads: flags.threads,
     };
-    let sweep = plan_sweep(loader, &sweep_flags)?;
+    let sweep = plan_sweep(loader, &sweep_flags, &[&flags.y[..], flags.x.as_slice()].concat())?;
     // Validate the figure's flags before running anything.
-    let figure = plan_figure(flags, &sweep.manifest, &sweep.plans()[0].expectations)?;
+    let figure = with_source(&sweep, |source| plan_figure(flags, source))?;
     run_parts(&sweep, folder.path(), 0..sweep.manifest.partitioning.parts(), &thread_pool(flags.threads)?)?;
     draw_results(flags, &Results::open(loader, folder.path())?, &figure)
 }
 
-/// Decides what to draw from the flags, and rejects flags that do not fit the sweep. `expectations` are those of the first
-/// point, and determine the default.
-fn plan_figure(flags: &PlotFlags, manifest: &Manifest, expectations: &[Expectation]) -> Result<SweepChart, CliError> {
+/// Decides what to draw from the flags, and rejects flags that do not fit the sweep. The expectations determine the default.
+fn plan_figure(flags: &PlotFlags, source: SweepSource<'_>) -> Result<(Vec<Expectation>, SweepChart), CliError> {
+    let SweepSource { manifest, expectations, .. } = source;
     if !matches!(flags.kind, None | Some(PlotKind::Sweep)) {
-        let hint = "for other kinds, plot the scenario instead, as in quorate plot FILE --vary KEY=A,B --kind cdf --y METRIC";
+        let hint = "for other kinds, plot the scenario instead, as in quorate plot FILE --vary KEY=A,B --kind latency";
         return Err(CliError::Input(format!("--kind: the figure of a sweep shows statistics by a varied key; {hint}")));
     }
-    let is_known = |text: &String| manifest.columns.iter().any(|column| text.contains(&column.name));
+    let is_known =
+        |text: &String| text.starts_with("expect.") || manifest.columns.iter().any(|column| text.contains(&column.name));
     let y = (!flags.y.is_empty()).then(|| flags.y.join(",")).or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
-    let figure = SweepChart::new(manifest, &options, expectations);
-    figure.and_then(|figure| figure.prepare_for(&flags.appearance.appearance(), expectations)).map_err(CliError::Input)
+    let (probes, figure) = sweep_chart(source, &options).map_err(CliError::Input)?;
+    Ok((probes, figure.prepare_for(&flags.appearance.appearance(), expectations).map_err(CliError::Input)?))
 }
 
-fn draw_results(flags: &PlotFlags, results: &Results, figure: &SweepChart) -> Result<(Chart, Digest), CliError> {
-    let digest = if flags.digest { digest_of_rows(results)? } else { Digest(0) };
-    Ok((draw_summaries(results, figure, &judge_points(results, figure.points())?)?, digest))
+fn draw_results(
+    flags: &PlotFlags,
+    results: &Results,
+    (probes, figure): &(Vec<Expectation>, SweepChart),
+) -> Result<(Chart, Digest), CliError> {
+    let mut verdicts = judge_points(results, figure.points())?;
+    judge::add_probes(results, probes, &mut verdicts)?;
+    Ok((draw_summaries(results, figure, &verdicts)?, digest_of_rows(flags, results)?))
 }
 
-/// Computes the digest over all rows and columns, as `quorate merge` prints it.
-fn digest_of_rows(results: &Results) -> Result<Digest, CliError> {
+/// Unlike the other figures, a distribution keeps one value of each of its runs in memory.
+fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'_>) -> Result<(Chart, Digest), CliError> {
+    reject_flags(flags, "the figure shows a distribution", &["--x", "--by", NAMED_BOUND])?;
+    let figure = SweepDistribution::new(source, distributed_metric(flags)?, &flags.at).map_err(CliError::Input)?;
+    let (mut reader, mut groups) = (results.reader(figure.measure.source_columns()), Vec::new());
+    for &point in &figure.points {
+        let (rows, mut values) = (results.manifest.rows_of(point), Vec::new());
+        reader.seek(rows.start);
+        while let Some(block) = reader.next(rows.end)? {
+            values.extend(figure.measure.evaluate(point, block).values.into_iter().flatten());
+        }
+        groups.push(values);
+    }
+    Ok((figure.draw(groups).map_err(CliError::Input)?.into(), digest_of_rows(flags, results)?))
+}
+
+/// Computes the digest over all rows and columns, as `quorate merge` prints it, if the figure shows it.
+fn digest_of_rows(flags: &PlotFlags, results: &Results) -> Result<Digest, CliError> {
+    if !flags.digest {
+        return Ok(Digest(0));
+    }
     let manifest = &results.manifest;
     let mut reader = results.reader((0..manifest.columns.len()).collect());
     let mut digest = RowDigest::EMPTY;

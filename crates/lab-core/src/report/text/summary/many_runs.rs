@@ -8,7 +8,7 @@ use crate::escape::one_line;
 use crate::expect::{Claim, Comparison, Subject, VerdictStatus};
 use crate::numbers;
 use crate::report::parts::PartTables;
-use crate::report::text::key_metrics::{KeyMetric, harm_fact, key_metrics, shorten, without_harm};
+use crate::report::text::key_metrics::{KeyMetric, harm_fact, key_metrics, measures_fact, shorten, without_harm};
 use crate::report::text::layout::{Style, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_mark};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, assertions};
@@ -111,6 +111,9 @@ impl MultiRunReport<'_> {
         facts.extend(refusals_fact(ok, refused));
         facts.extend(self.window_facts());
         facts.extend(self.alert_facts());
+        let means =
+            measures_fact(self.plan, |name| self.summary_of(name).map(|summary| (summary.mean, self.seeds - summary.count)));
+        facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
         facts.extend(default_part_fact(self.plan, parts));
         // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
         let is_own = |name: &str| {
@@ -205,7 +208,7 @@ impl MultiRunReport<'_> {
                         subject: subject @ (Subject::Statistic(..) | Subject::Operations(_) | Subject::Rate(_)),
                         ..
                     }),
-                ) => result.value.map(|value| numbers::format_value(value, subject.unit())),
+                ) => result.value.map(|value| numbers::format_value(value, subject.unit()) + expectation.claim.period_suffix()),
                 (VerdictStatus::Held, _) => None,
                 _ => {
                     let without_example = result.observed.split("; in the first: ").next();
@@ -213,7 +216,14 @@ impl MultiRunReport<'_> {
                 }
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
-            let line = format!("{}{observation}", one_line(expectation.text.trim()));
+            let count_of = |name: &str| self.summary_of(name).map_or(0, |summary| summary.count);
+            // The observation on a statistic that did not hold already has this number.
+            let is_short = result.standing == VerdictStatus::Held || expectation.claim.binds_each_run();
+            let missing = match expectation.reading().filter(|_| is_short).map(|metric| self.seeds - count_of(&metric.name)) {
+                None | Some(0) => String::new(),
+                Some(count) => format!(" (no value in {})", numbers::count_with_noun(count, "run")),
+            };
+            let line = format!("{}{observation}{missing}", one_line(expectation.text.trim()));
             text += &wrap_after(&verdict_mark(style, result.standing), 8, &line);
         }
         match ordered.len().saturating_sub(shown_max) {

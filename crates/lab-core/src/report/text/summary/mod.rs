@@ -78,7 +78,7 @@ fn lines_max(verdict: VerdictStatus) -> usize {
 
 /// Warns of the first expectation that judges only one of several parts, although it names none.
 fn default_part_fact(plan: &Plan, parts: &PartTables<'_>) -> Option<(&'static str, String)> {
-    let mut referenced = plan.expectations.iter().filter_map(|expectation| expectation.claim.metric());
+    let mut referenced = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
     Some(("Note", referenced.find_map(|metric| parts.describe_default(&metric.name))?))
 }
 
@@ -108,9 +108,8 @@ fn expectation_finding(expectation: &Expectation, result: &ExpectationVerdict) -
         return Cause { check: None, problem: format!("{text} is undecided"), evidence };
     }
     match (&expectation.claim, result.value.filter(|value| value.is_finite())) {
-        (Claim::Compare(comparison), Some(value)) => {
-            let per_hour = if expectation.claim.event_rate().is_some() { "/h" } else { "" };
-            let value = numbers::format_value(value, comparison.subject.unit()) + per_hour;
+        (Claim::Compare(comparison), Some(value)) if !expectation.claim.is_condition() => {
+            let value = numbers::format_value(value, comparison.subject.unit()) + expectation.claim.period_suffix();
             Cause { check: None, problem: format!("expected {text}, measured {value}"), evidence: String::new() }
         }
         _ => Cause { check: None, problem: format!("expected {text}"), evidence },

@@ -9,7 +9,7 @@ use crate::expect::{RunResults, VerdictStatus};
 use crate::numbers;
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
-use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, without_harm};
+use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, measures_fact, without_harm};
 use crate::report::text::layout::Style;
 use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
 use crate::run::{RunReport, assertions, status_of_check};
@@ -94,6 +94,7 @@ impl RunReport<'_> {
         facts.extend(self.window_facts());
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         facts.extend(monitoring::alert_facts(self.sampled()));
+        facts.extend(measures_fact(self.plan, |name| Some((self.metric(name)?, 0))));
         facts.extend(default_part_fact(self.plan, parts));
         let metrics = key_metrics(self.plan, parts, shown_elsewhere, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }

@@ -1,0 +1,145 @@
+//! Compares any measure between two stored results.
+
+use super::{Compared, ComparisonRules, MetricComparison};
+use crate::arithmetic::{Binary, Comparator, Node, Unary};
+use crate::expect::{Aggregate, Formula, MetricRef, RunResults, SIMULATED_TIME, Statistic};
+use crate::measure::{Measure, Missing, StoredNames};
+use crate::metrics::{self, Direction};
+use crate::plan::Plan;
+use crate::statistics::{Interval, Latencies};
+use crate::sweep::{Column, Evidence};
+use quorate_check::Verdict;
+use std::borrow::Cow;
+
+/// A measure, and the stored values that it needs of each run.
+pub struct MeasuredRuns {
+    measure: Measure,
+    direction: Direction,
+    /// The caller fills in the values of each named column.
+    pub columns: Vec<(String, Vec<Option<f64>>)>,
+    latencies: Vec<Latencies>,
+}
+
+/// The run with this index.
+#[derive(Clone, Copy)]
+struct Run<'a>(&'a MeasuredRuns, usize);
+
+impl RunResults for Run<'_> {
+    fn metric(&self, name: &str) -> Option<f64> {
+        self.0.columns.iter().find(|(column, _)| column == name)?.1[self.1]
+    }
+
+    fn check(&self, _: &str) -> Option<&Verdict> {
+        None
+    }
+
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        self.0.latencies.get(self.1).map(Cow::Borrowed).unwrap_or_default()
+    }
+}
+
+impl MeasuredRuns {
+    /// A column has a unit of `None` if the result does not store it.
+    ///
+    /// # Errors
+    /// Fails if the text is no measure, or needs something that the runs did not measure.
+    pub fn new(text: &str, columns: Vec<(String, Option<metrics::Unit>)>, plan: Option<&Plan>) -> Result<MeasuredRuns, String> {
+        let unit_in_plan = |name: &str| {
+            let slice = plan?.slices.iter().find(|slice| *slice.name == *name);
+            slice.map(|slice| slice.unit).or(metrics::unit_of([plan?.protocol.0], name))
+        };
+        let columns = columns.into_iter().filter_map(|(name, unit)| Some(Column { unit: unit_in_plan(&name).or(unit)?, name }));
+        let measure = StoredNames::new(&columns.collect::<Vec<_>>()).parse(text, plan).map_err(|refusal| refusal.reason)?;
+        let time = (measure.aggregate == Aggregate::EventRate).then_some(SIMULATED_TIME);
+        let columns =
+            measure.inputs.iter().map(|input| &*input.name).chain(time).map(|name| (name.to_string(), Vec::new())).collect();
+        let mut derived = plan.iter().flat_map(|plan| &plan.additions().derived_metrics);
+        let named = derived.find(|derived| Some(&derived.metric) == measure.formula.metric());
+        let direction = direction_of(named.map_or(&measure.formula, |named| &named.formula));
+        Ok(MeasuredRuns { measure, direction, columns, latencies: Vec::new() })
+    }
+
+    pub fn needs_latencies(&self) -> bool {
+        matches!(self.measure.aggregate, Aggregate::Pooled(..))
+    }
+
+    /// Adds the latencies of the next run, which is this row of a sweep.
+    pub fn add_latencies(&mut self, evidence: &Evidence, point: u64, row: u64) {
+        self.latencies.push(evidence.latencies(point, row).cloned().unwrap_or_default());
+    }
+
+    /// Whether the run with this index has no value of the measure, or of one of its metrics.
+    pub fn lacks_value(&self, index: usize) -> bool {
+        self.value(index).is_none() || self.measure.lacks_input(&Run(self, index))
+    }
+
+    fn value(&self, index: usize) -> Option<f64> {
+        self.measure.value(&Run(self, index), Missing::Omitted)
+    }
+
+    /// Compares the pairs of runs with these indices, before and after a change.
+    ///
+    /// # Errors
+    /// Fails if the two scenarios give the name different kinds of meaning.
+    pub fn compare(
+        sides: [&MeasuredRuns; 2],
+        pairs: &[[usize; 2]],
+        name: &str,
+        rules: &ComparisonRules,
+    ) -> Result<MetricComparison, String> {
+        let [measure, other] = sides.map(|side| &side.measure);
+        if (measure.aggregate, measure.dimension) != (other.aggregate, other.dimension) {
+            return Err(format!("{name} has another unit or statistic in each result"));
+        }
+        let values = [0, 1].map(|side| pairs.iter().map(|pair| sides[side].value(pair[side])).collect::<Vec<_>>());
+        // The two intervals share the error probability, so that their difference holds whatever the runs have in common.
+        let estimate = |side: usize| {
+            let complete = (0..pairs.len()).filter(|index| values.iter().all(|values| values[*index].is_some()));
+            let runs: Vec<Run<'_>> = complete.map(|index| Run(sides[side], pairs[index][side])).collect();
+            let estimate =
+                sides[side].measure.estimate_with_wide_level(&runs, Missing::Omitted, f64::midpoint(rules.level(), 1.0));
+            Some((estimate.value?, estimate.wide_interval.unwrap_or(Interval::UNBOUNDED)))
+        };
+        let statistic = match measure.aggregate {
+            Aggregate::Statistic(Statistic::Mean) | Aggregate::Share => None,
+            _ => estimate(0).zip(estimate(1)).map(|((before, old), (after, new))| {
+                ((before, after), Interval { low: new.low - old.high, high: new.high - old.low })
+            }),
+        };
+        let direction = rules.direction(name, sides[0].direction);
+        let is_censored = direction == Direction::LowerIsBetter && measure.metric_names().into_iter().any(metrics::is_censored);
+        let metric = Compared { name, unit: Some(measure.unit), direction, is_censored };
+        Ok(rules.compare_values(metric, [&values[0], &values[1]], statistic))
+    }
+}
+
+/// The direction in which a formula moves if all its metrics improve, where its form shows that.
+fn direction_of(formula: &Formula) -> Direction {
+    let oriented = |part: &Formula, is_rising: bool| match direction_of(part) {
+        Direction::LowerIsBetter if !is_rising => Direction::HigherIsBetter,
+        Direction::HigherIsBetter if !is_rising => Direction::LowerIsBetter,
+        direction => direction,
+    };
+    let (operator, [left, right]) = match &formula.node {
+        Node::Constant(..) | Node::Unary(Unary::Abs, _) => return Direction::Neutral,
+        Node::Leaf(_) => return formula.metric().map_or(Direction::Neutral, direction_of_metric),
+        Node::Unary(operator, operand) => return oriented(operand, !matches!(operator, Unary::Negate | Unary::Not)),
+        Node::Binary(operator, sides) => (operator, &**sides),
+    };
+    let (rises_with_left, rises_with_right) = match operator {
+        Binary::Multiply | Binary::Divide if left.is_signed() || right.is_signed() => return Direction::Neutral,
+        Binary::Power | Binary::Compare(Comparator::Equal) => return Direction::Neutral,
+        Binary::Compare(Comparator::Less | Comparator::AtMost) => (false, true),
+        Binary::Compare(_) | Binary::Subtract | Binary::Divide => (true, false),
+        Binary::Add | Binary::Multiply | Binary::Min | Binary::Max | Binary::And | Binary::Or => (true, true),
+    };
+    match (oriented(left, rises_with_left), oriented(right, rises_with_right)) {
+        (one, other) if one == other || right.constant().is_some() => one,
+        (_, other) if left.constant().is_some() => other,
+        _ => Direction::Neutral,
+    }
+}
+
+fn direction_of_metric(metric: &MetricRef) -> Direction {
+    if metric.check().is_some() { Direction::HigherIsBetter } else { metrics::direction(&metric.name) }
+}

@@ -1,0 +1,122 @@
+//! A *formula* is the tree of a measure or of an expectation. Its leaves are metrics of one run, or statistics over many.
+
+use super::{ExpressionError, MetricRef, Statistic};
+use crate::arithmetic::{Dimension, Expression};
+use crate::metrics::{self, Unit};
+use crate::statistics::{LatencyScope, Quantile, Support};
+
+pub(crate) type Formula = Expression<Term>;
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Term {
+    /// A metric, or the verdict of a check ([`MetricRef::of_check`]).
+    Metric(MetricRef),
+    OverRuns(Aggregate, Formula),
+}
+
+/// How the values of many runs become one number.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Aggregate {
+    Statistic(Statistic),
+    /// The share of the runs in which a condition holds.
+    Share,
+    /// A latency quantile over the operations of all runs.
+    Pooled(Quantile, LatencyScope),
+    /// All events divided by all simulated time, per hour. The formula is the metric `NAME/h`.
+    EventRate,
+}
+
+/// Which metrics without a value count as infinite in a comparison, because their event never happened.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Infinite {
+    Nothing,
+    Times,
+    /// Also counts until an event, such as `convergence.rounds`.
+    TimesAndCounts,
+}
+
+/// A formula over more shares than this is not tested for being a share itself.
+const SHARES_MAX: usize = 6;
+
+impl Formula {
+    pub(crate) fn metric(&self) -> Option<&MetricRef> {
+        if let Term::Metric(metric) = self.leaf()? { Some(metric) } else { None }
+    }
+
+    pub(crate) fn over_runs(&self) -> Option<(Aggregate, &Formula)> {
+        if let Term::OverRuns(aggregate, formula) = self.leaf()? { Some((*aggregate, formula)) } else { None }
+    }
+
+    /// The distinct metrics that the formula reads.
+    pub(crate) fn inputs(&self) -> Vec<MetricRef> {
+        let all = self.leaves().flat_map(|term| match term {
+            Term::Metric(metric) => vec![metric.clone()],
+            Term::OverRuns(_, formula) => formula.inputs(),
+        });
+        let mut inputs = Vec::new();
+        for metric in all {
+            if !inputs.contains(&metric) {
+                inputs.push(metric);
+            }
+        }
+        inputs
+    }
+
+    /// The number of operands and operators.
+    pub(super) fn size(&self) -> usize {
+        self.parts().map(|part| 1 + part.over_runs().map_or(0, |(_, formula)| formula.size())).sum()
+    }
+
+    /// Fails unless each run has its own value.
+    pub(crate) fn require_value_of_run(&self) -> Result<(), ExpressionError> {
+        if self.constant().is_some() {
+            return Err(self.error("the measure uses no metric; write one, such as messages.total"));
+        }
+        let Some(statistic) = self.parts().find(|part| part.over_runs().is_some()) else { return Ok(()) };
+        let rule = "a statistic must enclose the whole expression, as in p99(messages.total / nodes)";
+        let error = statistic.error(format!("{} is not a metric of one run; {rule}", statistic.text));
+        Err(error.with_help("an expectation compares one statistic with a bound that uses no metric"))
+    }
+
+    /// The value in one run, whose metrics `metric_of` looks up.
+    pub(crate) fn value(&self, infinite: Infinite, metric_of: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
+        let is_infinite = |metric: &MetricRef| match infinite {
+            Infinite::Nothing => false,
+            Infinite::Times => metric.unit == Unit::Seconds,
+            Infinite::TimesAndCounts => metric.unit == Unit::Seconds || metrics::is_censored(&metric.name),
+        };
+        if let Some(metric) = self.metric() {
+            return metric_of(&metric.name);
+        }
+        self.evaluate(&mut |term| match term {
+            Term::Metric(metric) => metric_of(&metric.name).or_else(|| is_infinite(metric).then_some(f64::INFINITY)),
+            Term::OverRuns(..) => None,
+        })
+    }
+
+    pub(crate) fn unit(&self) -> Unit {
+        match self.metric() {
+            Some(metric) => metric.unit,
+            None if self.is_condition || self.is_share() => Unit::Ratio,
+            None => super::unit_of(self.dimension),
+        }
+    }
+
+    pub(crate) fn is_signed(&self) -> bool {
+        self.may_be_negative(&|term| matches!(term, Term::Metric(metric) if metric.support() == Support::Real))
+    }
+
+    /// Whether all inputs are shares, and the result is one too whenever each of them is 0, 1/2 or 1.
+    fn is_share(&self) -> bool {
+        let inputs = self.inputs();
+        let is_share_at = |corner: u32| {
+            let digit = |index: usize| f64::from(corner / 3_u32.pow(index as u32) % 3) / 2.0;
+            let value = self.value(Infinite::Nothing, &|name| inputs.iter().position(|input| *input.name == *name).map(digit));
+            value.is_some_and(|value| (0.0..=1.0).contains(&value))
+        };
+        self.dimension == Dimension::Plain
+            && inputs.len() <= SHARES_MAX
+            && inputs.iter().all(|input| input.unit == Unit::Ratio)
+            && (0..3_u32.pow(inputs.len() as u32)).all(is_share_at)
+    }
+}
