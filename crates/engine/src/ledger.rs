@@ -229,6 +229,7 @@ pub struct Ledger {
     pub(crate) contested_answers: Vec<ContestedAnswer>,
     pub(crate) observations: Observations,
     pub(crate) samples: Vec<Sample>,
+    pub(crate) event_answers: Vec<crate::events::EventValues>,
     /// Kept here because [`crate::outcome::Outcome`] is released, and cannot gain a field.
     pub(crate) judging: JudgingRecord,
 }
@@ -405,6 +406,7 @@ impl Observer for Ledger {
             contested_answers: Vec::new(),
             observations: Observations::default(),
             samples: Vec::new(),
+            event_answers: Vec::new(),
             judging: JudgingRecord::default(),
         }
     }

@@ -24,12 +24,15 @@ pub mod disk;
 mod draws;
 mod drivers;
 pub mod erased;
+mod events;
 mod falsify;
 pub mod fault;
 pub mod finding;
 mod hint;
 pub mod histogram;
 pub mod id;
+#[doc(hidden)]
+pub mod internal;
 pub mod latency;
 mod leaders;
 pub mod ledger;

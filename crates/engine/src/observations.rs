@@ -105,7 +105,10 @@ impl Summary {
     /// The quantile `permille` / 1000 by nearest rank; `None` without values. The result is an observed value, at most 0.4 % above
     /// the exact quantile. It is exact for whole numbers up to 512, and for the maximum.
     pub fn quantile(&self, permille: u32) -> Option<f64> {
-        let rank = (u128::from(self.count) * u128::from(permille)).div_ceil(1_000);
+        self.at_rank((u128::from(self.count) * u128::from(permille)).div_ceil(1_000))
+    }
+
+    pub(crate) fn at_rank(&self, rank: u128) -> Option<f64> {
         let mut seen = 0;
         let bucket = self.buckets.values().find(|bucket| {
             seen += u128::from(bucket.count);

@@ -2,6 +2,7 @@
 //! their fields, so they cannot grow; [`Settings`] can.
 
 use crate::branch::Branch;
+use crate::events::EventQueries;
 use crate::explore::{Exploration, SearchBounds};
 use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
@@ -80,6 +81,7 @@ pub struct Settings {
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
+    pub(crate) event_queries: Option<Arc<EventQueries>>,
 }
 
 /// How a group of hosts serves one kind of message.

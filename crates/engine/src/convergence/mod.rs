@@ -5,16 +5,20 @@
 //! relaxes the second condition for weaker protocols. Checks, metrics and reports all use the resulting [`ConvergenceOutcome`].
 
 mod agreement;
+mod arrivals;
 mod curves;
+mod holdings;
 mod outcome;
 #[cfg(test)]
 mod tests;
 mod updates;
 
 use crate::collections::ChunkSet;
+use crate::events::{EventValues, Query};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
 use agreement::Agreement;
+use arrivals::{Arrivals, Input};
 pub use curves::CURVES_KEPT;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
 use updates::UpdateTracker;
@@ -46,6 +50,8 @@ pub(crate) struct Convergence {
     /// When the replicas last became converged; `None` while they are not converged.
     converged_since: Option<Time>,
     last_heal: Option<Time>,
+    /// `None` unless a query asks when updates arrive.
+    arrivals: Option<Box<Arrivals>>,
 }
 
 /// Whether a node counts towards convergence.
@@ -68,13 +74,37 @@ impl Convergence {
             updates: UpdateTracker::new(nodes, round_length, guarantee),
             converged_since: None,
             last_heal: None,
+            arrivals: None,
+        }
+    }
+
+    /// Call this before the replicas start.
+    pub(crate) fn track_arrivals(&mut self, queries: &[Query]) {
+        let compares_states = self.updates.guarantee != UpdateGuarantee::All;
+        self.arrivals = Arrivals::new(queries, self.participation.len() as u32, compares_states).map(Box::new);
+    }
+
+    pub(crate) fn start_catch_up(&mut self, now: Time, query_index: usize) {
+        self.tell_arrivals(now, || Input::CatchUp(query_index));
+    }
+
+    pub(crate) fn finish_arrivals(&mut self, answers: &mut [EventValues]) {
+        if let Some(mut arrivals) = self.arrivals.take() {
+            arrivals.finish(answers);
+        }
+    }
+
+    #[inline(always)]
+    fn tell_arrivals(&mut self, now: Time, input: impl FnOnce() -> Input) {
+        if let Some(arrivals) = &mut self.arrivals {
+            arrivals.add(now, input());
         }
     }
 
     pub(crate) fn publish(&mut self, now: Time, node: NodeId, digest: u64) {
         match self.participation[node.index()] {
             Participation::Live => {}
-            Participation::Absent => self.restart(now, node), // the replica had withdrawn
+            Participation::Absent => self.rejoin(now, node), // the replica had withdrawn
             Participation::Excluded => return,
         }
         if self.published_digests.is_empty() {
@@ -86,6 +116,7 @@ impl Convergence {
         }
         self.agreement.replace(previous, Some(digest));
         self.update_convergence(now);
+        self.tell_arrivals(now, || Input::Published(node, digest));
     }
 
     pub(crate) fn published_digest(&self, node: NodeId) -> Option<u64> {
@@ -98,6 +129,7 @@ impl Convergence {
     /// Returns the earlier operation if the update already belongs to a different operation. The new operation is ignored.
     pub(crate) fn accept(&mut self, now: Time, node: NodeId, operation: OpId, update: UpdateId) -> Result<(), OpId> {
         let index = self.updates.accept(now, operation, update)?;
+        self.tell_arrivals(now, || Input::Accepted(operation, index));
         self.record_holder(now, node, index);
         Ok(())
     }
@@ -106,6 +138,9 @@ impl Convergence {
     /// the responder's own updates count as acknowledged; if the responder produced none, all updates count.
     pub(crate) fn acknowledge(&mut self, now: Time, operation: OpId, responder: NodeId) {
         self.updates.acknowledge(operation, responder);
+        if let Some(arrivals) = &mut self.arrivals {
+            arrivals.acknowledge(now, operation, &self.updates.acknowledged_updates(operation).collect::<Vec<_>>());
+        }
         self.update_convergence(now);
     }
 
@@ -121,7 +156,9 @@ impl Convergence {
     /// Records that `new` replaced `old` in a replica's state. `old` counts as lost if it was written after seeing `new`.
     pub(crate) fn supersede(&mut self, now: Time, node: NodeId, old: UpdateId, new: UpdateId) {
         if let (Some(old), Some(new)) = (self.updates.index_of(old), self.updates.index_of(new)) {
-            self.updates.supersede(now, node, old, new);
+            if self.updates.supersede(now, node, old, new) {
+                self.tell_arrivals(now, || Input::Replaced { old, new });
+            }
             self.record_holder(now, node, new);
         }
     }
@@ -130,6 +167,7 @@ impl Convergence {
     fn record_holder(&mut self, now: Time, node: NodeId, index: u32) {
         if self.participation[node.index()] != Participation::Excluded {
             self.updates.record_holder(now, node, index);
+            self.tell_arrivals(now, || Input::Applied(node, index));
         }
         self.update_convergence(now);
     }
@@ -144,6 +182,7 @@ impl Convergence {
             self.agreement.replace(published.take(), None);
         }
         self.updates.remove_replica(now, node);
+        self.tell_arrivals(now, || Input::Left(node));
         self.update_convergence(now);
     }
 
@@ -156,10 +195,17 @@ impl Convergence {
     /// Records that a replica restarted. The replica holds no updates until it reports them again.
     pub(crate) fn restart(&mut self, now: Time, node: NodeId) {
         if self.participation[node.index()] == Participation::Absent {
-            self.participation[node.index()] = Participation::Live;
-            self.updates.add_replica();
-            self.update_convergence(now);
+            // A replica that had withdrawn before its crash may have reported updates in between.
+            self.tell_arrivals(now, || Input::Left(node));
+            self.rejoin(now, node);
         }
+    }
+
+    fn rejoin(&mut self, now: Time, node: NodeId) {
+        self.participation[node.index()] = Participation::Live;
+        self.updates.add_replica();
+        self.tell_arrivals(now, || Input::Joined(node));
+        self.update_convergence(now);
     }
 
     /// Records the end of a fault, from which [`ConvergenceOutcome::after_heal`] is measured.

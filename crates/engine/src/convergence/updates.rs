@@ -139,10 +139,14 @@ impl UpdateTracker {
         }
     }
 
-    pub(super) fn is_spreading(&self, operation: OpId) -> bool {
+    pub(super) fn acknowledged_updates(&self, operation: OpId) -> impl Iterator<Item = u32> {
         let last = self.last_update_of_operation.get(operation.index()).copied().flatten();
-        let mut updates = successors(last, |index| self.updates[*index as usize].previous_update_of_operation);
-        updates.any(|index| self.updates[index as usize].acknowledged && self.is_partly_spread(index))
+        let updates = successors(last, |index| self.updates[*index as usize].previous_update_of_operation);
+        updates.filter(|index| self.updates[*index as usize].acknowledged)
+    }
+
+    pub(super) fn is_spreading(&self, operation: OpId) -> bool {
+        self.acknowledged_updates(operation).any(|index| self.is_partly_spread(index))
     }
 
     /// Whether some live replicas, but not all, hold the update or one of its successors.
@@ -159,10 +163,11 @@ impl UpdateTracker {
         reached.iter().any(|word| *word != 0)
     }
 
-    /// Records that `new` replaced `old` in the state of `node`.
-    pub(super) fn supersede(&mut self, now: Time, node: NodeId, old: u32, new: u32) {
+    /// Records that `new` replaced `old` in the state of `node`. Returns `false` if that loses `old`, because `new` is older.
+    pub(super) fn supersede(&mut self, now: Time, node: NodeId, old: u32, new: u32) -> bool {
         if self.descends_from(old, new) {
-            return self.modify(old, |tracked| tracked.lost = true);
+            self.modify(old, |tracked| tracked.lost = true);
+            return false;
         }
         let replacement = &mut self.updates[new as usize];
         // Only a replacement at the update's creation shows what its author had seen. Later replacements are merges.
@@ -176,6 +181,7 @@ impl UpdateTracker {
         if self.updates[old as usize].required {
             self.mark_required(new);
         }
+        true
     }
 
     /// Whether `update` was made by a replica that had already seen `ancestor`, directly or through other updates.

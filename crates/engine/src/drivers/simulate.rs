@@ -97,6 +97,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             world.schedule.prefetch_from(&world.nodes);
         }
         world.start_sampling();
+        world.start_gathering();
         world.start();
         Simulation { world, stop_reason: None, converged_at: None, steps: None }
     }
@@ -343,6 +344,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         // A quiet system stays as it is for the rest of the duration, during which an alert may still fire.
         let end = if self.stop_reason == Some(StopReason::Quiet) { Time::NEVER } else { self.world.now + 1 };
         self.world.observer.samples = self.world.finish_sampling(end.min(Time(self.world.run.duration)));
+        self.world.observer.event_answers = self.world.finish_gathering();
         self.world.observer.observations = std::mem::take(&mut self.world.observations);
         self.world.observer.judging = self.take_judging_record();
         let digest = self.digest();

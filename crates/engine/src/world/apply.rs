@@ -7,6 +7,7 @@ use super::triggers::NodeAction;
 use super::{StepEntry, World};
 use crate::actor::{Actor, Fact, Timer, TimerRole};
 use crate::context::Effect;
+use crate::events::Occurrence;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
@@ -244,13 +245,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if let Err(violation) = self.monitor.fact_at(&self.options, self.now, id, &fact) {
             self.record_violation(id, violation);
         }
+        let kind = fact.kind();
+        if let Some(kind) = kind {
+            self.gather(|| Occurrence::Fact(id, kind));
+        }
         if let Some(change) = fact.leadership() {
             self.record_leadership(id, change);
         }
         if S::TIMED && fact.ends_run() {
             self.timeline.end_run();
         }
-        let kind = fact.kind();
         if S::TIMED {
             self.fact_counts[kind.unwrap_or(self.last_announcers.len())] += 1;
         }

@@ -41,6 +41,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let client = outcome.client;
         A::prepare_request(&self.options, client, &mut self.operations.exchanges[operation.index()].0);
         self.operations.begin(operation, population);
+        self.gather_operation(operation);
         if let Some(timeout) = timeout {
             self.schedule_client_event(client, timeout, Event::Timeout(operation));
         }
@@ -231,8 +232,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             outcome.record_response(self.now, event_number);
             outcome.delays = depth;
         }
+        let client = outcome.client;
+        self.gather_operation(operation);
         if let Some((population_index, _)) = population {
-            let client = outcome.client;
             self.schedule_next_operation(population_index, client);
         }
     }

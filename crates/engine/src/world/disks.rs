@@ -10,6 +10,7 @@ use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
 use crate::description::RunDescription;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
+use crate::events::Occurrence;
 use crate::fault::UnsyncedTail;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
@@ -164,6 +165,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
             }
         }
+        self.gather(|| Occurrence::SyncStarted(id));
         self.notify_triggers(id, NodeAction::Sync);
     }
 
@@ -192,16 +194,18 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.nodes[id.index()].incarnation != incarnation {
             return;
         }
+        let mut requested_at = self.now;
         if let Some(queue) = self.disks.by_node[id.index()].existing_queue().filter(|_| self.exploration_script.is_none()) {
             // If no write ends now, this event is stale: the disk's speed has changed since it was scheduled.
             let Some(write) = queue.finish(self.now) else { return };
-            (depth, upto) = (write.depth, write.upto);
+            (depth, upto, requested_at) = (write.depth, write.upto, write.requested_at);
             self.start_write(id);
         }
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));
         report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        self.gather(|| Occurrence::SyncEnded { node: id, requested_at });
         self.notify_triggers(id, NodeAction::Synced);
         if self.nodes[id.index()].status == NodeStatus::Paused {
             let event = Event::Synced(incarnation, upto);

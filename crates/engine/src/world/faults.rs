@@ -7,6 +7,7 @@ use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World, configured_drift};
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
+use crate::events::Occurrence;
 use crate::fault::timeline::Impairment;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
@@ -72,7 +73,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.recorder.record(|trace| trace.add_fault(self.now, &fault));
         let position = self.fault_log.len();
         let effect = self.apply_fault(index, &fault);
-        self.fault_log.add_fault(self.now, position, effect.narrow(&fault), self.activations_ended_by(index));
+        let changed = effect.narrow(&fault);
+        if let Some(changed) = &changed {
+            self.gather(|| Occurrence::Fault(changed));
+        }
+        self.fault_log.add_fault(self.now, position, changed, self.activations_ended_by(index));
         if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) || is_recovery(&fault) {
             self.convergence.record_heal(self.now);
         }
@@ -259,11 +264,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let node = &mut self.nodes[id.index()];
         node.status = status;
         self.observer.on_event(&mut node.observer_state, self.now.0, mark);
-        let (change, impairment) = match mark {
-            CRASH_MARK => (TraceEventKind::Crash, Impairment::Crashed),
-            RESTART_MARK => (TraceEventKind::Restart, Impairment::Crashed),
-            PAUSE_MARK => (TraceEventKind::Pause, Impairment::Paused),
-            _ => (TraceEventKind::Resume, Impairment::Paused),
+        let (change, impairment, name) = match mark {
+            CRASH_MARK => (TraceEventKind::Crash, Impairment::Crashed, "crash"),
+            RESTART_MARK => (TraceEventKind::Restart, Impairment::Crashed, "restart"),
+            PAUSE_MARK => (TraceEventKind::Pause, Impairment::Paused, "pause"),
+            _ => (TraceEventKind::Resume, Impairment::Paused, "resume"),
         };
         if S::TIMED {
             self.fault_log.add_status(self.now, id, impairment, status != NodeStatus::Up);
@@ -273,6 +278,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             // Clear the state that the trace shows for the node.
             self.recorder.record(|trace| trace.add_state(self.now, id, StateSummary::default()));
         }
+        self.gather(|| Occurrence::Status(id, name));
         self.update_leader_status(id);
         self.record_feature(id, mark);
     }

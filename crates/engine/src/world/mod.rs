@@ -15,6 +15,7 @@ mod deliver;
 mod disks;
 mod fast_send;
 mod faults;
+mod gathering;
 mod hosts;
 mod leadership;
 mod operations;
@@ -39,6 +40,7 @@ use crate::context::{Context, Effect};
 use crate::convergence::Convergence;
 use crate::coverage::Coverage;
 use crate::description::RunDescription;
+use crate::events::Gatherer;
 use crate::fault::absent_at_start;
 use crate::fault::timeline::FaultLog;
 use crate::id::{NodeId, NodeSet};
@@ -127,6 +129,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) observations: Observations,
     /// `None` unless the run is monitored.
     sampler: Option<Box<Sampler>>,
+    /// `None` unless the run has queries about its events.
+    gatherer: Option<Box<Gatherer>>,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
     /// The number of crashes caused by a full inbox.
@@ -315,6 +319,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             signatures,
             observations,
             sampler: None,
+            gatherer: None,
             overflows: 0,
             dynamic_targets: ChunkMap::new(),
             fault_records: run.faults.iter().map(FaultRecord::new).collect(),
@@ -481,6 +486,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             || self.links.has_degradations()
             || self.active_script.is_some()
             || self.priorities.is_some()
+            || self.gatherer.as_deref().is_some_and(Gatherer::needs_messages)
             || self.recorder.is_enabled();
         self.links.inspect_every_message(needs_inspection);
     }

@@ -7,6 +7,7 @@ use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
+use crate::events::Occurrence;
 use crate::hint::cold_path;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -57,6 +58,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let arrival = self.now + delay;
         let key = Key::new(arrival.0, node.rank, sequence);
         self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));
+        if class.joins_replicas() {
+            let bytes = self.links.wire_len(&message);
+            self.gather(|| Occurrence::Message { kind: message.kind(), from: id, to: id, bytes, delay: Some(delay) });
+        }
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
     }
 
@@ -177,6 +182,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (transit, departure) = self.depart((from, to), class, drawn.map(|(transit, _)| transit), queueing_delay);
         let delay = transit.map(|transit| transit.delay);
         self.observer.on_send(&mut self.nodes[from.index()].observer_state, kind, class, || bytes, delay.ok());
+        self.gather(|| Occurrence::Message { kind, from, to, bytes, delay: delay.ok() });
         let message_key = MessageKey::Protocol(rank, sequence);
         let arrival = delay.map(|delay| self.now + delay);
         self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, arrival, message));
@@ -226,6 +232,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         sender.sent = sender.sent.wrapping_add(1);
         self.observer.on_send(&mut sender.observer_state, kind, class, || bytes, None);
         self.observer.on_drop(kind, class, DropCause::NoRoute);
+        self.gather(|| Occurrence::Message { kind, from, to, bytes, delay: None });
         // The message has no sequence number, because no later event refers to it.
         let message_key = MessageKey::Protocol(u32::MAX, u32::MAX);
         self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, Err(DropCause::NoRoute), message));

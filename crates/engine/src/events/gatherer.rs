@@ -1,0 +1,213 @@
+//! Passes each event of a run to the queries that select it.
+
+use super::query::fault_kind;
+use super::{EventQueries, EventSource, EventStatus, EventValues, NodeFilter, Query, Selection};
+use crate::actor::{FactKind, MessageKind, MessagePurpose};
+use crate::convergence::Convergence;
+use crate::fault::Fault;
+use crate::id::{NodeId, OpId};
+use crate::outcome::{OperationOutcome, OperationStatus};
+use crate::time::{Nanos, Time};
+use crate::workload::Access;
+use std::sync::Arc;
+
+/// An event as the world reports it.
+#[derive(Clone, Copy)]
+pub(crate) enum Occurrence<'a> {
+    /// `delay` is `None` if the message is dropped at once.
+    Message {
+        kind: usize,
+        from: NodeId,
+        to: NodeId,
+        bytes: u64,
+        delay: Option<Nanos>,
+    },
+    SyncStarted(NodeId),
+    SyncEnded {
+        node: NodeId,
+        requested_at: Time,
+    },
+    /// The start or the end of an operation. `generated` holds the kinds of all generated operations.
+    Operation {
+        id: OpId,
+        outcome: &'a OperationOutcome,
+        generated: &'a [Access],
+    },
+    Fact(NodeId, usize),
+    /// A crash, restart, pause or resume, by its name.
+    Status(NodeId, &'static str),
+    /// A fault, with only the nodes that it changed.
+    Fault(&'a Fault),
+}
+
+/// An event as selections see it.
+#[derive(Clone, Copy)]
+struct Row {
+    at: Time,
+    leader: Option<NodeId>,
+    source: EventSource,
+    status: EventStatus,
+    kind: &'static str,
+    node: Option<NodeId>,
+    to: Option<NodeId>,
+    bytes: u64,
+    latency: Option<Nanos>,
+}
+
+impl Row {
+    fn is_in(&self, selection: &Selection) -> bool {
+        let passes = |filter: &Option<NodeFilter>, node| filter.as_ref().is_none_or(|filter| filter.selects(node, self.leader));
+        selection.source == self.source
+            && selection.period.contains(&self.at)
+            && selection.statuses.contains(&self.status)
+            && selection.kinds.as_ref().is_none_or(|kinds| kinds.contains(&self.kind))
+            && (passes(&selection.node, self.node) || passes(&selection.node, self.to))
+            && passes(&selection.from, self.node)
+            && passes(&selection.to, self.to)
+    }
+}
+
+/// The state of one query.
+#[derive(Clone, Default)]
+struct Progress {
+    values: EventValues,
+    /// The time from which [`Query::First`] or [`Query::Last`] counts now.
+    start: Option<Time>,
+    /// For [`Query::Last`], the time from `start` to the latest event.
+    latest: Option<Nanos>,
+}
+
+impl Progress {
+    fn keep_latest(&mut self) {
+        if let Some(latest) = self.latest.take() {
+            self.values.add(latest);
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(crate) struct Gatherer {
+    asked: Arc<EventQueries>,
+    /// One entry for each query.
+    progress: Vec<Progress>,
+    message_kinds: &'static [MessageKind],
+    fact_kinds: &'static [FactKind],
+}
+
+impl Gatherer {
+    pub(crate) fn start(
+        asked: &Arc<EventQueries>,
+        message_kinds: &'static [MessageKind],
+        fact_kinds: &'static [FactKind],
+        convergence: &mut Convergence,
+    ) -> Box<Gatherer> {
+        convergence.track_arrivals(&asked.queries);
+        let begin = |query: &Query| {
+            let counts_from_zero = matches!(query, Query::First { since: None, .. } | Query::Last { since: None, .. });
+            Progress { start: counts_from_zero.then_some(Time::ZERO), ..Progress::default() }
+        };
+        Box::new(Gatherer {
+            asked: asked.clone(),
+            progress: asked.queries.iter().map(begin).collect(),
+            message_kinds,
+            fact_kinds,
+        })
+    }
+
+    pub(crate) fn needs_messages(&self) -> bool {
+        self.asked.queries.iter().flat_map(Query::selections).any(|selection| selection.source == EventSource::Messages)
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(crate) fn add(&mut self, at: Time, leader: Option<NodeId>, event: &Occurrence<'_>, convergence: &mut Convergence) {
+        let status = EventStatus::Started;
+        let row = |source, kind, node| Row { at, leader, source, status, kind, node, to: None, bytes: 0, latency: None };
+        let row = match *event {
+            Occurrence::Message { kind, .. } if self.message_kinds[kind].role == MessagePurpose::Client => return,
+            Occurrence::Message { kind, from, to, bytes, delay } => Row {
+                to: Some(to),
+                bytes,
+                latency: delay,
+                ..row(EventSource::Messages, self.message_kinds[kind].name, Some(from))
+            },
+            Occurrence::SyncStarted(node) => row(EventSource::ForcedWrites, "", Some(node)),
+            Occurrence::SyncEnded { node, requested_at } => {
+                let latency = Some(at.since(requested_at));
+                Row { status: EventStatus::Ok, latency, ..row(EventSource::ForcedWrites, "", Some(node)) }
+            }
+            Occurrence::Operation { id, outcome, generated } => {
+                let planned = &self.asked.planned_accesses;
+                let access = planned.get(id.index()).or_else(|| generated.get(id.index() - planned.len()));
+                let kind = access.map_or("", |access| Selection::OPERATION_KINDS[*access as usize]);
+                let latency = outcome.completed().zip(outcome.invoked()).map(|(end, start)| end.since(start));
+                Row { status: status_of(outcome), latency, ..row(EventSource::Operations, kind, Some(outcome.to)) }
+            }
+            Occurrence::Fact(node, kind) => row(EventSource::Facts, self.fact_kinds[kind].name, Some(node)),
+            Occurrence::Status(node, kind) => row(EventSource::Faults, kind, Some(node)),
+            Occurrence::Fault(fault) => match (fault_kind(fault), fault.affected_nodes()) {
+                (None, _) => return,
+                (Some(kind), None) => row(EventSource::Faults, kind, None),
+                (Some(kind), Some(nodes)) => {
+                    return nodes.iter().for_each(|node| self.add_row(&row(EventSource::Faults, kind, Some(node)), convergence));
+                }
+            },
+        };
+        self.add_row(&row, convergence);
+    }
+
+    fn add_row(&mut self, row: &Row, convergence: &mut Convergence) {
+        for (index, (query, progress)) in self.asked.queries.iter().zip(&mut self.progress).enumerate() {
+            match query {
+                Query::Sizes(events) if row.is_in(events) => progress.values.add(row.bytes),
+                Query::Latencies(events) if row.is_in(events) => {
+                    if let Some(latency) = row.latency {
+                        progress.values.add(latency);
+                    }
+                }
+                Query::First { events, since } => {
+                    if let Some(start) = progress.start.take_if(|_| row.is_in(events)) {
+                        progress.values.add(row.at.since(start));
+                    }
+                    if since.as_ref().is_some_and(|since| row.is_in(since)) {
+                        progress.start.get_or_insert(row.at);
+                    }
+                }
+                Query::Last { events, since } => {
+                    if row.is_in(events) {
+                        progress.latest = progress.start.map(|start| row.at.since(start));
+                    }
+                    if since.as_ref().is_some_and(|since| row.is_in(since)) {
+                        progress.keep_latest();
+                        progress.start = Some(row.at);
+                    }
+                }
+                Query::CatchUp { since, .. } if row.is_in(since) => convergence.start_catch_up(row.at, index),
+                _ => {}
+            }
+        }
+    }
+
+    /// The answer to each query.
+    pub(crate) fn finish(&mut self, convergence: &mut Convergence) -> Vec<EventValues> {
+        let mut answers = Vec::new();
+        for (query, mut progress) in self.asked.queries.iter().zip(self.progress.drain(..)) {
+            progress.keep_latest();
+            if let (Query::First { .. }, Some(start)) = (query, progress.start) {
+                progress.values.add_wait(start, None);
+            }
+            answers.push(progress.values);
+        }
+        convergence.finish_arrivals(&mut answers);
+        answers
+    }
+}
+
+fn status_of(operation: &OperationOutcome) -> EventStatus {
+    match operation.status {
+        _ if operation.ended().is_none() => EventStatus::Started,
+        OperationStatus::Ok => EventStatus::Ok,
+        OperationStatus::Refused => EventStatus::Refused,
+        OperationStatus::Unknown | OperationStatus::Unsent => EventStatus::Unknown,
+    }
+}

@@ -1,0 +1,27 @@
+//! Answers queries about the events of a run while it proceeds, without storing the events. `docs/event-measures.md` has the
+//! definitions. Nothing here is generic, and nothing here can change a run.
+
+mod gatherer;
+mod query;
+mod values;
+
+pub(crate) use gatherer::{Gatherer, Occurrence};
+pub use query::{EventQueries, EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection};
+pub use values::EventValues;
+
+use crate::outcome::Outcome;
+use crate::setup::Settings;
+use std::sync::Arc;
+
+pub fn set_event_queries(settings: &mut Settings, queries: EventQueries) {
+    settings.event_queries = Some(Arc::new(queries));
+}
+
+pub fn event_queries(settings: &Settings) -> &[Query] {
+    settings.event_queries.as_ref().map_or(&[], |asked| &asked.queries)
+}
+
+/// The answer to each of the run's [`event_queries`].
+pub fn event_answers(outcome: &Outcome) -> &[EventValues] {
+    &outcome.ledger.event_answers
+}

@@ -1,0 +1,113 @@
+//! The queries about a run's events, as plain data.
+
+use crate::fault::Fault;
+use crate::id::{NodeId, NodeSet};
+use crate::time::Time;
+use crate::workload::Access;
+use std::ops::Range;
+
+/// The queries that a run answers.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct EventQueries {
+    pub queries: Vec<Query>,
+    /// The kind of each planned operation. The engine knows only the kinds of those that it generates.
+    pub planned_accesses: Vec<Access>,
+}
+
+/// Each query yields [`EventValues`](super::EventValues). Times are in ns.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Query {
+    /// For each event, its bytes. Only messages have any.
+    Sizes(Selection),
+    /// For each event that has a latency, that latency.
+    Latencies(Selection),
+    /// An event of `since` starts a stopwatch unless it is running, and the next of `events` stops it. Without `since`, only the
+    /// start of the run starts it.
+    First { events: Selection, since: Option<Selection> },
+    /// For each event of `since`, or for the start of the run, the time to the last of `events` before the next event of `since`.
+    Last { events: Selection, since: Option<Selection> },
+    /// For each acknowledged update that began in `period`, the time until `share` (numerator, denominator) of the live `replicas`
+    /// held it.
+    Spread { replicas: Option<NodeSet>, share: (u64, u64), period: Range<Time> },
+    /// For each instant with an event of `since`, the time until all live `replicas` held the updates acknowledged before it.
+    CatchUp { replicas: Option<NodeSet>, since: Selection },
+}
+
+impl Query {
+    pub fn selections(&self) -> impl Iterator<Item = &Selection> {
+        let selections = match self {
+            Query::Sizes(events) | Query::Latencies(events) | Query::CatchUp { since: events, .. } => [Some(events), None],
+            Query::First { events, since } | Query::Last { events, since } => [Some(events), since.as_ref()],
+            Query::Spread { .. } => [None, None],
+        };
+        selections.into_iter().flatten()
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EventSource {
+    Messages,
+    ForcedWrites,
+    Operations,
+    Facts,
+    Faults,
+}
+
+/// An operation and a forced write have one event when they start, and one when they end. All other events are `Started`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum EventStatus {
+    Started,
+    Ok,
+    Refused,
+    Unknown,
+}
+
+/// The events that meet all conditions. `None` is no condition.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Selection {
+    pub source: EventSource,
+    pub statuses: Vec<EventStatus>,
+    pub kinds: Option<Vec<&'static str>>,
+    pub period: Range<Time>,
+    /// Either end of a message, or the node of another event.
+    pub node: Option<NodeFilter>,
+    pub from: Option<NodeFilter>,
+    pub to: Option<NodeFilter>,
+}
+
+impl Selection {
+    /// The names of [`Access::Read`], [`Access::Write`] and [`Access::Administer`].
+    pub const OPERATION_KINDS: [&str; 3] = ["read", "write", "administer"];
+}
+
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct NodeFilter {
+    pub nodes: NodeSet,
+    /// Also selects the node that leads just before the event.
+    pub includes_leader: bool,
+}
+
+impl NodeFilter {
+    pub(super) fn selects(&self, node: Option<NodeId>, leader: Option<NodeId>) -> bool {
+        node.is_some_and(|node| self.nodes.contains(node) || self.includes_leader && leader == Some(node))
+    }
+}
+
+/// The kinds of fault whose events have no node.
+pub const NETWORK_FAULT_KINDS: [&str; 4] = ["partition", "heal", "degrade", "mend"];
+#[rustfmt::skip]
+pub const NODE_FAULT_KINDS: [&str; 19] = [
+    "crash", "restart", "pause", "resume", "leave", "join", "slow", "usual-speed", "slow-disk", "usual-disk-speed", "full-disk",
+    "room-on-disk", "corrupt", "wipe", "clock-jump", "drift", "usual-drift", "byzantine", "honest",
+];
+
+/// `None` if the change of a node's status is the event, because such changes also have other causes than faults.
+pub(super) fn fault_kind(fault: &Fault) -> Option<&'static str> {
+    Some(match fault {
+        Fault::Crash(..) | Fault::Restart(_) | Fault::Pause(_) | Fault::Resume(_) => return None,
+        Fault::Slow(_, Fault::NORMAL_SPEED_PERMILLE) => "usual-speed",
+        Fault::SlowDisk(_, Fault::NORMAL_SPEED_PERMILLE) => "usual-disk-speed",
+        Fault::UsualDrift(_) => "usual-drift",
+        fault => fault.name(),
+    })
+}

@@ -1,0 +1,45 @@
+//! The answer to a query.
+
+use crate::observations::Summary;
+use crate::time::Time;
+
+/// A distribution of sizes or times, in bounded memory.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct EventValues {
+    summary: Summary,
+    pub min: Option<u64>,
+    /// The number of waits that outlasted the run. They have no value.
+    pub unfinished_count: u64,
+    /// The start of the earliest such wait.
+    pub first_unfinished: Option<Time>,
+}
+
+impl EventValues {
+    pub(crate) fn add(&mut self, value: u64) {
+        self.summary.record(value as f64);
+        self.min = Some(self.min.map_or(value, |min| min.min(value)));
+    }
+
+    pub(crate) fn add_wait(&mut self, start: Time, end: Option<Time>) {
+        if let Some(end) = end {
+            return self.add(end.since(start));
+        }
+        self.unfinished_count += 1;
+        self.first_unfinished = Some(self.first_unfinished.map_or(start, |first| first.min(start)));
+    }
+
+    /// Includes the unfinished waits.
+    pub fn count(&self) -> u64 {
+        self.summary.count() + self.unfinished_count
+    }
+
+    /// `None` if a wait is unfinished.
+    pub fn sum(&self) -> Option<f64> {
+        (self.unfinished_count == 0).then(|| self.summary.sum())
+    }
+
+    /// The value of this rank, counted from 1, with the precision of [`Summary::quantile`]. Unfinished waits rank last.
+    pub fn at_rank(&self, rank: u64) -> Option<f64> {
+        self.summary.at_rank(rank.into())
+    }
+}
