@@ -14,6 +14,7 @@ mod suggest;
 pub mod units;
 
 // Layer: a scenario as data
+mod events;
 pub mod expect;
 mod launch;
 mod monitoring;

@@ -19,6 +19,7 @@ use crate::services::Services;
 use crate::workloads::Clients;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::fault::{Fault, TriggerEvent};
+use quorate_engine::internal::{EventSource, Query, event_queries};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::Setup;
 use quorate_engine::{MessageKind, NodeId, Time};
@@ -202,7 +203,7 @@ const KINDS_MAX: usize = 64;
 const NAME_LENGTH_MAX: usize = 40;
 
 impl Kinds {
-    /// Starts with the kinds that triggers, service times and delays name, because the engine looks them up before the run.
+    /// Starts with the kinds that triggers, service times, delays and measures name, because the engine looks them up before the run.
     fn named_in(setup: &Setup) -> Kinds {
         let patterns = setup.settings().nemesis.iter().flat_map(|nemesis| &nemesis.kinds);
         let events = setup.faults.iter().filter_map(|fault| Some(fault.trigger.as_ref()?.event));
@@ -212,8 +213,14 @@ impl Kinds {
         });
         let served = setup.settings().services_by_kind.iter().map(|service| service.kind);
         let served = served.chain(setup.settings().delays_by_kind.keys().copied());
-        let names: ChunkSet<&str> =
-            triggering.chain(served).filter(|name| *name != quorate_engine::setup::KindService::CLIENT_REQUEST).collect();
+        let selections = event_queries(setup.settings()).iter().flat_map(Query::selections);
+        let of_messages = selections.filter(|selection| selection.source == EventSource::Messages);
+        let measured = of_messages.flat_map(|selection| selection.kinds.iter().flatten().copied());
+        let names: ChunkSet<&str> = triggering
+            .chain(served)
+            .chain(measured)
+            .filter(|name| *name != quorate_engine::setup::KindService::CLIENT_REQUEST)
+            .collect();
         Kinds(names.into_iter().map(MessageKind::protocol).collect())
     }
 

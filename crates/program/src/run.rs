@@ -17,6 +17,7 @@ use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
 use quorate_engine::Violation;
 use quorate_engine::fault::{Behaviour, Corruption, Fault};
+use quorate_engine::internal::{EventSource, Query, event_queries};
 use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
@@ -160,6 +161,10 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             COMMAND,
             "a program's folder is a real one; remove [disks], and the faults of disks other than wipe, or set machines = true",
         ));
+    }
+    let mut measured = event_queries(job.setup.settings()).iter().flat_map(Query::selections);
+    if !options.has_machines && measured.any(|selection| selection.source == EventSource::ForcedWrites) {
+        return Err(invalid(COMMAND, "a program's folder is a real one, so forced_writes(…) sees nothing; set machines = true"));
     }
     fn is_undetected(corruption: &Option<Corruption>) -> bool {
         corruption.is_some_and(|corruption| !corruption.undetected.is_never())

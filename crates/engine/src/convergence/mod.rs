@@ -5,6 +5,8 @@
 //! relaxes the second condition for weaker protocols. Checks, metrics and reports all use the resulting [`ConvergenceOutcome`].
 
 mod agreement;
+#[cfg(test)]
+mod arrival_tests;
 mod arrivals;
 mod curves;
 mod holdings;

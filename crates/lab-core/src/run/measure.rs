@@ -1,5 +1,6 @@
 //! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`crate::metrics`] is computed.
 
+use super::event_measures::EventMeasures;
 use super::service::ServiceTimeline;
 use super::sides::Sides;
 use super::window::WindowedRun;
@@ -181,12 +182,16 @@ pub(super) fn slice(
     outcome: &Outcome,
     metrics: &[(&'static str, Option<f64>)],
     protocol_metrics: &[(&'static str, f64)],
+    events: &EventMeasures<'_>,
     slice: &MetricRef,
 ) -> Option<f64> {
     slice.derive(end_of(plan, outcome).seconds(), || match slice.of {
         MetricSource::Metric(name) => match metrics.iter().find(|(metric, _)| *metric == name) {
             Some((_, value)) => *value,
-            None => protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value),
+            None => match events.value(name, outcome) {
+                Some(value) => value.ok(),
+                None => protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value),
+            },
         },
         MetricSource::Messages(_) => message_count(outcome, slice),
     })

@@ -13,6 +13,7 @@ pub(crate) mod assertions;
 mod caveat;
 mod check_tally;
 mod columns;
+mod event_measures;
 mod expected_checks;
 mod explanation;
 mod goodput;
@@ -203,6 +204,8 @@ fn measure_run(
     let mut setup = plan.setup(seed);
     let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
     setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
+    let events = event_measures::EventMeasures::of(plan);
+    events.ask(&mut setup);
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let mut report = run_with_checks(plan, &job, run)?;
@@ -218,7 +221,7 @@ fn measure_run(
     report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
     let mut value_of = |metric: &MetricRef| match metric.check() {
         Some(check) => expected_checks::measure(plan, &job, &mut report, check),
-        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, metric),
+        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, &events, metric),
     };
     let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
     for derived in &plan.additions().derived_metrics {

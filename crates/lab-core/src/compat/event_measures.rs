@@ -1,0 +1,34 @@
+//! The released [`MetricRef`] and [`MetricSource`] cannot grow, so they carry a measure of events only as its canonical name, which
+//! is a call without parameters. This file parses that name again. The released `Scope` of the first parse has no roles or regions,
+//! so only the second can resolve them.
+
+use crate::arithmetic::{Cursor, ExpressionError, Parameters, TokenKind, tokenize};
+use crate::events::{EventMeasure, EventScope, FUNCTIONS, NodeGroup, parse_call};
+use crate::expect::{MetricRef, MetricSource};
+use crate::plan::{Plan, Region};
+use quorate_harness::hosted::intern;
+
+impl From<EventMeasure> for MetricRef {
+    fn from(measure: EventMeasure) -> MetricRef {
+        MetricRef::metric(intern(&measure.name), measure.unit)
+    }
+}
+
+impl Plan {
+    /// `None` if `metric` is neither a measure of events nor the rate of one. An error names a node or a group that the plan lacks.
+    pub(crate) fn event_measure(&self, metric: &MetricRef) -> Option<Result<EventMeasure, ExpressionError>> {
+        let MetricSource::Metric(name) = metric.of else { return None };
+        name.split_once('(').filter(|(function, _)| FUNCTIONS.contains(function))?;
+        let roles = self.settings().roles.iter().map(|(name, nodes)| NodeGroup { function: "role", name, nodes });
+        let regions = self.regions.iter().flat_map(|Region { name, nodes }| {
+            [name, Region::region_part(name)].map(|name| NodeGroup { function: "region", name, nodes })
+        });
+        let groups: Vec<_> = roles.chain(regions).collect();
+        let constants = &Parameters::default();
+        let scope = EventScope { protocol: self.protocol.0, constants, nodes: self.nodes, groups: Some(&groups) };
+        let tokens = tokenize(name, &|_| false).ok()?;
+        let mut cursor = Cursor::new(&tokens);
+        // The name of an expression may begin with a call.
+        parse_call(cursor.take(), &mut cursor, &scope).filter(|measure| measure.is_err() || cursor.peek().kind == TokenKind::End)
+    }
+}

@@ -1,0 +1,77 @@
+//! Makes the value of a measure from the engine's answer, or gives the reason why the run has none.
+
+use super::{EventMeasure, EventStatistic};
+use crate::metrics::Unit;
+use crate::numbers::{count_with_noun, format_count};
+use quorate_engine::internal::{EventValues, Query};
+use quorate_engine::time::{SECOND, Time};
+use std::fmt;
+
+/// Why a run has no value for a measure.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Missing {
+    /// The run ended at this time.
+    PeriodNotOver(Time),
+    NoUpdate,
+    NoEvent,
+    NoStart,
+    NoFollowingEvent(Time),
+    NotSpread {
+        count: u64,
+        total: u64,
+        first: Time,
+    },
+    NotCaughtUp(Time),
+}
+
+impl EventMeasure {
+    /// `end` is the end of the run, and `has_updates` says whether any replica reported an update.
+    pub(crate) fn value(&self, answer: &EventValues, end: Time, has_updates: bool) -> Result<f64, Missing> {
+        let own_period = if let Query::Spread { period, .. } = &self.query { Some(period) } else { None };
+        let mut periods = self.query.selections().map(|selection| &selection.period).chain(own_period);
+        if periods.any(|period| period.start >= end.max(Time(1)) || period.end > end && period.end != Time::NEVER) {
+            return Err(Missing::PeriodNotOver(end));
+        }
+        if !has_updates && matches!(self.query, Query::Spread { .. } | Query::CatchUp { .. }) {
+            return Err(Missing::NoUpdate);
+        }
+        let count = answer.count();
+        let value = match self.statistic {
+            EventStatistic::Count => Some(count as f64),
+            EventStatistic::Unfinished => Some(answer.unfinished_count as f64),
+            EventStatistic::Sum => answer.sum(),
+            EventStatistic::Mean => answer.sum().filter(|_| count > 0).map(|sum| sum / count as f64),
+            EventStatistic::Min => answer.min.map(|min| min as f64),
+            EventStatistic::Max => answer.at_rank(count),
+            EventStatistic::Quantile(quantile) => answer.at_rank(quantile.rank(count)),
+        };
+        let value = value.ok_or(match (&self.query, answer.first_unfinished) {
+            (Query::Spread { .. }, Some(first)) => Missing::NotSpread { count: answer.unfinished_count, total: count, first },
+            (Query::Spread { .. }, None) => Missing::NoUpdate,
+            (Query::CatchUp { .. }, Some(start)) => Missing::NotCaughtUp(start),
+            (Query::First { since: Some(_), .. }, Some(start)) => Missing::NoFollowingEvent(start),
+            (Query::CatchUp { .. } | Query::First { since: Some(_), .. }, None) => Missing::NoStart,
+            _ => Missing::NoEvent,
+        })?;
+        Ok(if self.unit == Unit::Seconds { value / SECOND as f64 } else { value })
+    }
+}
+
+impl fmt::Display for Missing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Missing::PeriodNotOver(end) => write!(f, "the run ended at {end}, and so does not cover the period"),
+            Missing::NoUpdate => f.write_str("the replicas reported no acknowledged update to measure"),
+            Missing::NoEvent => f.write_str("no event matches"),
+            Missing::NoStart => f.write_str("no event occurred from which to count"),
+            Missing::NoFollowingEvent(start) => write!(f, "no matching event followed the one at {start}"),
+            Missing::NotSpread { count, total, first } => {
+                let (count, total) = (format_count(count), count_with_noun(total, "update"));
+                write!(f, "{count} of {total} had not spread when the run ended; the earliest began at {first}")
+            }
+            Missing::NotCaughtUp(start) => {
+                write!(f, "until the run ended, the live replicas never all held what was acknowledged before {start}")
+            }
+        }
+    }
+}
