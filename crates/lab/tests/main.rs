@@ -10,6 +10,7 @@ mod disks;
 mod documentation;
 mod draw;
 mod errors;
+mod event_measures;
 mod faults;
 mod files;
 mod found;
