@@ -9,7 +9,16 @@ pub use crate::measure::stored::may_be_derived;
 use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
+use crate::run::{ReportDetail, RunFailure, RunReport, Verify};
 use quorate_harness::internal::Entry;
+
+/// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+    crate::run::run_seed_with_spread(plan, seed, verify, detail, true)
+}
 
 /// The entry of the plan's protocol.
 pub fn entry_of(plan: &Plan) -> &Entry {

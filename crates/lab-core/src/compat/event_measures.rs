@@ -25,7 +25,13 @@ impl Plan {
         });
         let groups: Vec<_> = roles.chain(regions).collect();
         let constants = &Parameters::default();
-        let scope = EventScope { protocol: self.protocol.0, constants, nodes: self.nodes, groups: Some(&groups) };
+        let scope = EventScope {
+            protocol: self.protocol.0,
+            capabilities: self.entry().capabilities,
+            constants,
+            nodes: self.nodes,
+            groups: Some(&groups),
+        };
         let tokens = tokenize(name, &|_| false).ok()?;
         let mut cursor = Cursor::new(&tokens);
         // The name of an expression may begin with a call.

@@ -2,4 +2,5 @@
 
 mod derived_metric;
 mod duration;
+mod event_measures;
 mod plan;

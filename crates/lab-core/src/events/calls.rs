@@ -148,7 +148,7 @@ fn parse_selection(
 fn parse_kinds(source: EventSource, cursor: &mut Cursor<'_, '_>, scope: &EventScope<'_>) -> Spelled<Vec<&'static str>> {
     let protocol = scope.protocol;
     let (noun, known): (_, Vec<&str>) = match source {
-        EventSource::Messages if protocol.capabilities().has_open_names => return parse_names(cursor, "message kind", None),
+        EventSource::Messages if scope.capabilities.has_open_names => return parse_names(cursor, "message kind", None),
         EventSource::Messages => (
             "message kind",
             protocol.kinds.iter().filter(|kind| kind.role != MessagePurpose::Client).map(|kind| kind.name).collect(),
@@ -193,7 +193,7 @@ fn parse_times(name: &Token<'_>, cursor: &mut Cursor<'_, '_>, scope: &EventScope
         "spread" => (&["share", "node", "during", "statistic"], false),
         _ => (&["since", "node", "during", "statistic"], false),
     };
-    if !takes_events && scope.protocol.capabilities().is_opaque {
+    if !takes_events && scope.capabilities.is_opaque {
         let error = name.error(format!("a program does not report which updates it holds, so {function} cannot be measured"));
         return Err(error.with_help("convergence.time and convergence.after_heal are measured from reads"));
     }

@@ -11,6 +11,7 @@ use crate::statistics::Quantile;
 pub(crate) use calls::{FUNCTIONS, MESSAGE_ROLES, parse_call};
 use quorate_engine::id::NodeSet;
 use quorate_engine::internal::Query;
+use quorate_harness::capabilities::Capabilities;
 use quorate_harness::registry::Protocol;
 pub(crate) use value::Missing;
 
@@ -39,6 +40,7 @@ enum EventStatistic {
 #[derive(Clone, Copy)]
 pub(crate) struct EventScope<'a> {
     pub(crate) protocol: &'a Protocol,
+    pub(crate) capabilities: Capabilities,
     pub(crate) constants: &'a dyn NameResolver,
     pub(crate) nodes: u32,
     /// `None` until the whole scenario is known. Any group is accepted then, and stands for no nodes.

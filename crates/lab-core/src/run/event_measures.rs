@@ -3,11 +3,18 @@
 use super::RunReport;
 use super::measure::end_of;
 use crate::events::{EventMeasure, Missing};
-use crate::expect::{MetricRef, MetricSource};
+use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
 use crate::plan::Plan;
-use quorate_engine::internal::{EventQueries, Query, event_answers, set_event_queries};
+use quorate_engine::internal::{EventQueries, EventValues, Query, event_answers, set_event_queries};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
+use quorate_engine::time::Time;
+use std::ops::RangeInclusive;
+
+/// With fewer updates, the time of convergence says enough.
+const SPREAD_UPDATES_MIN: u64 = 20;
+/// Each overwrite takes time in proportion to the nodes, so larger runs measure the spread only on request.
+const SPREAD_NODES: RangeInclusive<u32> = 2..=1_000;
 
 pub(super) struct EventMeasures<'p> {
     plan: &'p Plan,
@@ -28,10 +35,16 @@ impl<'p> EventMeasures<'p> {
         EventMeasures { plan, measures, queries }
     }
 
-    pub(super) fn ask(&self, setup: &mut Setup) {
-        if !self.queries.is_empty() {
+    /// The query for [`RunReport::spread`] follows those of the measures.
+    pub(super) fn ask(&self, setup: &mut Setup, wants_spread: bool) {
+        let mut queries = self.queries.clone();
+        let may_keep_writing = !setup.populations.is_empty() || self.plan.workload.len() as u64 >= SPREAD_UPDATES_MIN;
+        if wants_spread && may_keep_writing && SPREAD_NODES.contains(&setup.nodes) {
+            queries.push(Query::Spread { replicas: None, share: (1, 1), period: Time::ZERO..Time::NEVER });
+        }
+        if !queries.is_empty() {
             let planned_accesses = self.plan.workload.iter().map(|operation| operation.ask.access()).collect();
-            set_event_queries(setup.settings_mut(), EventQueries { queries: self.queries.clone(), planned_accesses });
+            set_event_queries(setup.settings_mut(), EventQueries { queries, planned_accesses });
         }
     }
 
@@ -44,9 +57,30 @@ impl<'p> EventMeasures<'p> {
 }
 
 impl RunReport<'_> {
-    /// Why the run has no value for `metric`, if that is a measure of events.
-    pub(crate) fn missing_reason(&self, metric: &MetricRef) -> Option<Missing> {
-        let MetricSource::Metric(name) = metric.of else { return None };
-        EventMeasures::of(self.plan).value(name, &self.outcome)?.err()
+    /// How long the updates took to reach all live replicas, if clients kept writing in a run of [`super::run_seed_with_spread`].
+    pub(crate) fn spread(&self) -> Option<&EventValues> {
+        let spread = event_answers(&self.outcome).get(EventMeasures::of(self.plan).queries.len())?;
+        (self.outcome.convergence.replicated && spread.count() >= SPREAD_UPDATES_MIN).then_some(spread)
+    }
+
+    /// The reason for each of the claim's measures of events that has no value.
+    pub(crate) fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
+        let measures = EventMeasures::of(self.plan);
+        let reasons = claim.inputs().into_iter().filter_map(|input| match input.of {
+            MetricSource::Metric(name) => measures.value(name, &self.outcome)?.err(),
+            MetricSource::Messages(_) => None,
+        });
+        reasons.collect()
+    }
+
+    /// Adds to a verdict why measures have no value.
+    pub(super) fn add_missing_reasons(&self, claim: &Claim, verdict: &mut ExpectationVerdict) {
+        if verdict.standing == VerdictStatus::Held {
+            return;
+        }
+        for reason in self.missing_reasons(claim) {
+            verdict.observed += &format!("; {reason}");
+            verdict.remarks.push(reason.to_string());
+        }
     }
 }

@@ -142,7 +142,7 @@ pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>,
 /// Like [`run_seed`].
 pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
     let plan = &*plan.for_seed(seed);
-    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, plan.protocol.run)?;
+    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, false, plan.protocol.run)?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
     Ok(run.brief())
@@ -153,8 +153,19 @@ pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure>
 /// # Errors
 /// Like [`run_seed`].
 pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+    run_seed_with_spread(plan, seed, verify, detail, false)
+}
+
+/// Only the short report of a single run shows the spread of updates, so other runs do not pay for it.
+pub(crate) fn run_seed_with_spread(
+    plan: &Plan,
+    seed: u64,
+    verify: Verify,
+    detail: ReportDetail,
+    wants_spread: bool,
+) -> Result<RunReport<'_>, RunFailure> {
     let drawn = plan.for_seed(seed);
-    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, plan.protocol.run)?).with_plan(plan))
+    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, wants_spread, plan.protocol.run)?).with_plan(plan))
 }
 
 /// Runs one seed and records a trace of the selected events. The report equals that of [`run_seed`].
@@ -163,7 +174,7 @@ pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: Repo
 /// Like [`run_seed`].
 pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
     let (drawn, mut trace) = (plan.for_seed(seed), None);
-    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
+    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, false, |job| {
         let (report, recorded) = (plan.protocol.trace)(job, selection)?;
         trace = Some(recorded);
         Ok(report)
@@ -177,7 +188,12 @@ pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(
 /// Adds the verdicts on the expectations, and the overall verdict.
 fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
     run.slices.extend(parts::measure_regions(plan, run.seed, &run.outcome));
-    run.expectations = plan.expectations.iter().map(|expectation| expectation.judge_one(&run)).collect();
+    let verdicts = plan.expectations.iter().map(|expectation| {
+        let mut verdict = expectation.judge_one(&run);
+        run.add_missing_reasons(&expectation.claim, &mut verdict);
+        verdict
+    });
+    run.expectations = verdicts.collect();
     add_latency_remarks(plan, LatencyScope::ALL.map(|scope| run.unanswered_in(scope)), &mut run.expectations);
     run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
     run
@@ -199,13 +215,14 @@ fn measure_run(
     seed: u64,
     verify: Verify,
     detail: ReportDetail,
+    wants_spread: bool,
     run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
 ) -> Result<RunReport<'_>, RunFailure> {
     let mut setup = plan.setup(seed);
     let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
     setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
     let events = event_measures::EventMeasures::of(plan);
-    events.ask(&mut setup);
+    events.ask(&mut setup, wants_spread);
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let mut report = run_with_checks(plan, &job, run)?;

@@ -3,6 +3,7 @@
 
 use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
+use crate::events::Missing;
 use crate::expect::checks::check_name;
 use crate::expect::{Claim, Expectation, VerdictStatus};
 use crate::plan::Plan;
@@ -11,6 +12,7 @@ use quorate_check::Verdict;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
+use std::mem::{Discriminant, discriminant};
 
 /// What became of a failure in another run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -68,6 +70,8 @@ pub(crate) struct Failure {
     /// Whether the property is a bound on a metric rather than a check.
     pub(super) is_bound: bool,
     pub(super) symptom: Symptom,
+    /// Why measures of events have no value. Replicas that never catch up must not shrink to a run without a repair.
+    missing: Vec<Discriminant<Missing>>,
     /// Whether the check fails only because the scenario expects it: the protocol does not promise it in the original run.
     is_excused: bool,
     /// Whether the property is judged on the finished run, and so may depend on when the run ends.
@@ -124,6 +128,7 @@ impl Failure {
         let is_liveness = report.outcome.findings().iter().any(|finding| finding.check == check && finding.is_liveness);
         let mut failure = Failure {
             symptom: symptom(&report, &property, is_bound),
+            missing: missing_reasons(&report, &property),
             is_excused: is_excused(&report, &property),
             property,
             is_bound,
@@ -180,6 +185,9 @@ impl Failure {
             Symptom::Holds => Recurrence::Holds,
             Symptom::Undecided => Recurrence::Undecided,
             Symptom::NoValue if self.symptom != Symptom::NoValue => Recurrence::NoValue,
+            _ if missing_reasons(report, &self.property).iter().any(|reason| !self.missing.contains(reason)) => {
+                Recurrence::NoValue
+            }
             Symptom::Violation if !self.is_excused && is_excused(report, &self.property) => Recurrence::Undecided,
             Symptom::Violation | Symptom::Beyond(_) | Symptom::NoValue => Recurrence::Fails,
         }
@@ -221,6 +229,11 @@ fn symptom(report: &RunReport<'_>, property: &str, is_bound: bool) -> Symptom {
 fn check_status(report: &RunReport<'_>, name: &str) -> Option<VerdictStatus> {
     let check = report.checks.iter().find(|check| check.name == name && !matches!(check.verdict, Verdict::NotJudged(_)))?;
     Some(status_of_check(&check.verdict))
+}
+
+fn missing_reasons(report: &RunReport<'_>, property: &str) -> Vec<Discriminant<Missing>> {
+    let expectation = report.plan.expectations.iter().find(|expectation| expectation.name == property);
+    expectation.map_or_else(Vec::new, |expectation| report.missing_reasons(&expectation.claim).iter().map(discriminant).collect())
 }
 
 fn unanswered(report: &RunReport<'_>) -> usize {

@@ -3,6 +3,7 @@
 
 mod many_runs;
 mod one_run;
+mod updates;
 
 use super::key_metrics::KeyMetric;
 use super::layout::{Style, WIDTH, paragraph};

@@ -64,6 +64,8 @@ impl RunReport<'_> {
         let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
         let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
         facts.extend(convergence.map(|content| ("Convergence", content)));
+        facts.extend(self.describe_spread().map(|content| ("Spread", content)));
+        facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
         let counts = OperationCounts::of(&self.outcome.operations);
         if counts.total > 1 || counts.ok < counts.total {
             facts.push(("Operations", availability::operation_counts(&counts)));

@@ -1,0 +1,42 @@
+//! Describes how replicas kept up with clients that went on writing, which the time of convergence does not show.
+
+use crate::numbers::{format_count, format_nanos};
+use crate::run::RunReport;
+use quorate_engine::fault::Fault;
+
+impl RunReport<'_> {
+    pub(super) fn describe_spread(&self) -> Option<String> {
+        let spread = self.spread()?;
+        let arrived = spread.count() - spread.unfinished_count;
+        let time_at = |rank| spread.at_rank(rank).map(|nanos| format_nanos(nanos as u64));
+        let (longest, median) = (time_at(arrived)?, time_at(arrived.div_ceil(2))?);
+        let times = format!("updates reached all live replicas within {longest} (median {median})");
+        let Some(first) = spread.first_unfinished else { return Some(times) };
+        let (arrived, total, first) = (format_count(arrived), format_count(spread.count()), format_nanos(first.0));
+        Some(format!("{arrived} of {total} {times}; the first that did not began at {first}"))
+    }
+
+    /// `None` unless an expectation bounds `convergence.after_heal`, and this run makes that differ from the time to catch up.
+    pub(super) fn describe_limits_of_after_heal(&self) -> Option<String> {
+        const METRIC: &str = "convergence.after_heal";
+        self.plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs()).find(|input| &*input.name == METRIC)?;
+        let (last_heal, last_update) = (self.outcome.convergence.last_heal?, self.outcome.convergence.last_update?);
+        let has_earlier_repair = self.outcome.strikes.iter().any(|record| {
+            matches!(
+                record.planned.fault,
+                Fault::Heal(_) | Fault::Mend(_) | Fault::Restart(_) | Fault::Resume(_) | Fault::Join(_)
+            ) && record.touched > 0
+                && record.first.is_some_and(|first| first < last_heal)
+        });
+        let mut text = format!("{METRIC} counts only from the last repair, at {}", format_nanos(last_heal.0));
+        if last_update > last_heal {
+            text += &format!(", and updates went on until {}", format_nanos(last_update.0));
+        } else if !has_earlier_repair {
+            return None;
+        }
+        if !self.plan.entry().capabilities.is_opaque {
+            text += "; catch_up() measures each repair, and ignores later updates";
+        }
+        Some(text)
+    }
+}
