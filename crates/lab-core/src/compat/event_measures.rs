@@ -2,7 +2,7 @@
 //! is a call without parameters. This file parses that name again. The released `Scope` of the first parse has no roles or regions,
 //! so only the second can resolve them.
 
-use crate::arithmetic::{Cursor, ExpressionError, Parameters, TokenKind, tokenize};
+use crate::arithmetic::{Cursor, ExpressionError, Parameters, tokenize};
 use crate::events::{EventMeasure, EventScope, FUNCTIONS, NodeGroup, parse_call};
 use crate::expect::{MetricRef, MetricSource};
 use crate::plan::{Plan, Region};
@@ -34,7 +34,6 @@ impl Plan {
         };
         let tokens = tokenize(name, &|_| false).ok()?;
         let mut cursor = Cursor::new(&tokens);
-        // The name of an expression may begin with a call.
-        parse_call(cursor.take(), &mut cursor, &scope).filter(|measure| measure.is_err() || cursor.peek().kind == TokenKind::End)
+        parse_call(cursor.take(), &mut cursor, &scope)
     }
 }

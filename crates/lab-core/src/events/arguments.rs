@@ -123,27 +123,29 @@ fn parse_node_range(cursor: &mut Cursor<'_, '_>, scope: &EventScope<'_>) -> Resu
 
 /// Parses `3s..4s`, `3s..` or `..4s`.
 pub(super) fn parse_period(cursor: &mut Cursor<'_, '_>, scope: &EventScope<'_>) -> Spelled<Range<Time>> {
-    let parse_time = |cursor: &mut Cursor<'_, '_>, default: Time| {
+    let parse_time = |cursor: &mut Cursor<'_, '_>| {
         if ["..", ",", ")"].contains(&cursor.peek().text) {
-            return Ok(default);
+            return Ok(None);
         }
         let operand = evaluate_sum(cursor, scope.constants)?;
         // Events happen at whole nanoseconds, so rounding up keeps the same events on each side.
         match operand.quantity.value.ceil().to_integer().map(u64::try_from) {
-            Some(Ok(nanos)) if operand.quantity.dimension == Dimension::Time => Ok(Time(nanos)),
+            Some(Ok(nanos)) if operand.quantity.dimension == Dimension::Time => Ok(Some(Time(nanos))),
             _ => {
                 let message = format!("{} is not a time of a run; {PERIOD_ADVICE}", operand.quantity.to_literal());
                 Err(ExpressionError::new(message, operand.span))
             }
         }
     };
-    let start = parse_time(cursor, WHOLE_RUN.start)?;
+    let start = parse_time(cursor)?;
     let dots = cursor.expect("..").map_err(|error| error.with_help(PERIOD_ADVICE))?;
-    let end = parse_time(cursor, WHOLE_RUN.end)?;
+    let end = parse_time(cursor)?;
+    let text = [start, end].map(|time| time.map_or_else(String::new, |time| time.to_string())).join("..");
+    let (start, end) = (start.unwrap_or(WHOLE_RUN.start), end.unwrap_or(WHOLE_RUN.end));
     if start >= end {
         return Err(dots.error(format!("the period {start}..{end} is empty; write an end after the start")));
     }
-    Ok((start..end, if end == WHOLE_RUN.end { format!("{start}..") } else { format!("{start}..{end}") }))
+    Ok((start..end, text))
 }
 
 pub(super) fn parse_share(cursor: &mut Cursor<'_, '_>, scope: &EventScope<'_>) -> Spelled<(u64, u64)> {

@@ -81,7 +81,9 @@ fn unknown_statistic_error(token: &Token<'_>) -> ExpressionError {
     let advice = match token.text {
         "p100" => "; write max".to_string(),
         "p0" | "p00" => "; write min".to_string(),
-        text => did_you_mean(text, statistics.into_iter().chain(function_names())),
+        text => {
+            did_you_mean(text, statistics.into_iter().chain(function_names()).chain(crate::events::FUNCTIONS.iter().copied()))
+        }
     };
     token.error(format!("{} is not a statistic or a function{advice}", token.describe())).with_help(format!(
         "write mean, median, min, max, stddev, a quantile such as p99, or rate(CONDITION); functions: {}",

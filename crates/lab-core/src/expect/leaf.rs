@@ -6,10 +6,13 @@
 //! filter = "kind" "=" NAME | "role" "=" NAME | "per_op"
 //! side   = "majority" | "minority"
 //! ```
+//!
+//! [`crate::events`] parses the other calls.
 
 use super::checks::is_assertion;
 use super::{ExpressionError, MessageFilter, MetricRef, SIMULATED_TIME, Scope, program};
 use crate::arithmetic::{Cursor, Token};
+use crate::events::{self, EventScope, MESSAGE_ROLES};
 use crate::metrics::{self, Unit};
 use crate::suggest::did_you_mean;
 use quorate_engine::actor::MessagePurpose;
@@ -50,7 +53,9 @@ const FILTERABLE: [&str; 5] = [AVAILABILITY, LONGEST_GAP, RECOVERY, MESSAGES, BY
 
 /// Whether a parenthesis after this name starts a filter rather than the argument of a statistic.
 pub(crate) fn takes_filter(name: &str) -> bool {
-    FILTERABLE.contains(&name) || name.split_once('.').is_some_and(|(_, rest)| rest.starts_with(char::is_alphabetic))
+    FILTERABLE.contains(&name)
+        || events::FUNCTIONS.contains(&name)
+        || name.split_once('.').is_some_and(|(_, rest)| rest.starts_with(char::is_alphabetic))
 }
 
 /// Parses a reference to a metric that begins with `token`.
@@ -59,6 +64,11 @@ pub(crate) fn parse_metric(
     cursor: &mut Cursor<'_, '_>,
     scope: &Scope<'_>,
 ) -> Result<MetricRef, ExpressionError> {
+    let capabilities = scope.entry().capabilities;
+    let event_scope = EventScope { protocol: scope.protocol, capabilities, constants: scope, nodes: scope.nodes, groups: None };
+    if let Some(measure) = events::parse_call(token, cursor, &event_scope) {
+        return measure.map(MetricRef::from);
+    }
     let to_metric_ref = |metric: &MetricInfo| MetricRef::metric(metric.name, Unit::of_metric(metric));
     if FILTERABLE.contains(&token.text) && cursor.take_if("(").is_some() {
         if ![MESSAGES, BYTES].contains(&token.text) {
@@ -165,8 +175,8 @@ pub(crate) fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_
                     .is_some()
             }
             "role" => {
-                let name = parse_filter_value(key.text, cursor, &ROLES.map(MessagePurpose::name), false)?;
-                let role = ROLES.into_iter().find(|role| role.name() == name);
+                let name = parse_filter_value(key.text, cursor, &MESSAGE_ROLES.map(MessagePurpose::name), false)?;
+                let role = MESSAGE_ROLES.into_iter().find(|role| role.name() == name);
                 std::mem::replace(&mut filter.role, role).is_some()
             }
             _ => {
@@ -185,9 +195,6 @@ pub(crate) fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_
     cursor.expect(")")?;
     Ok(filter)
 }
-
-const ROLES: [MessagePurpose; 4] =
-    [MessagePurpose::Protocol, MessagePurpose::Heartbeat, MessagePurpose::Retry, MessagePurpose::Recovery];
 
 /// Parses the `= VALUE` that follows the key of a filter. The value must be one of `names`, unless the list `is_open`.
 fn parse_filter_value(

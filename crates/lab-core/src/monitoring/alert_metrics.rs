@@ -32,7 +32,10 @@ fn rules(plan: &Plan) -> impl Iterator<Item = &AlertRule> {
 
 /// Fails if an input of a formula refers to something that the scenario lacks.
 pub(crate) fn check_inputs(plan: &Plan, inputs: &[MetricRef]) -> Result<(), String> {
-    inputs.iter().try_for_each(|metric| check_alert_exists(plan, metric))
+    inputs.iter().try_for_each(|metric| match plan.event_measure(metric) {
+        Some(measure) => measure.map(drop).map_err(|error| error.message),
+        None => check_alert_exists(plan, metric),
+    })
 }
 
 fn check_alert_exists(plan: &Plan, metric: &MetricRef) -> Result<(), String> {
