@@ -73,6 +73,7 @@ fn main() {
         convergence_can_be_bounded,
         reads_that_come_too_early_decide_nothing,
         kinds_of_message_serve_triggers_and_bounds,
+        events_are_measured_or_refused,
         verdicts_reach_junit_and_result_folders,
         real_time_runs_but_does_not_repeat,
         every_challenge_and_starter_is_a_valid_scenario,
@@ -493,6 +494,21 @@ fn kinds_of_message_serve_triggers_and_bounds() {
     }
     let report = folder.line("run trigger.toml --allow-programs --format json").json();
     assert_eq!((&report["expectations"][0]["verdict"], &report["faults"][0]["times"]), (&"held".into(), &1.into()), "{report:#}");
+}
+
+fn events_are_measured_or_refused() {
+    let folder = folder();
+    let scenario = test(&folder, &format!("{BROADCAST} --show"), "gossip once").success();
+    let run = |expectation: &str, flags: &str| {
+        folder.write("events.toml", format!("{scenario}[expect]\nevents = \"{expectation}\"\n"));
+        folder.line(&format!("run events.toml --allow-programs{flags}"))
+    };
+    let parts = "messages(kind = gossip, from = 0) + messages(kind = gossip, from = 1..nodes)";
+    let report =
+        run(&format!("{parts} == messages(kind = gossip) and {parts} > 5 and bytes() == bytes.total"), " --format json").json();
+    assert_eq!(report["expectations"][0]["verdict"], "held", "{report:#}");
+    assert_says(&run("catch_up() <= 1s", ""), 2, &["does not report which updates it holds"]);
+    assert_says(&run("forced_writes() <= 1", ""), 2, &["set machines = true"]);
 }
 
 fn verdicts_reach_junit_and_result_folders() {

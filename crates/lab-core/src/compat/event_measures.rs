@@ -21,7 +21,7 @@ impl Plan {
         name.split_once('(').filter(|(function, _)| FUNCTIONS.contains(function))?;
         let roles = self.settings().roles.iter().map(|(name, nodes)| NodeGroup { function: "role", name, nodes });
         let regions = self.regions.iter().flat_map(|Region { name, nodes }| {
-            [name, Region::region_part(name)].map(|name| NodeGroup { function: "region", name, nodes })
+            [name.as_str(), Region::region_part(name)].map(|name| NodeGroup { function: "region", name, nodes })
         });
         let groups: Vec<_> = roles.chain(regions).collect();
         let constants = &Parameters::default();

@@ -74,7 +74,12 @@ fn parse_arguments(
                 "per_op" => " in this form; divide by operations(status = ok or refused)".to_string(),
                 typed => did_you_mean(typed, keys.iter().copied()),
             };
-            let error = key.error(format!("{} is not an argument of {function}{advice}", key.describe()));
+            let expected = if matches!(function, "messages" | "bytes") {
+                "a message filter".to_string()
+            } else {
+                format!("an argument of {function}")
+            };
+            let error = key.error(format!("{} is not {expected}{advice}", key.describe()));
             return Err(error.with_help(format!("{function} takes: {}", keys.join(", "))));
         };
         cursor.expect("=")?;
