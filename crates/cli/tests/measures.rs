@@ -1,7 +1,7 @@
 //! Tests that all commands read one language of measures. The expected values are computed here, from the metrics of single runs.
 
 use crate::common::{TestFolder, assert_contains, check, sample, words};
-use regex::Regex;
+use regex_lite::Regex;
 use serde_json::Value;
 
 const SCENARIO: &str = r#"schema = 1
