@@ -126,7 +126,7 @@ fn all_commands_give_the_same_values() {
     let first_cell = Regex::new(r"\\midrule\n.* & (\$-\$|-)?([\d.,\\]*\d)").unwrap();
     for (index, (text, unit, statistic, value)) in sample(1, CASES).into_iter().enumerate() {
         let expected = statistic(&runs.iter().map(value).collect::<Vec<_>>());
-        let expectation = format!("expect.a={text} <= 0.5{unit}");
+        let expectation = format!("expect.a={text} < 1{unit}");
         let judged = folder.run(&command("run s.toml --seeds 8 --format json --set", &[&expectation])).json();
         let search = folder.json(&command("search s.toml --vary ci.seeds=1,2 --runs 100 --seed 1 --minimise", &[text]));
         assert_eq!([&search["best"]["first_seed"], &search["best"]["seeds"]], [101, 8]);
@@ -196,6 +196,14 @@ fn a_sweep_judges_conditions_from_its_stored_rows() {
     let folder = TestFolder::with("s.toml", format!("{SCENARIO}expect.a = 'converges and messages.total <= 100 * ops.ok'"));
     let summary = folder.run(&words("sweep s.toml --vary nodes=3,6 --seeds 2 --out sweep --format json")).success();
     assert_contains(&summary, &["\"held\"", "converges holds, messages.total is"]);
+}
+
+#[test]
+fn a_shrunk_run_keeps_its_measure_and_its_bound() {
+    let folder = TestFolder::with("s.toml", format!("{SCENARIO}expect.a = 'rate(10B/s < traffic) <= 1%'"));
+    folder.run(&words("shrink s.toml -o small.toml"));
+    assert_contains(&folder.read("small.toml"), &["duration = \"300ms\"", "a = \"10B/s >= traffic\""]);
+    check(&folder.run(&words("run small.toml")), 1, &[]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::format::{describe_interval, format_metric, format_number, format_value};
 use super::judge::NO_ANSWERED_OPERATION;
 use super::verdict::{ExpectationVerdict, StoppingRule, VerdictStatus};
-use super::{Comparator, Comparison, Estimator, MetricRef, Rigour, Statistic};
+use super::{Comparator, Comparison, Estimator, MetricRef, Rigour, Statistic, Subject};
 use crate::metrics::Unit;
 use crate::numbers::count_with_noun;
 use crate::statistics::{ConfidenceSequence, Interval, Latencies, MeanMethod, MergedLatencies, Quantile, share_interval};
@@ -94,7 +94,8 @@ impl Comparison {
             (Some(_), Some(interval)) => self.judge_interval(interval),
             _ => VerdictStatus::from_bool(self.accepts(value)),
         };
-        let observed = observed + &describe_interval(interval, self.level(), unit);
+        let period = if let Subject::Statistic(_, metric) = &self.subject { metric.period_suffix() } else { "" };
+        let observed = observed + &describe_interval(interval, self.level(), |end| format_value(end, unit) + period);
         ExpectationVerdict { standing: status, value: Some(value), interval, observed, ..ExpectationVerdict::default() }
     }
 

@@ -6,9 +6,9 @@ use crate::statistics::Interval;
 use quorate_engine::time::format_duration;
 
 /// Formats a confidence interval as a clause to append to a sentence. Returns an empty string for `None`.
-pub(super) fn describe_interval(interval: Option<Interval>, level: f64, unit: Unit) -> String {
+pub(super) fn describe_interval(interval: Option<Interval>, level: f64, format: impl Fn(f64) -> String) -> String {
     let Some(Interval { low, high }) = interval else { return String::new() };
-    format!(", {} % interval {} to {}", percent(level), format_value(low, unit), format_value(high, unit))
+    format!(", {} % interval {} to {}", percent(level), format(low), format(high))
 }
 
 /// Converts a confidence level to percent, rounding away floating-point noise.

@@ -60,7 +60,9 @@ impl MultiRunReport<'_> {
                 let remarks: String = verdict.remarks.iter().map(|remark| format!("; {remark}")).collect();
                 // The reason why a missing value decides nothing is in `observed`.
                 let value = verdict.value.filter(|value| value.is_finite() || verdict.standing != VerdictStatus::Undecided);
-                let value = value.map(|value| format!("{}{interval}{remarks}", format_value(value, unit)));
+                let value = value.map(|value| {
+                    format!("{}{}{interval}{remarks}", format_value(value, unit), expectation.claim.period_suffix())
+                });
                 value.unwrap_or_else(|| verdict.observed.clone())
             }
         };

@@ -9,7 +9,7 @@ use crate::sweep::{Cells, Manifest, Rows};
 use quorate_harness::hosted::intern;
 
 /// Returns the scenario at a point of a sweep, if it is at hand.
-pub type PlanAt<'a> = &'a dyn Fn(u64) -> Option<Plan>;
+pub(super) type PlanAt<'a> = &'a dyn Fn(u64) -> Option<Plan>;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Expression {

@@ -105,6 +105,10 @@ fn compare_point(
         }
         let measure = |side: usize| {
             sides[side].measure(loader, settings, plans[side].as_ref(), name).map_err(|error| match error {
+                CliError::Input(_) if !is_stored && sides[1 - side].columns().contains(name) => CliError::Input(format!(
+                    "{name} is not a metric of both results: the runs of {} did not measure it",
+                    paths[side].to_text()
+                )),
                 CliError::Input(reason) => CliError::Input(format!("{}: {name}: {reason}", paths[side].to_text())),
                 error => error,
             })
