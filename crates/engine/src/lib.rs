@@ -11,6 +11,7 @@
 pub mod actions;
 mod activations;
 pub mod actor;
+mod additions;
 mod branch;
 mod choices;
 pub mod clock;
@@ -30,6 +31,8 @@ pub mod finding;
 mod hint;
 pub mod histogram;
 pub mod id;
+#[doc(hidden)]
+pub mod internal;
 pub mod latency;
 mod leaders;
 pub mod ledger;
@@ -43,7 +46,6 @@ pub mod outcome;
 pub mod partitions;
 pub mod queue;
 pub mod random;
-mod released;
 mod rivals;
 mod roles;
 mod schedule;
@@ -81,4 +83,4 @@ pub use wire::{SharedContent, Sink, Wire};
 pub const IS_OPTIMISED: bool = !cfg!(unoptimised);
 
 #[doc(hidden)]
-pub use released::{actor::*, id::*, monitor::*, reach, wire::*};
+pub use compat::aliases::{actor::*, id::*, monitor::*, reach, wire::*};

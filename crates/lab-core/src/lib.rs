@@ -2,13 +2,13 @@
 //! crate opens no files and uses no threads or clocks: callers pass in bytes, and storage for large results.
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
-mod released;
 
 // Layer: units and numbers
 pub mod arithmetic;
 mod escape;
 pub mod metrics;
 mod numbers;
+mod seed_additions;
 pub mod statistics;
 mod suggest;
 pub mod units;

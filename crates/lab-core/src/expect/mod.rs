@@ -43,6 +43,7 @@ pub(crate) use parse::ClaimBuilder;
 pub use sequential_test::SequentialTest;
 pub use stored::Intern;
 pub(crate) use tally::ExpectationTally;
+pub(crate) use verdict::IN_THE_FIRST;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
 use crate::arithmetic::Parameters;
@@ -54,7 +55,7 @@ use quorate_harness::registry::Protocol;
 use std::fmt;
 
 #[doc(hidden)]
-pub use crate::released::expect::*;
+pub use crate::compat::aliases::expect::*;
 
 /// An entry of the scenario's `[expect]` table.
 #[derive(Clone, PartialEq, Debug)]
