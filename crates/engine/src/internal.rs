@@ -1,6 +1,8 @@
-//! What the crates of quorate share. Nothing here is offered to other programs.
+//! What quorate's own crates share. It is not offered, and may change in any release.
 
+pub use crate::additions::{FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::events::{
     EventQueries, EventSource, EventStatus, EventValues, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection,
-    event_answers, event_queries, set_event_queries,
+    event_queries, set_event_queries,
 };
+pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};

@@ -2,14 +2,17 @@
 
 pub use crate::arithmetic::list::split_list;
 pub use crate::compare::measured_runs::MeasuredRuns;
+pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
 pub use crate::measure::stored::may_be_derived;
+pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
 
 use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify};
+use crate::report::cases::Case;
+use crate::run::{MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
 use quorate_harness::internal::Entry;
 
 /// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
@@ -52,4 +55,9 @@ pub fn distribution_figure(plan: &mut Plan, text: &str) -> Result<DistributionFi
 /// Whether the runs of the plan compute the metric of this name from a formula.
 pub fn has_derived_metric(plan: &Plan, name: &str) -> bool {
     plan.additions().derived_metrics.iter().any(|derived| *derived.metric.name == *name)
+}
+
+/// The cases as a page shows them.
+pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
+    report.cases_for_page()
 }

@@ -1,7 +1,9 @@
 //! The keys of `[protocol.program]`.
 
+use crate::compat::process_settings;
 use crate::disks::{self, DiskOptions};
 use crate::integration::{self, has_tests};
+use crate::logging::Logging;
 use crate::operator::{self, has_fault_commands};
 use crate::own::{OWN, Operations, OwnCheck};
 use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
@@ -11,8 +13,9 @@ use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
+use quorate_harness::internal::improve_default;
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off};
-use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules};
+use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules, OptionValue, Value};
 use quorate_harness::registry::Job;
 use std::time::Duration;
 
@@ -62,6 +65,7 @@ const fn duration(name: &'static str, low: Nanos, default: Nanos, doc: &'static 
 }
 
 const MACHINES: &str = "machines";
+const START_SPREAD: &str = "start-spread";
 
 #[rustfmt::skip]
 pub(crate) const FIELDS: &[Field] = &[
@@ -78,7 +82,7 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("probe-every", MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that an operation's `converges` names."),
     Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
     Field::integer("first-node-number", 0, 1, 0, "The number in the name of the first node. Without --node-count, Maelstrom begins with n1."),
-    duration("start-spread", 0, 0,
+    duration(START_SPREAD, 0, 0,
         "Nodes start at random times within this span, and time 0 is when the last one is ready, as in Maelstrom. With 0, they start within 1 ms after time 0."),
     Field::flag("like-maelstrom", false,
         "Whether every echo must succeed, a reply's msg_id must be an integer, consumers of kafka also ask for no key and for several, and services ignore unknown types."),
@@ -164,6 +168,7 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
         "first-node-number",
         custom("nodes without node-names", |scope| scope.job.options.words("node-names").is_empty()),
     );
+    improve_default(rules, START_SPREAD, OptionValue::Basic(Value::Duration(SECOND)));
     rules.require("compute-limit", is_off(REAL_TIME));
     rules.require(
         MACHINES,
@@ -219,6 +224,8 @@ pub(crate) struct Options {
     pub(crate) compute_limit: Duration,
     pub(crate) lines_per_second_max: u64,
     pub(crate) is_real_time: bool,
+    pub(crate) are_programs_allowed: bool,
+    pub(crate) logging: Vec<Logging>,
 }
 
 /// Each node is a process with several descriptors, and its threads run one at a time.
@@ -237,6 +244,7 @@ impl Options {
         let has_machines = values.flag(MACHINES) || duties.iter().any(Duties::has_server) || has_tests(values);
         let has_machines = has_machines || has_fault_commands(values) || duties.iter().any(|node| !node.steps.is_empty());
         let operations = Operations::of_job(job)?;
+        let (settings, folder) = (process_settings::settings().clone(), values.text(FOLDER));
         Ok(Options {
             duties,
             roles: job.setup.settings().roles.clone(),
@@ -246,7 +254,7 @@ impl Options {
             ready_within: values.duration("ready-within"),
             leader_interval: values.duration("leader-every"),
             has_fault_commands: has_fault_commands(values),
-            folder: crate::unpacked::real_folder(values.text(FOLDER)),
+            folder: settings.unpacked.get(&folder).cloned().unwrap_or(folder),
             install: values.words(crate::INSTALL),
             disks: DiskOptions::of_values(values)?,
             workload: values.choice(WORKLOAD),
@@ -260,11 +268,13 @@ impl Options {
             settle: values.duration("settle"),
             lease_ttl: values.duration("lease-ttl"),
             node_names: node_names(values.words("node-names"), values.integer("first-node-number"), job.setup.nodes)?,
-            start_spread: values.duration("start-spread"),
+            start_spread: values.duration(START_SPREAD),
             is_like_maelstrom: values.flag("like-maelstrom"),
             compute_limit: Duration::from_nanos(values.duration("compute-limit")),
             lines_per_second_max: values.integer("lines-per-second"),
             is_real_time: values.flag(REAL_TIME),
+            are_programs_allowed: settings.are_programs_allowed,
+            logging: settings.logging,
         })
     }
 

@@ -9,7 +9,6 @@ pub(crate) use gatherer::{Gatherer, Occurrence};
 pub use query::{EventQueries, EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection};
 pub use values::EventValues;
 
-use crate::outcome::Outcome;
 use crate::setup::Settings;
 use std::sync::Arc;
 
@@ -19,9 +18,4 @@ pub fn set_event_queries(settings: &mut Settings, queries: EventQueries) {
 
 pub fn event_queries(settings: &Settings) -> &[Query] {
     settings.event_queries.as_ref().map_or(&[], |asked| &asked.queries)
-}
-
-/// The answer to each of the run's [`event_queries`].
-pub fn event_answers(outcome: &Outcome) -> &[EventValues] {
-    &outcome.ledger.event_answers
 }

@@ -3,12 +3,14 @@
 
 use super::added_causes::AddedCauses;
 use super::causes::{Cause, MessageKey, PendingCauses};
+use super::programs::ProgramDetails;
 use super::text::{LazyTexts, truncated_debug_text};
 use super::twins::TwinEvents;
 use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
 use crate::actor::{Actor, Fact, Message};
+use crate::additions::HasAdditions;
 use crate::collections::ChunkMap;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
@@ -483,10 +485,11 @@ impl<A: Actor> Recording<A> {
             faults: self.faults,
             operations: operations.collect(),
             program_names: None,
+            program_details: ProgramDetails::default(),
             blamed_operations: Vec::new(),
             details: Rc::new(EventDetails {
                 given_up,
-                former_targets: outcome.ledger.judging.former_targets.clone(),
+                former_targets: outcome.additions().former_targets.clone(),
                 messages: LazyTexts::of_messages(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),
                 fact_summaries: self.facts.iter().map(Fact::summary).collect(),

@@ -5,7 +5,7 @@ use super::measure::end_of;
 use crate::events::{EventMeasure, Missing};
 use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
 use crate::plan::Plan;
-use quorate_engine::internal::{EventQueries, EventValues, Query, event_answers, set_event_queries};
+use quorate_engine::internal::{EventQueries, EventValues, HasAdditions, Query, set_event_queries};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::Time;
@@ -51,7 +51,8 @@ impl<'p> EventMeasures<'p> {
     /// `None` if no measure of events has this name.
     pub(super) fn value(&self, name: &str, outcome: &Outcome) -> Option<Result<f64, Missing>> {
         let measure = self.measures.iter().find(|measure| measure.name == name)?;
-        let (_, answer) = self.queries.iter().zip(event_answers(outcome)).find(|(query, _)| **query == measure.query)?;
+        let (_, answer) =
+            self.queries.iter().zip(&outcome.additions().event_answers).find(|(query, _)| **query == measure.query)?;
         Some(measure.value(answer, end_of(self.plan, outcome), !outcome.convergence.updates.is_empty()))
     }
 }
@@ -59,7 +60,7 @@ impl<'p> EventMeasures<'p> {
 impl RunReport<'_> {
     /// How long the updates took to reach all live replicas, if clients kept writing in a run of [`super::run_seed_with_spread`].
     pub(crate) fn spread(&self) -> Option<&EventValues> {
-        let spread = event_answers(&self.outcome).get(EventMeasures::of(self.plan).queries.len())?;
+        let spread = self.outcome.additions().event_answers.get(EventMeasures::of(self.plan).queries.len())?;
         (self.outcome.convergence.replicated && spread.count() >= SPREAD_UPDATES_MIN).then_some(spread)
     }
 
