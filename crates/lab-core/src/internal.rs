@@ -61,3 +61,5 @@ pub fn has_derived_metric(plan: &Plan, name: &str) -> bool {
 pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
     report.cases_for_page()
 }
+pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
+pub use crate::run::logged::{LoggedRun, log_seed};

@@ -7,6 +7,7 @@ use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
+use crate::event_log::MessageBody;
 use crate::events::Occurrence;
 use crate::hint::cold_path;
 use crate::id::NodeId;
@@ -57,6 +58,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
         let arrival = self.now + delay;
         let key = Key::new(arrival.0, node.rank, sequence);
+        self.recorder.log(|log| {
+            let bytes = class.joins_replicas().then(bytes);
+            log.add_message(self.now, (id, id), key.into(), bytes, Ok(arrival), MessageBody::of(&message));
+        });
         self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));
         if class.joins_replicas() {
             let bytes = self.links.wire_len(&message);
@@ -185,6 +190,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.gather(|| Occurrence::Message { kind, from, to, bytes, delay: delay.ok() });
         let message_key = MessageKey::Protocol(rank, sequence);
         let arrival = delay.map(|delay| self.now + delay);
+        self.recorder
+            .log(|log| log.add_message(self.now, (from, to), message_key, Some(bytes), arrival, MessageBody::of(message)));
         self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, arrival, message));
         match transit {
             Err(DropCause::Partition) => self.record_partition_loss(from, to, class, kind),
@@ -235,6 +242,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.gather(|| Occurrence::Message { kind, from, to, bytes, delay: None });
         // The message has no sequence number, because no later event refers to it.
         let message_key = MessageKey::Protocol(u32::MAX, u32::MAX);
+        self.recorder.log(|log| {
+            log.add_message(self.now, (from, to), message_key, Some(bytes), Err(DropCause::NoRoute), MessageBody::of(message))
+        });
         self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, Err(DropCause::NoRoute), message));
     }
 }

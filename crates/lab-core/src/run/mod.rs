@@ -17,6 +17,7 @@ mod event_measures;
 mod expected_checks;
 mod explanation;
 mod goodput;
+pub(crate) mod logged;
 mod marks;
 pub(crate) mod measure;
 mod multi_run;
