@@ -299,6 +299,7 @@ fn mistakes_are_explained() {
         "messages(to = 2..2)",
         "messages(to = eu)",
         "messages(to = region(asia))",
+        "rate(messages(during = ..1s))",
         "facts(kind = candidat)",
         "faults(kind = heal, node = 1)",
         "forced_writes(status = refused)",

@@ -14,6 +14,13 @@ impl From<EventMeasure> for MetricRef {
     }
 }
 
+impl MetricRef {
+    /// Whether this measures only a period of the run. A stored result has no plan with which to parse the name.
+    pub(crate) fn has_period(&self) -> bool {
+        self.name.contains("during = ")
+    }
+}
+
 impl Plan {
     /// `None` if `metric` is neither a measure of events nor the rate of one. An error names a node or a group that the plan lacks.
     pub(crate) fn event_measure(&self, metric: &MetricRef) -> Option<Result<EventMeasure, ExpressionError>> {

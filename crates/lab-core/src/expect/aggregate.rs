@@ -59,6 +59,9 @@ impl Names<'_> {
             return Ok(Formula::of_leaf(Term::OverRuns(Aggregate::Share, argument), Dimension::Plain));
         }
         let count = argument.metric().ok_or_else(|| no_condition_error(&argument))?;
+        if count.has_period() {
+            return Err(argument.error("rate divides by the time of whole runs; divide this by the length of its period instead"));
+        }
         let Some(per_hour) = count.per_hour(self.scope.map(|scope| scope.protocol)) else {
             let advice = format!("for a share of the runs, write a condition, such as rate({} > …)", argument.text);
             return Err(argument.error(format!("{} does not count events, so it has no rate in time; {advice}", count.name)));
