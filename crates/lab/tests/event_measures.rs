@@ -136,8 +136,6 @@ fn other_events_of_raft(trace: &Trace) -> Cases {
     let events = || trace.events.iter();
     let facts = |fact: &'static str| events().filter(move |event| states(trace, event, fact));
     let syncs = |node| events().filter(move |event| event.node.0 == node && matches!(event.kind, Kind::Sync(_)));
-    let synced = events().filter(|event| matches!(event.kind, Kind::Synced(_)));
-    let sync_times = synced.map(|event| event.at.since(trace.events[event.cause.unwrap() as usize].at));
     let crashes: Vec<Time> = events().filter(|event| event.kind == Kind::Crash).map(|event| event.at).collect();
     let to_candidate = crashes.iter().map(|crash| Some(facts("Candidate").find(|fact| fact.at >= *crash)?.at.since(*crash)));
     let to_last_vote = crashes.iter().enumerate().filter_map(|(index, crash)| {
@@ -151,7 +149,7 @@ fn other_events_of_raft(trace: &Trace) -> Cases {
     vec![
         ("facts(kind = voted, node = 0..3)", count(facts("Voted").filter(|fact| fact.node.0 < 3))),
         ("forced_writes(node = 2, during = 1s..)", count(syncs(2).filter(|sync| is_during(sync.at, 1_000, 4_000)))),
-        ("latency(forced_writes(), statistic = sum)", Some(sync_times.sum())),
+        ("latency(forced_writes(), statistic = sum)", Some(total_sync_time(trace))),
         ("faults(kind = crash or heal)", Some(crashes.len() as u64 + 1)),
         ("faults(kind = heal or partition, during = 2s..2.3s)", Some(1)),
         ("first(facts(kind = candidate), since = faults(kind = crash))", longest(to_candidate)),
@@ -161,6 +159,20 @@ fn other_events_of_raft(trace: &Trace) -> Cases {
         ("operations(kind = read, status = ok)", count(reads().filter(|read| read.status == OperationStatus::Ok))),
         ("latency(operations(kind = read), statistic = p90)", quantile(read_times, 90)),
     ]
+}
+
+/// A disk completes its forced writes in order, and a crash ends those that are pending.
+fn total_sync_time(trace: &Trace) -> u64 {
+    let (mut pending, mut total) = (vec![Vec::new(); trace.nodes as usize], 0);
+    for event in &trace.events {
+        match event.kind {
+            Kind::Sync(_) => pending[event.node.index()].push(event.at),
+            Kind::Synced(_) => total += event.at.since(pending[event.node.index()].remove(0)),
+            Kind::Crash => pending[event.node.index()].clear(),
+            _ => {}
+        }
+    }
+    total
 }
 
 fn longest(waits: impl Iterator<Item = Option<u64>>) -> Option<u64> {
