@@ -26,6 +26,7 @@ mod draws;
 mod drivers;
 pub mod erased;
 mod event_log;
+mod events;
 mod falsify;
 pub mod fault;
 pub mod finding;

@@ -100,6 +100,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             world.schedule.prefetch_from(&world.nodes);
         }
         world.start_sampling();
+        world.start_gathering();
         world.start();
         Simulation { world, stop_reason: None, converged_at: None, steps: None }
     }
@@ -404,6 +405,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             protocol_load: world.observations.queues.take().map(|mut queues| queues.meter.finish()).unwrap_or_default(),
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),
+            event_answers: world.finish_gathering(),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),

@@ -1,13 +1,14 @@
 //! Formats the values and intervals in verdicts.
 
+use super::MetricRef;
 use crate::metrics::Unit;
 use crate::statistics::Interval;
 use quorate_engine::time::format_duration;
 
 /// Formats a confidence interval as a clause to append to a sentence. Returns an empty string for `None`.
-pub(super) fn describe_interval(interval: Option<Interval>, level: f64, unit: Unit) -> String {
+pub(super) fn describe_interval(interval: Option<Interval>, level: f64, format: impl Fn(f64) -> String) -> String {
     let Some(Interval { low, high }) = interval else { return String::new() };
-    format!(", {} % interval {} to {}", percent(level), format_value(low, unit), format_value(high, unit))
+    format!(", {} % interval {} to {}", percent(level), format(low), format(high))
 }
 
 /// Converts a confidence level to percent, rounding away floating-point noise.
@@ -32,4 +33,8 @@ pub(super) fn format_value(value: f64, unit: Unit) -> String {
 pub(super) fn format_number(value: f64) -> String {
     let text = format!("{value:.6}");
     text.trim_end_matches('0').trim_end_matches('.').to_string()
+}
+
+pub(super) fn format_metric(value: f64, metric: &MetricRef) -> String {
+    format_value(value, metric.unit) + metric.period_suffix()
 }

@@ -14,7 +14,11 @@ impl RunReport<'_> {
     fn explain_bound(&self, expectation: &Expectation, result: &ExpectationVerdict) -> Option<String> {
         let observed = result.observed.as_str();
         let Claim::Compare(Comparison { subject, .. }) = &expectation.claim else { return None };
-        let measured = expectation.claim.metric().and_then(|metric| Some((metric, self.metric(&metric.name)?)));
+        let measured = expectation
+            .claim
+            .metric()
+            .filter(|metric| !metric.is_condition())
+            .and_then(|metric| Some((metric, self.metric(&metric.name)?)));
         let finding = match (measured, subject) {
             (Some((metric, value)), _) => {
                 let info = metrics::for_protocol(self.plan.protocol.0).find(|info| info.name == &*metric.name);

@@ -33,7 +33,7 @@ impl LoggedRun<'_> {
 /// Like [`super::run_seed`].
 pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
     let mut traced = None;
-    let report = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
+    let report = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, false, |job| {
         let mut setup = job.setup.clone();
         request_event_log(setup.settings_mut());
         let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };

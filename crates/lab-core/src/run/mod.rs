@@ -13,6 +13,7 @@ pub(crate) mod assertions;
 mod caveat;
 mod check_tally;
 mod columns;
+mod event_measures;
 mod expected_checks;
 mod explanation;
 mod goodput;
@@ -52,7 +53,7 @@ pub(crate) use window::{WindowedRun, busiest_queue};
 
 use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::launch::run_protocol;
-use crate::monitoring::{SampledRun, alert_metric_values};
+use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
@@ -144,7 +145,7 @@ pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>,
 /// Like [`run_seed`].
 pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
     let plan = &*plan.for_seed(seed);
-    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, plan.protocol.run)?;
+    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, false, plan.protocol.run)?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
     Ok(run.brief())
@@ -155,8 +156,19 @@ pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure>
 /// # Errors
 /// Like [`run_seed`].
 pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+    run_seed_with_spread(plan, seed, verify, detail, false)
+}
+
+/// Only the short report of a single run shows the spread of updates, so other runs do not pay for it.
+pub(crate) fn run_seed_with_spread(
+    plan: &Plan,
+    seed: u64,
+    verify: Verify,
+    detail: ReportDetail,
+    wants_spread: bool,
+) -> Result<RunReport<'_>, RunFailure> {
     let drawn = plan.for_seed(seed);
-    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, plan.protocol.run)?).with_plan(plan))
+    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, wants_spread, plan.protocol.run)?).with_plan(plan))
 }
 
 /// Runs one seed and records a trace of the selected events. The report equals that of [`run_seed`].
@@ -165,7 +177,7 @@ pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: Repo
 /// Like [`run_seed`].
 pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
     let (drawn, mut trace) = (plan.for_seed(seed), None);
-    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
+    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, false, |job| {
         let (report, recorded) = (plan.protocol.trace)(job, selection)?;
         trace = Some(recorded);
         Ok(report)
@@ -179,7 +191,12 @@ pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(
 /// Adds the verdicts on the expectations, and the overall verdict.
 fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
     run.slices.extend(parts::measure_regions(plan, run.seed, &run.outcome));
-    run.expectations = plan.expectations.iter().map(|expectation| expectation.judge_one(&run)).collect();
+    let verdicts = plan.expectations.iter().map(|expectation| {
+        let mut verdict = expectation.judge_one(&run);
+        run.add_missing_reasons(&expectation.claim, &mut verdict);
+        verdict
+    });
+    run.expectations = verdicts.collect();
     add_latency_remarks(plan, LatencyScope::ALL.map(|scope| run.unanswered_in(scope)), &mut run.expectations);
     run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
     run
@@ -201,11 +218,14 @@ fn measure_run(
     seed: u64,
     verify: Verify,
     detail: ReportDetail,
+    wants_spread: bool,
     run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
 ) -> Result<RunReport<'_>, RunFailure> {
     let mut setup = plan.setup(seed);
     let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
     setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
+    let events = event_measures::EventMeasures::of(plan);
+    events.ask(&mut setup, wants_spread);
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let mut report = run_with_checks(plan, &job, run)?;
@@ -217,12 +237,18 @@ fn measure_run(
         report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics);
     let of_parts = parts::reported(plan, &report.metrics);
-    report.metrics.extend(alert_metric_values(SampledRun { plan, outcome: &report.outcome, checks: &report.checks }));
+    let sampled = SampledRun { plan, outcome: &report.outcome, checks: &report.checks };
+    report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
     let mut value_of = |metric: &MetricRef| match metric.check() {
         Some(check) => expected_checks::measure(plan, &job, &mut report, check),
-        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, metric),
+        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, &events, metric),
     };
-    let slices = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
+    let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
+    for derived in &plan.additions().derived_metrics {
+        if let Some(index) = plan.slices.iter().position(|slice| slice.name == derived.metric.name) {
+            slices[index].1 = derived.formula.value(derived.infinite, &|name| find_metric(&metrics, &slices, name));
+        }
+    }
     Ok(RunReport {
         plan,
         seed,

@@ -9,7 +9,7 @@ use crate::expect::{RunResults, VerdictStatus};
 use crate::numbers;
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
-use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, without_harm};
+use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, measures_fact, without_harm};
 use crate::report::text::layout::Style;
 use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
 use crate::run::{RunReport, assertions, status_of_check};
@@ -65,6 +65,8 @@ impl RunReport<'_> {
         let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
         let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
         facts.extend(convergence.map(|content| ("Convergence", content)));
+        facts.extend(self.describe_spread().map(|content| ("Spread", content)));
+        facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
         let counts = OperationCounts::of(&self.outcome.operations);
         if counts.total > 1 || counts.ok < counts.total {
             facts.push(("Operations", availability::operation_counts(&counts)));
@@ -95,6 +97,7 @@ impl RunReport<'_> {
         facts.extend(self.window_facts());
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         facts.extend(monitoring::alert_facts(self.sampled()));
+        facts.extend(measures_fact(self.plan, |name| Some((self.metric(name)?, 0))));
         facts.extend(default_part_fact(self.plan, parts));
         let metrics = key_metrics(self.plan, parts, shown_elsewhere, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
