@@ -137,7 +137,7 @@ impl Node {
         }
         if is_new {
             self.log_and_sync_rumor(ctx, LoggedRumor { operation: None, rumor });
-        } else if let Some(local) = self.get(rumor.key).filter(|local| local.write_id != rumor.write_id) {
+        } else if let Some(local) = self.get(rumor.key).filter(|local| local.timestamp() > rumor.timestamp()) {
             // The received rumor is stale: tell the engine that the local rumor has replaced it.
             ctx.report_superseded(rumor.write_id, local.write_id);
         }
