@@ -336,3 +336,26 @@ workload.updates = [{ at = "4s", from = 0 }, { at = "5s", from = 2, count = 4, e
     assert_eq!(metrics(&folder, "")["crdt.backdated_writes"], 2.0);
     assert_eq!(metrics(&folder, "--set protocol.lww-register.clock=hybrid")["crdt.backdated_writes"], 0.0);
 }
+
+#[test]
+fn an_automatic_restart_is_a_repair() {
+    let folder = scenario(
+        r#"duration = "2s"
+nodes = 3
+protocol = "gossip"
+hosts = { service = "1ms", inbox = 4, overflow = { crash = { restart-after = "200ms" } } }
+workload.updates = [{ at = "100ms", from = 0, count = 6, every = "1us" }, { at = "1s", from = 0 }]"#,
+    );
+    // The host is back at 0.3s, and answers the update of 1s.
+    let wait = metrics(&folder, "")["availability.after_heal"].as_f64().unwrap();
+    assert!((0.7..0.71).contains(&wait), "{wait}");
+}
+
+#[test]
+fn messages_to_convergence_are_those_before_the_time_of_convergence() {
+    assert_eq!(metrics(&scenario("duration = '2s'\nnodes = 3\nprotocol = 'gossip'"), "")["messages.to_convergence"], 0.0);
+    let restart = "faults = [{ at = '1s', for = '1s', crash = 1 }]\nmeasures.before = 'messages(during = ..2s)'";
+    let metrics = metrics(&scenario(&format!("duration = '3s'\nnodes = 3\nprotocol = 'raft'\n{restart}")), "");
+    assert_eq!(metrics["convergence.time"], 2.0);
+    assert_eq!(metrics["messages.to_convergence"], metrics["before"]);
+}

@@ -196,6 +196,7 @@ impl Convergence {
 
     /// Records that a replica restarted. The replica holds no updates until it reports them again.
     pub(crate) fn restart(&mut self, now: Time, node: NodeId) {
+        self.record_heal(now);
         if self.participation[node.index()] == Participation::Absent {
             // A replica that had withdrawn before its crash may have reported updates in between.
             self.tell_arrivals(now, || Input::Left(node));
@@ -221,6 +222,11 @@ impl Convergence {
         self.converged_since.is_some()
     }
 
+    #[inline]
+    pub(crate) fn converged_since(&self) -> Option<Time> {
+        self.converged_since
+    }
+
     /// Whether an acknowledged update of the operation has reached some live replicas, but not all.
     pub(crate) fn is_spreading(&self, operation: OpId) -> bool {
         !self.has_converged() && self.updates.is_spreading(operation)
@@ -230,6 +236,7 @@ impl Convergence {
         if self.updates.guarantee != UpdateGuarantee::All {
             self.updates.count_holders_by_state(&self.published_digests, self.converged_since);
         }
+        let missing = self.updates.count_missing_acknowledged();
         let updates = self.updates.finish();
         let count = |is_counted: fn(&&UpdateCoverage) -> bool| updates.iter().filter(is_counted).count() as u32;
         let last_update = self.updates.last_accepted_at();
@@ -245,7 +252,7 @@ impl Convergence {
             live: self.updates.live_replicas,
             states: self.count_states(),
             unacknowledged: count(|update| !update.acknowledged),
-            missing: self.updates.missing_count,
+            missing,
             lost: count(|update| update.lost && update.acknowledged),
             gone: count(|update| update.gone),
             updates,

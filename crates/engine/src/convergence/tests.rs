@@ -188,3 +188,17 @@ fn coverage_curves_are_kept_for_the_first_and_the_last_updates() {
     assert_eq!(outcome.updates[2 * CURVES_KEPT].by_round.last(), Some(&2));
     assert!(outcome.updates.iter().all(|update| update.holders == 2));
 }
+
+#[test]
+fn an_unacknowledged_update_is_missing_only_in_place_of_an_acknowledged_one() {
+    for (has_first_arrived, missing) in [(true, 0), (false, 1)] {
+        let mut convergence = two_replicas();
+        write(&mut convergence, 1, 0, update(A, 1), 8);
+        if has_first_arrived {
+            convergence.record_held_updates(Time(2), B, A, 1, 1);
+        }
+        convergence.accept(Time(3), A, OpId(1), update(A, 2)).unwrap();
+        convergence.supersede(Time(3), A, update(A, 1), update(A, 2));
+        assert_eq!(convergence.finish().missing, missing);
+    }
+}

@@ -287,6 +287,35 @@ impl UpdateTracker {
         self.recount_missing();
     }
 
+    /// Like `missing_count`, but an unacknowledged update counts only in place of an acknowledged one that it has replaced, and only
+    /// if some live replica holds neither.
+    pub(super) fn count_missing_acknowledged(&self) -> u32 {
+        if self.missing_count == 0 {
+            return 0;
+        }
+        let acknowledged = (0..self.updates.len()).filter(|index| self.updates[*index].acknowledged);
+        acknowledged.filter_map(|index| self.missing_in_place_of(index)).collect::<ChunkSet<_>>().len() as u32
+    }
+
+    /// Follows the unacknowledged successors of an update to the first that is missing, unless together they have reached all replicas.
+    fn missing_in_place_of(&self, first: usize) -> Option<usize> {
+        let next =
+            |index: &usize| Some(self.updates[*index].successor? as usize).filter(|next| !self.updates[*next].acknowledged);
+        let mut reached = vec![0u64; self.words_per_update];
+        for index in successors(Some(first), next).take(self.updates.len()) {
+            let tracked = &self.updates[index];
+            reached.iter_mut().zip(&self.holder_bits[index * self.words_per_update..]).for_each(|(all, holders)| *all |= holders);
+            let reached_count = reached.iter().map(|word| word.count_ones()).sum::<u32>().max(tracked.holders);
+            if reached_count >= self.live_replicas && !tracked.lost {
+                return None;
+            }
+            if tracked.is_missing(self.guarantee, self.live_replicas) {
+                return Some(index);
+            }
+        }
+        None
+    }
+
     /// Returns the coverage of each update, and frees the memory that only a running simulation needs.
     pub(super) fn finish(&mut self) -> Vec<UpdateCoverage> {
         (self.index_of_update, self.last_update_of_operation, self.holder_bits) = (HashMap::default(), Vec::new(), Vec::new());

@@ -102,7 +102,9 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         world.start_sampling();
         world.start_gathering();
         world.start();
-        Simulation { world, stop_reason: None, converged_at: None, steps: None }
+        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None };
+        simulation.note_convergence();
+        simulation
     }
 
     pub(crate) fn start_recording(&mut self) {
@@ -244,17 +246,22 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.stop_reason = Some(reason);
     }
 
-    /// Records the message count at the moment of convergence, and stops the run if convergence is its stop condition. Returns
-    /// whether it stopped the run.
+    /// Records the message count after the event that made the replicas converge. One event may also end and renew their agreement.
+    #[inline]
+    fn note_convergence(&mut self) {
+        let since = self.world.convergence.converged_since();
+        if since != self.converged_at.map(|(at, _)| at) {
+            let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
+            self.converged_at = since.map(|since| (since, sent));
+        }
+    }
+
+    /// Stops the run if convergence is its stop condition. Returns whether it did.
     #[inline]
     fn check_convergence(&mut self) -> bool {
-        let converged = self.world.convergence.has_converged();
-        if converged != self.converged_at.is_some() {
-            let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
-            self.converged_at = converged.then_some((self.world.now, sent));
-        }
+        self.note_convergence();
         let should_stop = self.world.run.until == StopCondition::Converged
-            && converged
+            && self.converged_at.is_some()
             && self.world.timeline.is_empty()
             && self.world.open_operation_count == 0
             && self.world.scheduled_operation_count == 0;
