@@ -1,6 +1,7 @@
 //! What the results of a run have gained beside their released fields.
 
 use crate::collections::ChunkMap;
+use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
 use crate::finding::Finding;
 use crate::id::{NodeId, OpId};
@@ -40,6 +41,8 @@ pub struct OutcomeAdditions {
     pub protocol_load: MeteredLoad,
     pub observations: Observations,
     pub samples: Vec<Sample>,
+    /// The answer to each of the run's queries about events.
+    pub event_answers: Vec<EventValues>,
 }
 
 /// The further fields of a [`Finding`].

@@ -25,6 +25,8 @@ pub mod disk;
 mod draws;
 mod drivers;
 pub mod erased;
+mod event_log;
+mod events;
 mod falsify;
 pub mod fault;
 pub mod finding;

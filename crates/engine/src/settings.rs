@@ -2,6 +2,7 @@
 //! their fields, so they cannot grow; [`Settings`] can.
 
 use crate::branch::Branch;
+use crate::events::EventQueries;
 use crate::explore::{Exploration, SearchBounds};
 use crate::fault::ScheduledFault;
 use crate::id::{NodeId, NodeSet};
@@ -78,8 +79,11 @@ pub struct Settings {
     /// For each branch, what [`Setup::faults`] would be without it and the later ones. A [`ReactiveNemesis`] avoids faults that
     /// lie ahead, so it must know the old future to act as it did before the branch. Empty if branches do not change the faults.
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
+    /// Whether a trace also keeps the log of all events.
+    pub(crate) logs_events: bool,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
+    pub(crate) event_queries: Option<Arc<EventQueries>>,
 }
 
 /// How a group of hosts serves one kind of message.

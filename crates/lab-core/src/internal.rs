@@ -12,8 +12,16 @@ use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
 use crate::report::cases::Case;
-use crate::run::MultiRunReport;
+use crate::run::{MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
 use quorate_harness::internal::Entry;
+
+/// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+    crate::run::run_seed_with_spread(plan, seed, verify, detail, true)
+}
 
 /// The entry of the plan's protocol.
 pub fn entry_of(plan: &Plan) -> &Entry {
@@ -53,3 +61,5 @@ pub fn has_derived_metric(plan: &Plan, name: &str) -> bool {
 pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
     report.cases_for_page()
 }
+pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
+pub use crate::run::logged::{LoggedRun, log_seed};

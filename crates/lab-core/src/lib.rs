@@ -14,6 +14,7 @@ mod suggest;
 pub mod units;
 
 // Layer: a scenario as data
+mod events;
 pub mod expect;
 mod launch;
 mod monitoring;
@@ -32,6 +33,8 @@ pub mod schedule;
 
 // Layer: reports and help
 pub mod describe;
+#[allow(missing_docs, reason = "shared only through `internal`")]
+mod event_tables;
 pub mod report;
 
 // Layer: experiments

@@ -5,6 +5,7 @@ pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
 use crate::additions::{HasAdditions, OutcomeAdditions};
 use crate::description::RunDescription;
+use crate::event_log::EventLog;
 use crate::fault::absent_at_start;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{Ledger, Observer};
@@ -94,12 +95,16 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     ) -> Self {
         let mut world = World::<A, O, TimedSchedule<A::Message>>::new(run, options, workload);
         world.recorder = Recorder::new(selection);
+        world.recorder.record(|trace| trace.log = EventLog::start::<A>(&world.run, options));
         if size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN {
             world.schedule.prefetch_from(&world.nodes);
         }
         world.start_sampling();
+        world.start_gathering();
         world.start();
-        Simulation { world, stop_reason: None, converged_at: None, steps: None }
+        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None };
+        simulation.note_convergence();
+        simulation
     }
 
     pub(crate) fn start_recording(&mut self) {
@@ -241,17 +246,22 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         self.stop_reason = Some(reason);
     }
 
-    /// Records the message count at the moment of convergence, and stops the run if convergence is its stop condition. Returns
-    /// whether it stopped the run.
+    /// Records the message count after the event that made the replicas converge. One event may also end and renew their agreement.
+    #[inline]
+    fn note_convergence(&mut self) {
+        let since = self.world.convergence.converged_since();
+        if since != self.converged_at.map(|(at, _)| at) {
+            let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
+            self.converged_at = since.map(|since| (since, sent));
+        }
+    }
+
+    /// Stops the run if convergence is its stop condition. Returns whether it did.
     #[inline]
     fn check_convergence(&mut self) -> bool {
-        let converged = self.world.convergence.has_converged();
-        if converged != self.converged_at.is_some() {
-            let sent = self.world.observer.ledger().map_or(0, Ledger::sent_between_replicas);
-            self.converged_at = converged.then_some((self.world.now, sent));
-        }
+        self.note_convergence();
         let should_stop = self.world.run.until == StopCondition::Converged
-            && converged
+            && self.converged_at.is_some()
             && self.world.timeline.is_empty()
             && self.world.open_operation_count == 0
             && self.world.scheduled_operation_count == 0;
@@ -402,6 +412,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             protocol_load: world.observations.queues.take().map(|mut queues| queues.meter.finish()).unwrap_or_default(),
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),
+            event_answers: world.finish_gathering(),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),

@@ -3,6 +3,7 @@
 pub(crate) mod aliases;
 mod derived_metric;
 mod duration;
+mod event_measures;
 mod failure_kind;
 mod key;
 mod mean_method;

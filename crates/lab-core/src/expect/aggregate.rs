@@ -59,6 +59,9 @@ impl Names<'_> {
             return Ok(Formula::of_leaf(Term::OverRuns(Aggregate::Share, argument), Dimension::Plain));
         }
         let count = argument.metric().ok_or_else(|| no_condition_error(&argument))?;
+        if count.has_period() {
+            return Err(argument.error("rate divides by the time of whole runs; divide this by the length of its period instead"));
+        }
         let Some(per_hour) = count.per_hour(self.scope.map(|scope| scope.protocol)) else {
             let advice = format!("for a share of the runs, write a condition, such as rate({} > …)", argument.text);
             return Err(argument.error(format!("{} does not count events, so it has no rate in time; {advice}", count.name)));
@@ -81,7 +84,9 @@ fn unknown_statistic_error(token: &Token<'_>) -> ExpressionError {
     let advice = match token.text {
         "p100" => "; write max".to_string(),
         "p0" | "p00" => "; write min".to_string(),
-        text => did_you_mean(text, statistics.into_iter().chain(function_names())),
+        text => {
+            did_you_mean(text, statistics.into_iter().chain(function_names()).chain(crate::events::FUNCTIONS.iter().copied()))
+        }
     };
     token.error(format!("{} is not a statistic or a function{advice}", token.describe())).with_help(format!(
         "write mean, median, min, max, stddev, a quantile such as p99, or rate(CONDITION); functions: {}",

@@ -65,6 +65,8 @@ impl RunReport<'_> {
         let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
         let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
         facts.extend(convergence.map(|content| ("Convergence", content)));
+        facts.extend(self.describe_spread().map(|content| ("Spread", content)));
+        facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
         let counts = OperationCounts::of(&self.outcome.operations);
         if counts.total > 1 || counts.ok < counts.total {
             facts.push(("Operations", availability::operation_counts(&counts)));
@@ -148,6 +150,9 @@ impl RunReport<'_> {
             return Some(match convergence.states {
                 1 if convergence.missing == 0 && self.plan.entry().capabilities.is_opaque => {
                     format!("{never}: {live_replicas} ended with more than the updates add up to")
+                }
+                1 if convergence.missing == 0 => {
+                    format!("{never}: {live_replicas} did not all report the same updates and state")
                 }
                 0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
                 states => format!("{never}: {live_replicas} ended in {states} different states"),
