@@ -15,7 +15,7 @@ mod outcome;
 mod tests;
 mod updates;
 
-use crate::collections::ChunkSet;
+use crate::collections::{ChunkMap, ChunkSet};
 use crate::events::{EventValues, Query};
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::time::{Nanos, Time};
@@ -49,6 +49,8 @@ pub(crate) struct Convergence {
     published_digests: Vec<Option<u64>>,
     agreement: Agreement,
     updates: UpdateTracker,
+    /// The updates that withdrawn replicas have reported. They count once such a replica publishes a digest again.
+    held_while_absent: ChunkMap<NodeId, ChunkSet<u32>>,
     /// When the replicas last became converged; `None` while they are not converged.
     converged_since: Option<Time>,
     last_heal: Option<Time>,
@@ -74,6 +76,7 @@ impl Convergence {
             published_digests: Vec::new(),
             agreement: Agreement::default(),
             updates: UpdateTracker::new(nodes, round_length, guarantee),
+            held_while_absent: ChunkMap::new(),
             converged_since: None,
             last_heal: None,
             arrivals: None,
@@ -167,11 +170,18 @@ impl Convergence {
 
     #[inline]
     fn record_holder(&mut self, now: Time, node: NodeId, index: u32) {
-        if self.participation[node.index()] != Participation::Excluded {
-            self.updates.record_holder(now, node, index);
-            self.tell_arrivals(now, || Input::Applied(node, index));
+        match self.participation[node.index()] {
+            Participation::Live => self.updates.record_holder(now, node, index),
+            Participation::Absent => self.record_absent_holder(node, index),
+            Participation::Excluded => return self.update_convergence(now),
         }
+        self.tell_arrivals(now, || Input::Applied(node, index));
         self.update_convergence(now);
+    }
+
+    #[cold]
+    fn record_absent_holder(&mut self, node: NodeId, index: u32) {
+        self.held_while_absent.entry(node).or_default().insert(index);
     }
 
     /// Records that a replica crashed or withdrew, so that it no longer holds any update.
@@ -199,6 +209,7 @@ impl Convergence {
         self.record_heal(now);
         if self.participation[node.index()] == Participation::Absent {
             // A replica that had withdrawn before its crash may have reported updates in between.
+            self.held_while_absent.remove(&node);
             self.tell_arrivals(now, || Input::Left(node));
             self.rejoin(now, node);
         }
@@ -207,6 +218,9 @@ impl Convergence {
     fn rejoin(&mut self, now: Time, node: NodeId) {
         self.participation[node.index()] = Participation::Live;
         self.updates.add_replica();
+        for index in self.held_while_absent.remove(&node).into_iter().flatten() {
+            self.updates.record_holder(now, node, index);
+        }
         self.tell_arrivals(now, || Input::Joined(node));
         self.update_convergence(now);
     }

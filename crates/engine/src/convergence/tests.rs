@@ -202,3 +202,18 @@ fn an_unacknowledged_update_is_missing_only_in_place_of_an_acknowledged_one() {
         assert_eq!(convergence.finish().missing, missing);
     }
 }
+
+#[test]
+fn a_withdrawn_replica_is_no_holder_until_it_publishes_again() {
+    let holders_after = |event: fn(&mut Convergence)| {
+        let mut convergence = two_replicas();
+        convergence.crash(Time(1), B);
+        write(&mut convergence, 2, 0, update(A, 1), 8);
+        convergence.record_held_updates(Time(3), B, A, 1, 1);
+        event(&mut convergence);
+        convergence.finish().updates[0].holders
+    };
+    assert_eq!(holders_after(|_| {}), 1);
+    assert_eq!(holders_after(|convergence| convergence.publish(Time(4), B, 8)), 2);
+    assert_eq!(holders_after(|convergence| convergence.restart(Time(4), B)), 1);
+}
