@@ -136,6 +136,11 @@ PARTS = [
         ["scripts/random-scenarios --count 5000"],
     ),
     Part(
+        "measures",
+        "Compares metrics and measures with a second implementation on 2,000 random scenarios.",
+        ['scripts/check-measures "$QUORATE" --scenarios 2000'],
+    ),
+    Part(
         "determinism",
         "Compares the output of the scenarios in two environments, and on one thread and two.",
         ['scripts/check-determinism "$QUORATE"'],

@@ -1,0 +1,137 @@
+"""Runs one numbered case through the command and through the second implementation."""
+
+import json
+import subprocess
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from .events import Evaluator
+from .metrics import general_metrics
+from .random_measures import RandomMeasures
+from .random_scenarios import Json, draw_scenario
+from .tables import Tables, read_tables
+from .values import Unknown, Value, agree
+
+MAX_DRAWS = 40
+MAX_NODES = 20
+MAX_TABLE_BYTES = 400_000
+TIMEOUT_SECONDS = 300
+INVALID_INPUT = 2
+VERDICTS = (0, 1, 3)
+
+
+class Unsuitable(Exception):
+    """The reason to skip a drawn scenario."""
+
+
+@dataclass
+class Outcome:
+    family: str
+    # For each metric and function, the comparisons in which both sides had a value.
+    compared: Counter[str] = field(default_factory=Counter)
+    skipped: Counter[str] = field(default_factory=Counter)
+    unknown: Counter[str] = field(default_factory=Counter)
+    problems: list[str] = field(default_factory=list)
+
+    def compare(self, name: str, text: str, reported: Value, computed: Value | Unknown) -> None:
+        if isinstance(computed, Unknown):
+            self.unknown[computed.reason] = 1
+            return
+        self.compared[name] += reported is not None and computed is not None
+        if not agree(reported, computed):
+            self.problems.append(f"{text}: quorate reports {reported}, the tables give {computed}")
+
+
+def call(*command: str | Path) -> str:
+    words = [str(word) for word in command]
+    result = subprocess.run(
+        words, capture_output=True, encoding="utf-8", check=False, timeout=TIMEOUT_SECONDS
+    )
+    if result.returncode not in VERDICTS:
+        result.check_returncode()
+    return result.stdout
+
+
+@cache
+def look_up(*command: str) -> Any:
+    return json.loads(call(*command, "--format", "json"))
+
+
+def scenarios_by_family(quorate: str) -> dict[str, list[str]]:
+    families = {
+        protocol["name"]: protocol["family"] for protocol in look_up(quorate, "list", "protocols")
+    }
+    scenarios = defaultdict(list)
+    for scenario in look_up(quorate, "list", "scenarios"):
+        scenarios[families[scenario["protocol"]]].append(scenario["name"])
+    return scenarios
+
+
+def trace(quorate: str, random: Random, name: str, file: Path) -> tuple[Json, Tables]:
+    original = look_up(quorate, "show", name)
+    if original["nodes"] > MAX_NODES:
+        raise Unsuitable("too many nodes")
+    scenario = draw_scenario(random, original)
+    file.write_text(json.dumps(scenario), encoding="utf-8")
+    folder = file.parent / "events"
+    try:
+        call(quorate, "trace", file, "--to", "csv", "--no-fields", "--out", folder)
+    except subprocess.CalledProcessError as error:
+        if error.returncode == INVALID_INPUT:
+            raise Unsuitable("refused as invalid") from error
+        raise
+    if sum(table.stat().st_size for table in folder.iterdir()) > MAX_TABLE_BYTES:
+        raise Unsuitable("too many events")
+    tables = read_tables(folder)
+    if not tables.faults:
+        raise Unsuitable("no fault took effect")
+    return scenario, tables
+
+
+def compare(quorate: str, random: Random, name: str, file: Path, outcome: Outcome) -> None:
+    scenario, tables = trace(quorate, random, name, file)
+    # With few measures or none, the engine takes other paths.
+    count = random.choice([0, 1, 12, 12, 12])
+    measures = {f"m{index}": RandomMeasures(random, tables).measure() for index in range(count)}
+    if measures:
+        scenario["measures"] = {key: str(measure) for key, measure in measures.items()}
+    file.write_text(json.dumps(scenario, indent=2), encoding="utf-8")
+    report = json.loads(call(quorate, "run", file, "--format", "json"))
+    if report["digest"] != tables.run.digest:
+        outcome.problems.append("the report and the tables have different digests")
+    for metric, value in general_metrics(tables).items():
+        outcome.compare(metric, metric, report["metrics"][metric], value)
+    evaluator = Evaluator(tables)
+    for key, measure in measures.items():
+        outcome.compare(
+            f"{measure.function}()", str(measure), report["metrics"][key], evaluator.value(measure)
+        )
+
+
+def run_case(quorate: str, number: int, folder: Path) -> Outcome:
+    """The families take turns. A case draws scenarios until one is suitable."""
+    scenarios = scenarios_by_family(quorate)
+    outcome = Outcome(sorted(scenarios)[number % len(scenarios)])
+    random = Random(number)
+    folder.mkdir(parents=True, exist_ok=True)
+    for _ in range(MAX_DRAWS):
+        try:
+            compare(
+                quorate,
+                random,
+                random.choice(scenarios[outcome.family]),
+                folder / "scenario.json",
+                outcome,
+            )
+        except Unsuitable as reason:
+            outcome.skipped[str(reason)] += 1
+            continue
+        except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
+            outcome.problems.append(f"{error}\n{error.stderr or ''!s}")
+        return outcome
+    outcome.problems.append(f"none of {MAX_DRAWS} drawn scenarios was suitable")
+    return outcome

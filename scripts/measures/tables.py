@@ -1,0 +1,184 @@
+"""Reads the tables of docs/event-tables.md. All times are nanoseconds."""
+
+import csv
+from dataclasses import dataclass, field, fields
+from pathlib import Path
+from typing import Any, TypeVar
+
+SECOND = 10**9
+# A missing node, time or other number.
+MISSING = -1
+REPAIRS = ("heal", "mend", "restart", "resume")
+
+
+@dataclass
+class Row:
+    seq: int
+    at_ns: int
+
+
+@dataclass
+class Message(Row):
+    sender: int
+    receiver: int
+    bytes: int
+    link: str = "replicas"
+    kind: str = ""
+    role: str = "protocol"
+    operation: int = MISSING
+    copy_of: int = MISSING
+    relayed: bool = False
+    arrival_ns: int = MISSING
+    fate: str = "delivered"
+
+
+@dataclass
+class Operation(Row):
+    end_seq: int
+    end_ns: int
+    status: str = "ok"
+    kind: str = "write"
+    operation: int = 0
+    node: int = 0
+    last_node: int = 0
+    responder: int = 0
+    attempts: int = 1
+    redirects: int = 0
+    delays: int = 0
+
+    @property
+    def ok(self) -> bool:
+        return self.status == "ok"
+
+    @property
+    def answered(self) -> bool:
+        return self.status in ("ok", "refused")
+
+    @property
+    def latency(self) -> int:
+        return self.end_ns - self.at_ns
+
+
+@dataclass
+class Fact(Row):
+    node: int
+    kind: str
+    leadership: str = ""
+    term: int = 0
+
+
+@dataclass
+class Fault(Row):
+    kind: str
+    node: int = MISSING
+    changed: bool = True
+
+
+@dataclass
+class Sync(Row):
+    node: int
+    status: str
+    end_seq: int
+    end_ns: int
+
+
+@dataclass
+class Update(Row):
+    node: int
+    event: str
+    update_id: int
+    operation: int = 0
+    origin: int = 0
+    overwritten: int = MISSING
+
+
+@dataclass
+class State(Row):
+    node: int
+    digest: str
+    event: str = "publish"
+
+
+@dataclass
+class Node:
+    node: int
+    role: str = ""
+    region: str = ""
+    keeps_state: bool = True
+    starts_down: bool = False
+
+
+@dataclass
+class Period:
+    from_ns: int
+    until_ns: int
+
+
+@dataclass
+class Run:
+    duration_ns: int
+    end_ns: int
+    stopped: str = "duration"
+    digest: str = ""
+    round_ns: int = SECOND
+    keeps: str = "all"
+    warm_up_end_ns: int = 0
+    cool_down_start_ns: int = MISSING
+
+    @property
+    def length(self) -> int:
+        return self.duration_ns if self.stopped == "quiet" else self.end_ns
+
+
+@dataclass
+class Tables:
+    run: Run
+    nodes: list[Node]
+    window: list[Period] = field(default_factory=list)
+    messages: list[Message] = field(default_factory=list)
+    operations: list[Operation] = field(default_factory=list)
+    facts: list[Fact] = field(default_factory=list)
+    # Only those that changed something.
+    faults: list[Fault] = field(default_factory=list)
+    syncs: list[Sync] = field(default_factory=list)
+    updates: list[Update] = field(default_factory=list)
+    states: list[State] = field(default_factory=list)
+
+    def sent(self) -> list[Message]:
+        """The messages of `messages.total`."""
+        return [m for m in self.messages if m.link == "replicas" and m.copy_of == MISSING]
+
+    def last_repair(self) -> int | None:
+        return max(
+            (f.at_ns for f in self.faults if f.kind in (*REPAIRS, "room-on-disk")), default=None
+        )
+
+
+T = TypeVar("T", bound=Row | Node | Period | Run)
+PARSERS: dict[Any, Any] = {
+    int: lambda cell: int(cell) if cell else MISSING,
+    bool: lambda cell: cell == "true",
+    str: str,
+}
+
+
+def read_tables(folder: Path) -> Tables:
+    def read(name: str, row_type: type[T]) -> list[T]:
+        with open(folder / f"{name}.csv", newline="", encoding="utf-8") as file:
+            header, *rows = csv.reader(file)
+        columns = [(header.index(f.name), PARSERS[f.type]) for f in fields(row_type)]
+        build: Any = row_type
+        return [build(*[parse(row[index]) for index, parse in columns]) for row in rows]
+
+    return Tables(
+        run=read("run", Run)[0],
+        nodes=read("nodes", Node),
+        window=read("window", Period),
+        messages=read("messages", Message),
+        operations=read("operations", Operation),
+        facts=read("facts", Fact),
+        faults=[fault for fault in read("faults", Fault) if fault.changed],
+        syncs=read("syncs", Sync),
+        updates=read("updates", Update),
+        states=read("states", State),
+    )
