@@ -236,6 +236,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             self.stop_reason = Some(StopReason::Quiet);
         } else if !self.world.take_due_sample() {
             self.process_timeline();
+            self.note_convergence();
         }
     }
 
