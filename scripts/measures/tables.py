@@ -140,6 +140,7 @@ class Tables:
     facts: list[Fact] = field(default_factory=list)
     # Only those that changed something.
     faults: list[Fault] = field(default_factory=list)
+    idle_faults: list[Fault] = field(default_factory=list)
     syncs: list[Sync] = field(default_factory=list)
     updates: list[Update] = field(default_factory=list)
     states: list[State] = field(default_factory=list)
@@ -149,9 +150,9 @@ class Tables:
         return [m for m in self.messages if m.link == "replicas" and m.copy_of == MISSING]
 
     def last_repair(self) -> int | None:
-        return max(
-            (f.at_ns for f in self.faults if f.kind in (*REPAIRS, "room-on-disk")), default=None
-        )
+        kinds = (*REPAIRS, "join", "room-on-disk")
+        faults = self.faults + self.idle_faults
+        return max((f.at_ns for f in faults if f.kind in kinds), default=None)
 
 
 T = TypeVar("T", bound=Row | Node | Period | Run)
@@ -178,6 +179,7 @@ def read_tables(folder: Path) -> Tables:
         operations=read("operations", Operation),
         facts=read("facts", Fact),
         faults=[fault for fault in read("faults", Fault) if fault.changed],
+        idle_faults=[fault for fault in read("faults", Fault) if not fault.changed],
         syncs=read("syncs", Sync),
         updates=read("updates", Update),
         states=read("states", State),
