@@ -237,3 +237,24 @@ fn wrong_measures_are_refused_with_their_position() {
         check(&folder.run(&words("run s.toml")), 2, &[&format!("s.toml:{position}:"), message]);
     }
 }
+
+#[test]
+fn a_slower_spread_is_a_regression_and_other_definitions_are_not_compared() {
+    let scenario = "schema = 1\nname = 's'\nduration = '1s'\nnodes = 3\nprotocol.g-set.spread = 'direct'\n\
+        workload.updates = { at = '100ms', from = 0 }\nmeasures.lag = 'spread()'";
+    let folder = TestFolder::with("s.toml", scenario);
+    for (out, set) in [
+        ("a", "network.latency=1ms"),
+        ("slow", "network.latency=9ms"),
+        ("never", "network.latency=9s"),
+        ("other", "measures.lag=2*spread()"),
+    ] {
+        folder.run(&words(&format!("run s.toml --seeds 10 --out {out} --set {set}")));
+    }
+    for after in ["slow", "never"] {
+        let output = folder.run(&words(&format!("diff a {after} --metric lag,spread()")));
+        check(&output, 1, &[]);
+        assert_contains(&output.stdout, &["2 regression"]);
+    }
+    check(&folder.run(&words("diff a other")), 2, &["lag is spread() in one result"]);
+}

@@ -52,9 +52,10 @@ pub fn distribution_figure(plan: &mut Plan, text: &str) -> Result<DistributionFi
     DistributionFigure::measuring(plan, text)
 }
 
-/// Whether the runs of the plan compute the metric of this name from a formula.
-pub fn has_derived_metric(plan: &Plan, name: &str) -> bool {
+/// Whether the runs of the plan compute the metric of this name from a formula, or from events.
+pub fn defines_metric(plan: &Plan, name: &str) -> bool {
     plan.additions().derived_metrics.iter().any(|derived| *derived.metric.name == *name)
+        || plan.slices.iter().any(|slice| *slice.name == *name && plan.event_measure(slice).is_some())
 }
 
 /// The cases as a page shows them.

@@ -117,6 +117,7 @@ fn reversed_operator_error(rest: &str, position: usize) -> Option<ExpressionErro
 fn unexpected_character_error(character: char, position: usize) -> ExpressionError {
     let hint = match character {
         '≤' => "; write <=",
+        '"' | '\'' => "; write names without quotes",
         '≥' => "; write >=",
         '!' | '&' | '|' => "; combine conditions with the words and, or, not",
         _ => "",

@@ -2,6 +2,7 @@
 
 use super::{Compared, ComparisonRules, MetricComparison};
 use crate::arithmetic::{Binary, Comparator, Node, Unary};
+use crate::events::EventMeasure;
 use crate::expect::{Aggregate, Formula, MetricRef, RunResults, SIMULATED_TIME, Statistic};
 use crate::measure::{Measure, Missing, StoredNames};
 use crate::metrics::{self, Direction};
@@ -15,6 +16,9 @@ use std::borrow::Cow;
 pub struct MeasuredRuns {
     measure: Measure,
     direction: Direction,
+    is_censored: bool,
+    /// The text that a named measure stands for, without spaces.
+    definition: String,
     /// The caller fills in the values of each named column.
     pub columns: Vec<(String, Vec<Option<f64>>)>,
     latencies: Vec<Latencies>,
@@ -53,10 +57,10 @@ impl MeasuredRuns {
         let time = (measure.aggregate == Aggregate::EventRate).then_some(SIMULATED_TIME);
         let columns =
             measure.inputs.iter().map(|input| &*input.name).chain(time).map(|name| (name.to_string(), Vec::new())).collect();
-        let mut derived = plan.iter().flat_map(|plan| &plan.additions().derived_metrics);
-        let named = derived.find(|derived| Some(&derived.metric) == measure.formula.metric());
-        let direction = direction_of(named.map_or(&measure.formula, |named| &named.formula));
-        Ok(MeasuredRuns { measure, direction, columns, latencies: Vec::new() })
+        let (direction, is_censored) = (direction_of(&measure.formula, plan), is_censored(&measure.formula, plan));
+        let named = measure.formula.metric().and_then(|metric| formula_of(metric, plan));
+        let definition = named.unwrap_or(&measure.formula).text.replace(' ', "");
+        Ok(MeasuredRuns { measure, direction, is_censored, definition, columns, latencies: Vec::new() })
     }
 
     pub fn needs_latencies(&self) -> bool {
@@ -91,6 +95,12 @@ impl MeasuredRuns {
         if (measure.aggregate, measure.dimension) != (other.aggregate, other.dimension) {
             return Err(format!("{name} has another unit or statistic in each result"));
         }
+        let [before, after] = sides.map(|side| &side.definition);
+        if before != after {
+            return Err(format!(
+                "{name} is {before} in one result, and {after} in the other; choose what to compare with --metric"
+            ));
+        }
         let values = [0, 1].map(|side| pairs.iter().map(|pair| sides[side].value(pair[side])).collect::<Vec<_>>());
         // The two intervals share the error probability, so that their difference holds whatever the runs have in common.
         let estimate = |side: usize| {
@@ -107,22 +117,22 @@ impl MeasuredRuns {
             }),
         };
         let direction = rules.direction(name, sides[0].direction);
-        let is_censored = direction == Direction::LowerIsBetter && measure.metric_names().into_iter().any(metrics::is_censored);
+        let is_censored = direction == Direction::LowerIsBetter && sides[0].is_censored;
         let metric = Compared { name, unit: Some(measure.unit), direction, is_censored };
         Ok(rules.compare_values(metric, [&values[0], &values[1]], statistic))
     }
 }
 
 /// The direction in which a formula moves if all its metrics improve, where its form shows that.
-fn direction_of(formula: &Formula) -> Direction {
-    let oriented = |part: &Formula, is_rising: bool| match direction_of(part) {
+fn direction_of(formula: &Formula, plan: Option<&Plan>) -> Direction {
+    let oriented = |part: &Formula, is_rising: bool| match direction_of(part, plan) {
         Direction::LowerIsBetter if !is_rising => Direction::HigherIsBetter,
         Direction::HigherIsBetter if !is_rising => Direction::LowerIsBetter,
         direction => direction,
     };
     let (operator, [left, right]) = match &formula.node {
         Node::Constant(..) | Node::Unary(Unary::Abs, _) => return Direction::Neutral,
-        Node::Leaf(_) => return formula.metric().map_or(Direction::Neutral, direction_of_metric),
+        Node::Leaf(_) => return formula.metric().map_or(Direction::Neutral, |metric| direction_of_metric(metric, plan)),
         Node::Unary(operator, operand) => return oriented(operand, !matches!(operator, Unary::Negate | Unary::Not)),
         Node::Binary(operator, sides) => (operator, &**sides),
     };
@@ -140,6 +150,26 @@ fn direction_of(formula: &Formula) -> Direction {
     }
 }
 
-fn direction_of_metric(metric: &MetricRef) -> Direction {
-    if metric.check().is_some() { Direction::HigherIsBetter } else { metrics::direction(&metric.name) }
+fn direction_of_metric(metric: &MetricRef, plan: Option<&Plan>) -> Direction {
+    match formula_of(metric, plan) {
+        Some(formula) => direction_of(formula, plan),
+        None if metric.check().is_some() => Direction::HigherIsBetter,
+        None if event_measure(metric, plan).is_some_and(|measure| measure.is_better_if_lower()) => Direction::LowerIsBetter,
+        None => metrics::direction(&metric.name),
+    }
+}
+
+fn is_censored(formula: &Formula, plan: Option<&Plan>) -> bool {
+    formula.parts().filter_map(Formula::metric).any(|metric| match formula_of(metric, plan) {
+        Some(formula) => is_censored(formula, plan),
+        None => metrics::is_censored(&metric.name) || event_measure(metric, plan).is_some_and(|measure| measure.is_censored()),
+    })
+}
+
+fn formula_of<'p>(metric: &MetricRef, plan: Option<&'p Plan>) -> Option<&'p Formula> {
+    plan?.additions().derived_metrics.iter().find(|derived| derived.metric == *metric).map(|derived| &derived.formula)
+}
+
+fn event_measure(metric: &MetricRef, plan: Option<&Plan>) -> Option<EventMeasure> {
+    plan?.event_measure(metric)?.ok()
 }

@@ -114,6 +114,17 @@ pub(super) fn unknown_metric_error<'n>(
     metrics: &[&'n str],
     other_names: impl Iterator<Item = &'n str>,
 ) -> ExpressionError {
+    if events::FUNCTIONS.contains(&token.text) && !FILTERABLE.contains(&token.text) {
+        let example = match token.text {
+            "latency" | "first" | "last" => "operations(kind = write)",
+            _ => "",
+        };
+        return token.error(format!(
+            "{} is not a metric, but a function; write, for example, {}({example})",
+            token.describe(),
+            token.text
+        ));
+    }
     let suggestion = did_you_mean(token.text, metrics.iter().copied().chain(other_names));
     token
         .error(format!("{} is not a metric{suggestion}", token.describe()))

@@ -59,7 +59,10 @@ impl StoredNames {
     }
 }
 
-/// Whether a stored metric can be a named measure or an expected expression. Only those are worth loading the scenario for.
+/// Whether a stored metric can be a named measure, an expected expression or a measure of events. Only those are worth loading the
+/// scenario for.
 pub fn may_be_derived(name: &str) -> bool {
-    name.starts_with('(') || !name.contains(['.', '(']) && name != "failed" && metrics::unit_of([], name).is_none()
+    let is_of_events = name.split_once('(').is_some_and(|(function, _)| crate::events::FUNCTIONS.contains(&function));
+    name.starts_with('(')
+        || (is_of_events || !name.contains(['.', '(']) && name != "failed") && metrics::unit_of([], name).is_none()
 }

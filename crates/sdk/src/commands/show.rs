@@ -65,7 +65,7 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
 
 /// Lists what presets set. As keys, these values would keep a copy from following a change of its preset.
 fn preset_comments(plan: &Plan) -> String {
-    let values = entry_of(&plan).rules().preset_values(plan.protocol.options, &plan.options_of(plan.seed));
+    let values = entry_of(plan).rules().preset_values(plan.protocol.options, &plan.options_of(plan.seed));
     let split = |path: &'static str| path.rsplit_once('.').unwrap_or(("", path));
     let mut text = String::new();
     for table in values.chunk_by(|(first, _), (second, _)| split(first).0 == split(second).0) {

@@ -8,7 +8,7 @@ use crate::loading::Loader;
 use crate::terminal::{CliError, PathText, Status, print_as};
 use quorate_engine::collections::ChunkMap;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_lab::internal::{MeasuredRuns, has_derived_metric, may_be_derived, split_list};
+use quorate_lab::internal::{MeasuredRuns, defines_metric, may_be_derived, split_list};
 use quorate_lab::run::Unanswered;
 use serde_json::{Value, json};
 use std::cell::LazyCell;
@@ -92,7 +92,7 @@ fn compare_point(
     let (mut metrics, mut missing) = (Vec::new(), Vec::new());
     for name in names {
         let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
-        let is_derived = || plans.iter().all(|plan| plan.as_ref().is_some_and(|plan| has_derived_metric(plan, name)));
+        let is_derived = || plans.iter().all(|plan| plan.as_ref().is_some_and(|plan| defines_metric(plan, name)));
         if is_stored && !(may_be_derived(name) && is_derived()) {
             let columns = match name.as_str() {
                 FAILED => [failure_indicators(&old_rows), failure_indicators(&new_rows)],
@@ -202,7 +202,12 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         for (metric, [before, after]) in point.metrics.iter().zip(&point.missing) {
             let is_chosen = chosen.contains(&metric.name);
             if is_chosen && metric.finding == Finding::NotSignificant {
-                text += &format!("  {}: {}\n", metric.name, metric.describe());
+                let is_bounded = metric.change.low.is_finite() && metric.change.high.is_finite();
+                let doubt = if is_bounded { "" } else { "; these runs cannot bound the change, so \"same\" shows nothing" };
+                text += &format!("  {}: {}{doubt}\n", metric.name, metric.describe());
+            }
+            if is_chosen && metric.finding == Finding::Changed {
+                text += &format!("  {}: say with --less or --more which direction is better\n", metric.name);
             }
             if before + after > 0 && (is_chosen || metric.finding != Finding::Identical) {
                 text += &format!("  {}: runs without a value: {before} before, {after} now\n", metric.name);
