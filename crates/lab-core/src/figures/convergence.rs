@@ -19,11 +19,12 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
             "there is no convergence to plot: the runs have no replicated state or no updates; try --kind latency".to_string()
         );
     }
-    let last_change = |run: &RunData| Some(run.spread.as_ref()?.holders.last()?.0);
+    let has_spread_curve = all_runs().any(RunData::has_gradual_spread);
+    let shows_only_runs = !has_spread_curve && all_runs().any(|run| run.convergence_time > Some(0));
+    let last_change = |run: &RunData| Some(run.spread.as_ref()?.holders.last()?.0).filter(|_| !shows_only_runs);
     let end = all_runs().flat_map(|run| [last_change(run), run.convergence_time]).flatten().max().unwrap_or(0).max(1);
     // Leave a margin of 5 % after the last change.
     let end = end + end / 20 + 1;
-    let has_spread_curve = all_runs().any(RunData::has_gradual_spread);
     let has_several_runs = all_runs().count() > groups.len();
     let mut series = Vec::new();
     for ((group_name, runs), style) in groups.iter().zip(0..) {
