@@ -6,6 +6,7 @@ use quorate_engine::fault::{Behaviour, Fault, Partition};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::hosted::intern;
+use quorate_harness::judge::Status;
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Report, ReportDetail};
 use quorate_testkit::effort;
@@ -67,6 +68,10 @@ fn evidence<'a>(report: &'a Report, name: &str) -> &'a str {
     report.checks.iter().find(|check| check.name == name).expect(name).verdict.evidence()
 }
 
+fn is_unpromised(report: &Report, name: &'static str) -> bool {
+    report.finding(name).expect(name).status == Status::Unpromised
+}
+
 /// One letter for the producer of each block.
 fn producers(report: &Report) -> String {
     let blocks = report.evidence["blocks"].as_array().expect("the evidence lists the blocks");
@@ -82,14 +87,14 @@ fn attacks_on_proof_of_work_match_their_closed_forms() {
         let settings = [choice("attack", attack), float("attacker-share", 0.3), integer("confirmations", 2), DIRECT];
         let report = run("proof-of-work", &settings, &setup(2, block_count * 600));
         assert_near(&report, name, expected, tolerance * (40_000.0 / block_count as f64).sqrt());
-        assert!(evidence(&report, "common-prefix").starts_with("violated"), "{attack}");
+        assert!(is_unpromised(&report, "common-prefix"), "{attack}");
     }
 }
 
 #[test]
 fn a_selfish_majority_violates_chain_quality() {
     let settings = [choice("attack", "selfish"), float("attacker-share", 0.7), EVERY_SECOND];
-    assert!(evidence(&run("proof-of-work", &settings, &setup(2, 600)), "chain-quality").starts_with("violated"));
+    assert!(is_unpromised(&run("proof-of-work", &settings, &setup(2, 600)), "chain-quality"));
 }
 
 #[test]
@@ -180,6 +185,6 @@ fn the_faster_issuer_decides_a_double_spend_in_a_tangle() {
         let report = run("tangle", &[choice("attack", "double-spend"), float("attacker-share", share)], &setup(3, 60));
         assert_near(&report, "ledger.double_spend_rate", rate, 0.0);
         assert_near(&report, "consensus.unserved", 0.0, 0.0);
-        assert_eq!(evidence(&report, "no-double-spend").starts_with("violated"), rate == 1.0);
+        assert_eq!(is_unpromised(&report, "no-double-spend"), rate == 1.0);
     }
 }
