@@ -90,7 +90,9 @@ impl<'p> ExpectationTally<'p> {
     ) -> ExpectationVerdict {
         if self.runs < 2 {
             let no_runs_verdict = || ExpectationVerdict { observed: "no runs".to_string(), ..ExpectationVerdict::default() };
-            return self.first_verdict.clone().map_or_else(no_runs_verdict, |verdict| self.with_missing_count(verdict));
+            let verdict = self.first_verdict.clone().unwrap_or_else(no_runs_verdict);
+            // The sentence about a single run already says that its value is missing.
+            return ExpectationVerdict { observed: verdict.observed.clone(), ..self.with_missing_count(verdict) };
         }
         let (per_run, runs) = (self.judge_each_run(), self.runs as u64);
         let (Claim::Compare(comparison), Some((worst, worst_value))) = (&self.expectation.claim, self.worst) else {
