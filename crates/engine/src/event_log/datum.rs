@@ -7,7 +7,9 @@ use crate::wire::{FieldVisitor, Wire, WireField};
 use std::fmt::{self, Debug, Formatter};
 use std::rc::Rc;
 
+/// A value in the tables of events. A hand-written [`Wire`] passes one to [`FieldVisitor::datum`].
 #[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
 pub enum Datum {
     /// A value whose type lists no fields, or that is nested too deeply.
     Opaque,

@@ -17,6 +17,7 @@ use std::rc::Rc;
 #[doc(hidden)]
 pub use crate::compat::aliases::wire::*;
 #[doc(hidden)]
+pub use crate::event_log::Datum;
 pub use crate::falsify::{Copier, ListEdit};
 pub use crate::falsify::{FieldVisitor, WireField};
 

@@ -84,7 +84,6 @@ fn key_text(key: Datum) -> String {
 
 fn to_json(datum: Datum) -> Value {
     match datum {
-        Datum::Opaque => OPAQUE.into(),
         Datum::Null => Value::Null,
         Datum::Bool(flag) => flag.into(),
         Datum::Integer(number) => serde_json::Number::from_i128(number).map_or_else(|| number.to_string().into(), Value::Number),
@@ -102,5 +101,6 @@ fn to_json(datum: Datum) -> Value {
         Datum::Record(fields) => fields.into_iter().map(|(name, value)| (name, to_json(value))).collect(),
         Datum::Variant(name, content) if *content == Datum::Null => name.into(),
         Datum::Variant(name, content) => json!({ name: to_json(*content) }),
+        _ => OPAQUE.into(),
     }
 }
