@@ -359,3 +359,8 @@ fn messages_to_convergence_are_those_before_the_time_of_convergence() {
     assert_eq!(metrics["convergence.time"], 2.0);
     assert_eq!(metrics["messages.to_convergence"], metrics["before"]);
 }
+
+#[test]
+fn a_second_copy_of_a_rumor_that_waits_for_the_disk_loses_no_update() {
+    assert_eq!(crate::common::json(&["run", "gossip/rumor-swarm"])["convergence"]["lost"], 0);
+}
