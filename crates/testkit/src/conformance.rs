@@ -143,6 +143,7 @@ fn only_delays_replies(protocol: &Protocol, variant: &Variant) -> bool {
 }
 
 pub fn planted_variants_are_caught(suite: &Suite) {
+    let mut problems = Vec::new();
     for protocol in sample(1, suite.family.protocols) {
         let is_exempt = |variant: &Variant| suite.family.is_exempt(protocol, variant, SharedTest::Worlds);
         // To confirm an exemption takes all seeds.
@@ -161,11 +162,15 @@ pub fn planted_variants_are_caught(suite: &Suite) {
             });
             let case = format!("{} of {}", variant.name, protocol.name);
             match first_catch {
-                None => assert!(is_exempt, "no world exposes {case}; if none can, say why with #[exempt(worlds = \"…\")]"),
-                Some(run) => assert!(!is_exempt, "{run:?} exposes {case}; remove its exemption"),
+                None if !is_exempt => {
+                    problems.push(format!("no world exposes {case}; if none can, say why with #[exempt(worlds = \"…\")]"))
+                }
+                Some(run) if is_exempt => problems.push(format!("{run:?} exposes {case}; remove its exemption")),
+                _ => {}
             }
         }
     }
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 /// Asserts that each of the `mistakes`, as (protocol, variant), violates `check` in one of the first runs.

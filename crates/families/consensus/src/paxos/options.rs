@@ -11,6 +11,7 @@ pub enum Mistake {
     /// An acceptor does not raise its promised ballot when it accepts a proposal, and may later accept a lower ballot.
     #[variant(caught_by = "promise-monotone")]
     #[exempt(search = "needs three proposals in a row")]
+    #[exempt(worlds = "needs competing proposers and late messages", only = ["multi-paxos"])]
     AcceptNoPromise,
     /// Promises and acceptances are kept in memory only; a restart forgets them.
     #[variant(caught_by = AGREEMENT)]

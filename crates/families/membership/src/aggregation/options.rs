@@ -108,7 +108,7 @@ pub(crate) enum Mistake {
     CountsDuplicates,
     /// With "tree", a node keeps the partial sum of a child that has died or moved to another parent.
     #[variant(caught_by = ACCURATE.name)]
-    #[exempt(worlds = "they end too soon after the last update", search = "shows only at the end of a run")]
+    #[exempt(search = "shows only at the end of a run")]
     KeepsSilentChildren,
 }
 

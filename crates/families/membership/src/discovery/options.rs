@@ -65,7 +65,7 @@ pub(super) enum Mechanism {
 pub(crate) enum Mistake {
     /// An instance announces itself only when it starts, so it vanishes after the time to live.
     #[variant(caught_by = LIVE_LISTED.name)]
-    #[exempt(worlds = "judged only without loss", search = "shows only at the end of a run")]
+    #[exempt(search = "shows only at the end of a run")]
     AnnouncesOnce,
     /// With "gossip", each copy of an announcement restarts its time to live, so nodes keep a dead instance alive among them.
     #[variant(caught_by = DEAD_EXPIRE.name)]
