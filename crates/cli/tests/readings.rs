@@ -362,5 +362,5 @@ fn messages_to_convergence_are_those_before_the_time_of_convergence() {
 
 #[test]
 fn a_second_copy_of_a_rumor_that_waits_for_the_disk_loses_no_update() {
-    assert_eq!(crate::common::json(&["run", "gossip/rumor-swarm"])["convergence"]["lost"], 0);
+    assert_eq!(TestFolder::new().json(&["run", "gossip/rumor-swarm"])["convergence"]["lost"], 0);
 }
