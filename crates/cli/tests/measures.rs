@@ -258,3 +258,9 @@ fn a_slower_spread_is_a_regression_and_other_definitions_are_not_compared() {
     }
     check(&folder.run(&words("diff a other")), 2, &["lag is spread() in one result"]);
 }
+
+#[test]
+fn a_count_over_a_period_can_fail_any_bound() {
+    let output = TestFolder::with("s.toml", SCENARIO).run(&words("run s.toml --set expect.x=messages(during=..9s)>=0"));
+    assert_eq!((output.status, output.stderr.contains("cannot fail")), (1, false), "{}", output.stderr);
+}

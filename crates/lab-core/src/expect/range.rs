@@ -75,7 +75,9 @@ impl Comparison {
         let (low, high) = value_range(&self.subject);
         let is_in_every_run = match &self.subject {
             Subject::Rate(_) => true,
-            Subject::EachRun(metric) | Subject::Statistic(_, metric) => metrics::is_in_every_run(&metric.name),
+            Subject::EachRun(metric) | Subject::Statistic(_, metric) => {
+                metrics::is_in_every_run(&metric.name) && !metric.has_period()
+            }
             Subject::Operations(_) => false,
         };
         let name = self.subject.name();
