@@ -2,7 +2,11 @@
 //! compared in pairs and the variation between seeds cancels out (common random numbers). A Bonferroni correction makes all
 //! intervals hold jointly at [`LEVEL`]; without it, comparing fifty unchanged metrics would often report a regression.
 
+pub(crate) mod doubt;
 pub(crate) mod measured_runs;
+mod paired_test;
+pub(crate) mod relative;
+pub(crate) mod verdict;
 
 use crate::metrics::{self, Direction, Unit};
 use crate::numbers::format_value;

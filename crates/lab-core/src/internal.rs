@@ -1,5 +1,9 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+mod experiments;
+
+pub use experiments::*;
+
 pub use crate::arithmetic::list::split_list;
 pub use crate::compare::measured_runs::MeasuredRuns;
 pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};

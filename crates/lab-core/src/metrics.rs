@@ -233,6 +233,9 @@ pub fn is_censored(name: &str) -> bool {
     convergence_metrics.contains(&name) || recovery_metrics.contains(&name)
 }
 
+/// Runs with fewer operations have no meaningful throughput, percentiles or costs for each operation.
+pub(crate) const LOAD_OPERATIONS_MIN: f64 = 10.0;
+
 /// The only metrics that can be negative, apart from those of programs.
 const SIGNED_METRICS: [&str; 2] = ["crdt.missing", "crdt.least_sum"];
 

@@ -14,11 +14,11 @@ use std::borrow::Cow;
 
 /// A measure, and the stored values that it needs of each run.
 pub struct MeasuredRuns {
-    measure: Measure,
-    direction: Direction,
-    is_censored: bool,
+    pub(super) measure: Measure,
+    pub(super) direction: Direction,
+    pub(super) is_censored: bool,
     /// The text that a named measure stands for, without spaces.
-    definition: String,
+    pub(super) definition: String,
     /// The caller fills in the values of each named column.
     pub columns: Vec<(String, Vec<Option<f64>>)>,
     latencies: Vec<Latencies>,
@@ -77,7 +77,19 @@ impl MeasuredRuns {
         self.value(index).is_none() || self.measure.lacks_input(&Run(self, index))
     }
 
-    fn value(&self, index: usize) -> Option<f64> {
+    /// The statistic over the runs with these indices, and its interval.
+    pub(super) fn estimate(&self, indices: impl Iterator<Item = usize>, level: f64) -> Option<(f64, Interval)> {
+        let runs: Vec<Run<'_>> = indices.map(|index| Run(self, index)).collect();
+        let estimate = self.measure.estimate_with_wide_level(&runs, Missing::Omitted, level);
+        Some((estimate.value?, estimate.wide_interval.unwrap_or(Interval::UNBOUNDED)))
+    }
+
+    /// Whether the measure times only the operations that were answered.
+    pub fn omits_unanswered(&self) -> bool {
+        self.measure.latency_scope().is_some()
+    }
+
+    pub(super) fn value(&self, index: usize) -> Option<f64> {
         self.measure.value(&Run(self, index), Missing::Omitted)
     }
 
@@ -105,10 +117,7 @@ impl MeasuredRuns {
         // The two intervals share the error probability, so that their difference holds whatever the runs have in common.
         let estimate = |side: usize| {
             let complete = (0..pairs.len()).filter(|index| values.iter().all(|values| values[*index].is_some()));
-            let runs: Vec<Run<'_>> = complete.map(|index| Run(sides[side], pairs[index][side])).collect();
-            let estimate =
-                sides[side].measure.estimate_with_wide_level(&runs, Missing::Omitted, f64::midpoint(rules.level(), 1.0));
-            Some((estimate.value?, estimate.wide_interval.unwrap_or(Interval::UNBOUNDED)))
+            sides[side].estimate(complete.map(|index| pairs[index][side]), f64::midpoint(rules.level(), 1.0))
         };
         let statistic = match measure.aggregate {
             Aggregate::Statistic(Statistic::Mean) | Aggregate::Share => None,

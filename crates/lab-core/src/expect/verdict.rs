@@ -57,7 +57,7 @@ impl VerdictStatus {
         format!("{}; {IN_THE_FIRST}{first_run}", self.in_runs(count, runs))
     }
 
-    pub(super) fn from_bool(holds: bool) -> VerdictStatus {
+    pub(crate) fn from_bool(holds: bool) -> VerdictStatus {
         if holds { VerdictStatus::Held } else { VerdictStatus::Failed }
     }
 

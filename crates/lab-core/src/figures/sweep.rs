@@ -1,13 +1,15 @@
 //! Presents a *sweep* (runs over a grid of values for some scenario keys): as a figure of measures against a varied key or another
-//! measure, with a line for each combination of the other keys, or as a LaTeX table.
+//! measure, with a line for each combination of the other keys, or as a table.
 
 mod chart;
 pub(crate) mod distribution;
 mod expression;
 pub(super) mod keys;
+mod latex;
 mod layout;
 mod measure;
 mod plots;
+pub(crate) mod point_table;
 mod shown;
 pub(crate) mod source;
 mod table;

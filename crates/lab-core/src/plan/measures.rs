@@ -37,6 +37,7 @@ impl Plan {
     pub(crate) fn pools_latencies(&self) -> bool {
         let mut aggregates = self.additions().measures.iter().filter_map(|measure| measure.formula.over_runs());
         self.expectations.iter().any(|expectation| expectation.claim.pools_latencies())
+            || self.additions().compares_latencies
             || aggregates.any(|(aggregate, _)| matches!(aggregate, Aggregate::Pooled(..)))
     }
 

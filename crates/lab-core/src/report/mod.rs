@@ -5,6 +5,8 @@ pub mod access;
 pub mod cases;
 pub mod fault_text;
 pub mod fault_totals;
+#[allow(missing_docs, reason = "shared only through `internal`")]
+pub(crate) mod grid;
 pub mod html;
 pub mod json;
 pub(crate) mod latex;

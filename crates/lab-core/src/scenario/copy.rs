@@ -3,6 +3,7 @@
 
 use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
+use crate::text::cases::{CASE, CASES};
 use crate::text::error::Errors;
 use crate::text::protocol::CHOICE_KEY;
 use crate::text::request_trace::{is_inline, is_trace_key};
@@ -28,6 +29,11 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
         resolved["workload"]["trace"] = entry.map_or(Value::Null, |mut entry| entry["trace"].take());
     }
     let mut scenario = copy_table(&root, &resolved, SCENARIO);
+    // The copy is the chosen case alone.
+    scenario.retain(|key, _| ![CASE, CASES].contains(&key.as_str()));
+    if let Some(Value::Object(expect)) = scenario.get_mut("expect") {
+        expect.retain(|name, _| !plan.additions().comparisons_of_cases.contains(name));
+    }
     // The copy writes every option and every override, which would change what `draw = true` stands for.
     if let Some(draws) = resolved.get("draw") {
         scenario.insert("draw".to_string(), draws.clone());
@@ -61,12 +67,14 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
 pub fn with_paths(source: &Source<'_>, relocate: impl Fn(&str) -> String) -> Result<String, Errors> {
     let root = parse_tree(source, &[])?;
     let mut replacements = Vec::new();
-    for node in included_paths(&root, SCENARIO) {
+    let cases = root.get(CASES).into_iter().flat_map(SyntaxNode::entries).map(|case| &case.node);
+    for node in cases.chain([&root]).flat_map(|table| included_paths(table, SCENARIO)) {
         if let (Position::File(span), Content::Text(path)) = (&node.position, &node.content) {
             replacements.push((span.clone(), Value::from(relocate(path)).to_string()));
         }
     }
     replacements.compact_sort_by_key(|(span, _)| span.start);
+    replacements.dedup();
     let mut text = String::from_utf8_lossy(source.bytes).into_owned();
     replacements.into_iter().rev().for_each(|(span, path)| text.replace_range(span, &path));
     Ok(text)

@@ -3,6 +3,7 @@
 
 use crate::escape::one_line;
 use crate::plan::Plan;
+use crate::text::cases::split_overrides;
 use crate::text::protocol::CHOICE_KEY;
 use crate::text::tree::{Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
@@ -16,7 +17,9 @@ pub fn unused_settings(plan: &Plan, source: &Source<'_>, overrides: &[Override],
     if overrides.is_empty() {
         return Vec::new();
     }
-    let (Ok(written), Ok(changed)) = (parse_tree(source, &[]), parse_tree(source, overrides)) else { return Vec::new() };
+    let (Ok(written), Ok(changed)) = (parse_tree(source, &split_overrides(overrides).0), parse_tree(source, overrides)) else {
+        return Vec::new();
+    };
     let running = [other_protocols, &[plan.protocol.name]].concat();
     let mut warnings = dropped_options(&written, &changed, plan.protocol.name);
     warnings.extend((0..overrides.len()).filter_map(|index| ineffective_override(&overrides[index..], &running)));
@@ -93,7 +96,7 @@ fn idle_parameters(root: &SyntaxNode, running: &[&str]) -> Vec<String> {
     let mut warnings = Vec::new();
     // A parameter can use only earlier ones, so one pass from the end finds all indirect uses.
     for parameter in parameters.iter().rev() {
-        let is_used_by = |values: &[&SyntaxNode]| values.iter().any(|value| mentions(value, &parameter.key));
+        let is_used_by = |values: &[&SyntaxNode]| values.iter().any(|value| value.mentions(&parameter.key));
         let effect = if is_used_by(&for_runs) {
             for_runs.push(&parameter.node);
             continue;
@@ -108,16 +111,4 @@ fn idle_parameters(root: &SyntaxNode, running: &[&str]) -> Vec<String> {
         }
     }
     warnings
-}
-
-/// Whether a string within `value` contains `name` as a whole word.
-fn mentions(value: &SyntaxNode, name: &str) -> bool {
-    match &value.content {
-        Content::Text(text) => text.match_indices(name).any(|(start, _)| {
-            let is_in_word = |character: char| character.is_ascii_alphanumeric() || character == '_';
-            !text[..start].ends_with(is_in_word) && !text[start + name.len()..].starts_with(is_in_word)
-        }),
-        Content::List(items) => items.iter().any(|item| mentions(item, name)),
-        _ => value.entries().iter().any(|entry| mentions(&entry.node, name)),
-    }
 }

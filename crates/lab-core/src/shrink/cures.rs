@@ -92,7 +92,8 @@ impl Cause {
             let scenario = scenario_as_written(source, &request.overrides_that_hold()).unwrap_or_default();
             return vec![Control::restoring(request.holds_with, &scenario)];
         }
-        let mut controls = Control::undoing(request.overrides, &scenario_as_written(source, &[]).unwrap_or_default());
+        let (of_cases, others) = crate::text::cases::split_overrides(request.overrides);
+        let mut controls = Control::undoing(&others, &scenario_as_written(source, &of_cases).unwrap_or_default());
         // A few scripted messages explain a violation better than a lossy network does.
         controls.retain(|control| self.failure.depends_on_end || !control.changes_only("network"));
         // The small run draws nothing.

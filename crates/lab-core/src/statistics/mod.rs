@@ -9,6 +9,7 @@ mod method;
 mod moments;
 mod operations;
 mod order_statistics;
+pub(crate) mod paired;
 mod poisson;
 pub(crate) mod select;
 mod share;

@@ -90,6 +90,17 @@ impl Evidence {
         self.points.binary_search_by_key(&point, |evidence| evidence.point).ok().map(|index| &self.points[index])
     }
 
+    pub(super) fn checks(&self, point: u64, row: u64) -> Option<&Checks> {
+        let evidence = self.of_point(point)?;
+        evidence.outcomes.get(evidence.outcome_of(row)?)
+    }
+
+    pub(crate) fn violated_checks(&self, point: u64, row: u64) -> Option<Vec<String>> {
+        let verdicts = self.checks(point, row)?.verdicts.iter();
+        let violations = verdicts.filter(|(_, verdict)| matches!(verdict, quorate_check::Verdict::Violation(_)));
+        Some(violations.map(|(check, _)| check.to_string()).collect())
+    }
+
     /// The latencies of a row's run, if they are stored.
     pub(crate) fn latencies(&self, point: u64, row: u64) -> Option<&Latencies> {
         let evidence = self.of_point(point)?;

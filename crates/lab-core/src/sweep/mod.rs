@@ -173,6 +173,26 @@ impl Sweep {
         run_seed_result(&self.plans[point as usize], seed)
     }
 
+    /// The inverse of [`Sweep::run_rows_with_evidence`], for one of `rows`, which have all columns. A violation has the evidence of the
+    /// first one of its kind.
+    pub(crate) fn stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<SeedResult> {
+        let row = rows.first + index as u64;
+        let (point, seed) = self.manifest.point_and_seed(row);
+        let (plan, checks) = (&self.plans[point as usize], evidence.checks(point, row)?);
+        let mut values = self.column_indices[point as usize].iter().map(|column| rows.values.get(*column)?.value(index));
+        let mut run = SeedResult {
+            seed,
+            digest: rows.digests[index],
+            verdict: rows.verdicts[index],
+            checks: checks.verdicts.clone(),
+            metrics: crate::metrics::for_protocol(plan.protocol.0).map(|metric| metric.name).zip(&mut values).collect(),
+            slices: plan.slices.iter().map(|slice| slice.name.clone()).zip(values).collect(),
+            latencies: evidence.latencies(point, row).filter(|_| plan.pools_latencies()).cloned().unwrap_or_default(),
+        };
+        run.additions_mut().findings.clone_from(&checks.findings);
+        Some(run)
+    }
+
     /// Runs a block of rows in order.
     ///
     /// # Errors
@@ -228,6 +248,9 @@ fn identity(plan: &Plan) -> serde_json::Value {
     let mut document = plan.to_json();
     if let Some(checksum) = plan.checksum_of_class() {
         document["protocol"][plan.protocol.name][quorate_harness::hosted::FOLDER] = checksum.into();
+    }
+    for bound in &plan.additions().relative_bounds {
+        document["expect"][&bound.name] = bound.text.clone().into();
     }
     document
 }

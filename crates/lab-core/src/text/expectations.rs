@@ -1,5 +1,6 @@
 //! Parses `[measures]`, which names expressions, and `[expect]`, the conditions that runs must meet.
 
+use super::comparisons::ComparisonEntry;
 use super::error::{ParseResult, Problems};
 use super::parameters::check_name;
 use super::spanned_value::SpannedValue;
@@ -18,6 +19,7 @@ const RESERVED_NAMES: [&str; 7] = ["and", "or", "not", "seed", "digest", "verdic
 /// The valid entries of both sections, in file order.
 #[derive(Default)]
 pub(super) struct Questions {
+    comparisons: Vec<ComparisonEntry>,
     measures: Vec<NamedMeasure>,
     expectations: Vec<(Expectation, Option<DerivedMetric>)>,
 }
@@ -27,9 +29,16 @@ impl Questions {
         // After an invalid measure, each use of its name would be a further error.
         let Some(measures) = problems.record(parse_measures(root, scope)) else { return Questions::default() };
         let (section, names) = (root.get("expect"), Names::new(Place::Scenario, Some(scope), &measures));
-        let entries = section.iter().flat_map(SpannedValue::entries);
+        let (mut comparisons, mut entries) = (Vec::new(), Vec::new());
+        for (name, value) in section.iter().flat_map(SpannedValue::entries) {
+            match ComparisonEntry::parse(root, name, &value, names) {
+                Some(comparison) => comparisons.extend(problems.record(comparison)),
+                None => entries.push((name, value)),
+            }
+        }
+        let entries = entries.into_iter();
         let expectations = entries.filter_map(|(name, value)| problems.record(parse_expectation(name, &value, names))).collect();
-        Questions { measures, expectations }
+        Questions { comparisons, measures, expectations }
     }
 
     /// Adds the entries to the plan, and makes its runs measure what they need.
@@ -52,7 +61,7 @@ impl Questions {
             }
             plan.expectations.push(expectation);
         }
-        Ok(())
+        self.comparisons.into_iter().try_for_each(|comparison| comparison.add_to(plan, root))
     }
 }
 

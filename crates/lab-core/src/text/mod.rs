@@ -1,7 +1,7 @@
 //! Parses scenarios into [`Plan`]s, the validated form from which runs start. The steps are:
 //!
 //! 1. `tree` and `json` parse TOML or JSON into a tree of values with their positions.
-//! 2. `overrides` applies `--set` to the tree.
+//! 2. `cases` and `overrides` apply the chosen case and `--set` to the tree.
 //! 3. `check_keys` reports unknown and missing keys and values of the wrong shape, according to the [`schema`].
 //! 4. `parameters` evaluates the named parameters.
 //! 5. One module per section validates the values and builds its part of the plan.
@@ -12,15 +12,18 @@
 #![warn(missing_docs)]
 
 mod branches;
+pub(crate) mod cases;
 pub(crate) mod cells;
 pub(crate) mod check_keys;
 mod clients;
 pub(crate) mod clocks;
+mod comparisons;
 pub(crate) mod data;
 mod disks;
 mod editing_session;
 pub(crate) mod error;
 mod expectations;
+pub(crate) mod experiment;
 pub(crate) mod explore;
 mod expression;
 mod faults;
@@ -165,8 +168,10 @@ fn parse_root(
         warnings: &RefCell::default(),
         bodies: &[],
     };
+    cases::require_choice(&root).map_err(|problem| Errors::new(name, vec![*problem]))?;
     let mut problems = Problems::default();
     check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
+    problems.record(experiment::Design::parse(&SpannedValue::root(&root, context)));
     if !problems.list.is_empty() {
         return Err(Errors::new(name, problems.list));
     }
@@ -257,7 +262,7 @@ pub(crate) fn parse_tree(source: &Source<'_>, overrides: &[Override]) -> Result<
     if file_kind::is_table_syntax(&root) {
         return Err(to_errors(vec![*Problem::without_position("this is a table, not a scenario; run it with quorate table")]));
     }
-    let problems = overrides::apply_overrides(&mut root, overrides);
+    let problems = cases::apply_case_and_overrides(&mut root, overrides);
     if problems.is_empty() { Ok(root) } else { Err(to_errors(problems)) }
 }
 

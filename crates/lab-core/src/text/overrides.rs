@@ -10,21 +10,26 @@ use crate::units::quoted;
 pub(crate) fn apply_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (index, requested) in overrides.iter().enumerate() {
-        let assignment = Assignment { text: format!("{}={}", requested.key, requested.value), key: requested.key.trim() };
+        let text = format!("{}={}", requested.key, requested.value);
+        let assignment = Assignment { position: Position::Override(text.clone()), key: requested.key.trim() };
         if overrides[..index].iter().any(|earlier| earlier.key.trim() == assignment.key) {
             problems.push(*assignment.problem("duplicate key; remove one"));
             continue;
         }
-        if let Err(problem) = assignment.set(root, requested.value.trim()) {
+        if let Err(problem) = assignment.set(root, assignment.parse_value(requested.value.trim(), &text)) {
             problems.push(*problem);
         }
     }
     problems
 }
 
+/// Applies an entry of a case whose key is a whole path.
+pub(super) fn set_path(root: &mut SyntaxNode, entry: &Entry) -> ParseResult<()> {
+    Assignment { position: entry.key_position.clone(), key: &entry.key }.set(root, Ok(entry.node.clone()))
+}
+
 struct Assignment<'a> {
-    /// The override as typed: `key=value`.
-    text: String,
+    position: Position,
     key: &'a str,
 }
 
@@ -36,17 +41,17 @@ enum PathSegment<'a> {
 
 impl<'a> Assignment<'a> {
     fn position(&self) -> Position {
-        Position::Override(self.text.clone())
+        self.position.clone()
     }
 
     fn problem(&self, message: impl Into<String>) -> Box<Problem> {
         self.position().problem(self.key, message)
     }
 
-    /// Sets the key to `value`, creating missing tables along the path.
-    fn set(&self, root: &mut SyntaxNode, value: &str) -> ParseResult<()> {
+    /// Sets the key to `value`, creating missing tables along the path. A problem of the key precedes one of the value.
+    fn set(&self, root: &mut SyntaxNode, value: ParseResult<SyntaxNode>) -> ParseResult<()> {
         let mut segments = self.parse_path()?;
-        let value = self.parse_value(value)?;
+        let value = value?;
         if let [PathSegment::Key("protocol"), rest @ ..] = &segments[..]
             && let Some(section) = root.get("protocol")
         {
@@ -80,8 +85,8 @@ impl<'a> Assignment<'a> {
 
     /// Parses the value as TOML and falls back to an unquoted string. A value that starts with a bracket, brace or quote must be
     /// valid TOML.
-    fn parse_value(&self, text: &str) -> ParseResult<SyntaxNode> {
-        match tree::parse_value(text, &self.text) {
+    fn parse_value(&self, text: &str, flag: &str) -> ParseResult<SyntaxNode> {
+        match tree::parse_value(text, flag) {
             Ok(node) => node,
             Err(error) if text.starts_with(['[', '{', '"', '\'']) => {
                 Err(self.problem(format!("{} is not valid TOML: {}", quoted(text), error.message())))

@@ -58,6 +58,10 @@ pub(crate) fn parse_parameters(root: &SpannedValue<'_>, problems: &mut Problems)
 
 /// Reports each parameter that an override sets but the scenario never uses.
 pub(crate) fn unused_overrides(root: &SpannedValue<'_>, parameters: &Parameters) -> Vec<Problem> {
+    // Another case may use a parameter.
+    if root.get(super::cases::CASES).is_some() {
+        return Vec::new();
+    }
     let Some(section) = root.get("parameters") else { return Vec::new() };
     let is_unused_override =
         |name: &str, value: &SpannedValue<'_>| matches!(value.node.position, Position::Override(_)) && !parameters.is_used(name);

@@ -81,6 +81,18 @@ impl SyntaxNode {
         self.entries().iter().all(is_inside_table_span)
     }
 
+    /// Whether a string within this value contains `name` as a whole word.
+    pub(crate) fn mentions(&self, name: &str) -> bool {
+        match &self.content {
+            Content::Text(text) => text.match_indices(name).any(|(start, _)| {
+                let is_in_word = |character: char| character.is_ascii_alphanumeric() || character == '_';
+                !text[..start].ends_with(is_in_word) && !text[start + name.len()..].starts_with(is_in_word)
+            }),
+            Content::List(items) => items.iter().any(|item| item.mentions(name)),
+            _ => self.entries().iter().any(|entry| entry.node.mentions(name)),
+        }
+    }
+
     /// Names the type of the value for error messages.
     pub(crate) fn kind(&self) -> &'static str {
         match self.content {

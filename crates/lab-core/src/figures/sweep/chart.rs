@@ -177,9 +177,9 @@ impl SweepChart {
         if self.x.is_none() && drawing.is_ordered() && drawing.key_axis.as_ref().is_some_and(|(axis, _)| axis.has_names()) {
             note += " The horizontal axis is not to scale.";
         }
-        if let Some(missing) = all_values().map(|values| values.runs_without_value).max().filter(|missing| *missing > 0) {
+        if let Some(missing) = all_values().map(|values| values.runs_without_value()).max().filter(|missing| *missing > 0) {
             let runs = self.manifest.seeds * self.points().len() as u64;
-            let most = all_values().map(|values| values.most_without_value).max().unwrap_or(0);
+            let most = all_values().map(|values| values.most_without_value()).max().unwrap_or(0);
             note += &format!(" {} of {} runs have no value.", format_count(missing), format_count(runs));
             note += &format!(" They are left out, up to {} at one point.", format_count(most));
         }

@@ -81,10 +81,10 @@ pub fn describe_point(axes: &[sweep::Axis], point: u64) -> String {
     settings.collect::<Vec<_>>().join(", ")
 }
 
-/// Like [`describe_point`], but the name of a protocol stands alone.
+/// Like [`describe_point`], but the name of a protocol or a case stands alone.
 pub(super) fn describe_briefly(axes: &[sweep::Axis], point: u64) -> String {
     let describe = |(key, value): (&str, &str)| match key {
-        "protocol" => describe_value(key, value),
+        "protocol" | "case" => describe_value(key, value),
         _ => format!("{} {}", labels::short_label(key), describe_value(key, value)),
     };
     sweep::settings(axes, point).into_iter().map(describe).collect::<Vec<_>>().join(", ")
@@ -93,7 +93,7 @@ pub(super) fn describe_briefly(axes: &[sweep::Axis], point: u64) -> String {
 /// Like [`describe_briefly`], but a symbol gets an equals sign: `r = 2`.
 pub(super) fn describe_for_legend(axes: &[sweep::Axis], point: u64) -> String {
     let describe = |(key, value): (&str, &str)| match labels::short_label(key) {
-        _ if key == "protocol" => describe_value(key, value),
+        _ if ["protocol", "case"].contains(&&*key) => describe_value(key, value),
         label if labels::is_symbol(&label) => format!("{label} = {}", describe_value(key, value)),
         label => format!("{label} {}", describe_value(key, value)),
     };

@@ -157,7 +157,7 @@ impl Drawing<'_> {
         }
         let is_by_nodes = self.x.is_none() && layout.along.as_ref().is_some_and(|along| along.key == "nodes");
         // Large systems are the likeliest to run out of time, so a fit to the remaining runs would be too flat.
-        let is_complete = self.y.iter().all(|values| values.runs_without_value == 0);
+        let is_complete = self.y.iter().all(|values| values.runs_without_value() == 0);
         if is_by_nodes
             && is_complete
             && matches!(&measures[..], [Shown::Measure(only)] if matches!(only.unit(), Unit::Count | Unit::Bytes))

@@ -19,11 +19,21 @@ pub(super) enum Shown {
 pub(super) struct Values {
     /// One for each point; `None` if no run has a value.
     pub(super) estimates: Vec<Option<Estimate>>,
-    pub(super) runs_without_value: u64,
-    /// The most such runs at one point.
-    pub(super) most_without_value: u64,
+    /// The number of runs that are left out at each point. May be empty if there are none.
+    pub(super) without_value: Vec<u64>,
     /// The runs that lack a metric, but are not left out.
     pub(super) incomplete_runs: u64,
+}
+
+impl Values {
+    pub(super) fn runs_without_value(&self) -> u64 {
+        self.without_value.iter().sum()
+    }
+
+    /// The most such runs at one point.
+    pub(super) fn most_without_value(&self) -> u64 {
+        self.without_value.iter().copied().max().unwrap_or(0)
+    }
 }
 
 impl Shown {
@@ -45,14 +55,11 @@ impl Shown {
         verdicts: &[PointVerdict],
         read: Read<'_, E>,
     ) -> Result<Values, E> {
-        let (mut runs_without_value, mut most_without_value) = (0, 0);
+        let mut without_value = Vec::new();
         let mut estimates: Vec<Option<Estimate>> = match self {
             Shown::Measure(measure) => {
                 let summaries = read(measure)?;
-                for summary in summaries.iter().filter(|_| !measure.counts_failures()) {
-                    let missing = missing_count(summary);
-                    (runs_without_value, most_without_value) = (runs_without_value + missing, most_without_value.max(missing));
-                }
+                without_value.extend(summaries.iter().filter(|_| !measure.counts_failures()).map(missing_count));
                 summaries.iter().map(|summary| measure.estimate(summary)).collect()
             }
             Shown::Expectation(expectation) => {
@@ -66,7 +73,7 @@ impl Shown {
                 expectation.reading().map_or(Ok(0), |metric| runs_without(manifest, &metric.name, read))?
             }
         };
-        Ok(Values { estimates, runs_without_value, most_without_value, incomplete_runs })
+        Ok(Values { estimates, without_value, incomplete_runs })
     }
 
     /// The metric whose values are shown. There is none for a share of the runs.
@@ -115,6 +122,23 @@ impl Shown {
             Shown::Measure(_) => None,
         };
         libm::round(level.unwrap_or(0.95) * 1e6) / 1e4
+    }
+
+    /// The text that follows a value.
+    pub(super) fn period(&self) -> &'static str {
+        match self {
+            Shown::Expectation(expectation) if expectation.claim.event_rate().is_some() => "/h",
+            _ => self.per_second().map_or("", |_| "/s"),
+        }
+    }
+
+    /// The name as the user would type it, such as `p90(convergence.time)`.
+    pub(super) fn heading(&self) -> String {
+        match self {
+            Shown::Measure(measure) if measure.statistic == Statistic::Mean => measure.metric().to_string(),
+            Shown::Measure(measure) => format!("{}({})", measure.statistic, measure.metric()),
+            Shown::Expectation(_) => self.name(),
+        }
     }
 
     /// The exact name, such as `mean of op.latency_p99`.

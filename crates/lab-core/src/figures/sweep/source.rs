@@ -8,6 +8,7 @@ use crate::escape::one_line;
 use crate::expect::{Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::measure::Refusal;
 use crate::sweep::Manifest;
+use crate::text::cases::CASE;
 
 /// The start of the names of the measures that a flag has added to a scenario.
 pub(super) const ADDED_MEASURE: &str = "measures.column_";
@@ -23,6 +24,20 @@ pub struct SweepSource<'a> {
 impl<'a> SweepSource<'a> {
     pub(super) fn without_plans(manifest: &'a Manifest, expectations: &'a [Expectation]) -> SweepSource<'a> {
         SweepSource { manifest, expectations, plan_at: &|_| None }
+    }
+
+    /// The measures by which the cases are compared.
+    pub fn compared_measures(&self) -> Vec<String> {
+        let mut measures = Vec::new();
+        let case_count = self.manifest.axes.last().filter(|axis| axis.key == CASE).map_or(0, |axis| axis.values.len());
+        for plan in (0..case_count as u64).filter_map(self.plan_at) {
+            for bound in &plan.additions().relative_bounds {
+                if !measures.contains(&bound.measure) && self.resolve(&bound.measure).is_ok() {
+                    measures.push(bound.measure.clone());
+                }
+            }
+        }
+        measures
     }
 
     /// The arguments of `--set` with which the runs measure all that these lists need.

@@ -1,23 +1,16 @@
-//! Formats the summary of a sweep as a LaTeX table, with a row for each point and a column for each chosen measure.
+//! Chooses the columns of a sweep's table, and reads their values at each point.
 
-use super::keys::describe_value;
-use super::measure::{Estimate, Read, SweepMeasure, describe_methods, overloaded_points, totals, unanswered_points};
+use super::measure::{Read, SweepMeasure, overloaded_points, totals, unanswered_points};
+use super::point_table::PointTable;
 use super::shown::{Shown, Values, comparison};
-use super::source::{ADDED_MEASURE, SweepSource};
-use super::verdicts::culprits;
-use crate::expect::{Expectation, VerdictStatus};
-use crate::figures::{format_seed_count, labels};
-use crate::metrics::Unit;
-use crate::numbers::{format_count, time_unit};
-use crate::report::latex::{Column, Document, Tabular, Text};
-use crate::run::Unanswered;
-use crate::sweep::{Manifest, PointSummary, PointVerdict, missing_evidence_note};
-use quorate_engine::collections::{ChunkSet, CompactSort};
+use super::source::SweepSource;
+use crate::expect::Expectation;
+use crate::metrics::LOAD_OPERATIONS_MIN;
+use crate::sweep::{Manifest, PointSummary, PointVerdict};
+use quorate_engine::collections::CompactSort;
 
 /// More columns with intervals rarely fit beside each other.
 const DEFAULT_COLUMNS_MAX: usize = 3;
-/// Runs with fewer operations have no meaningful throughput or percentiles.
-const LOAD_OPERATIONS_MIN: f64 = 10.0;
 /// The default measures under load, and otherwise. The sweeps of earlier releases have no measurement window.
 const CLIENT_MEASURES: &[&str] = &["ops.goodput", "window.latency_p50", "window.latency_p99", "op.latency_p50", "op.latency_p99"];
 const REPLICA_MEASURES: &[&str] = &["convergence.time", "messages.total", "bytes.total"];
@@ -57,8 +50,16 @@ impl SweepTable {
     pub fn to_latex<E>(
         &self,
         verdicts: &[PointVerdict],
-        mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
+        read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
     ) -> Result<String, E> {
+        self.measure(verdicts, read).map(|table| table.to_latex())
+    }
+
+    pub(crate) fn measure<E>(
+        &self,
+        verdicts: &[PointVerdict],
+        mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
+    ) -> Result<PointTable, E> {
         let manifest = &self.manifest;
         let count = manifest.points() as usize;
         let is_default = self.chosen.is_empty();
@@ -73,50 +74,8 @@ impl SweepTable {
             Some(metric) => unanswered_points(manifest, metric, &mut read)?,
             None => Vec::new(),
         };
-        let marks = marks(&overloaded_points(manifest, &mut read)?, &unanswered, verdicts);
-        let signs =
-            |point: usize| marks.iter().filter(|mark| mark.points.contains(&point)).map(|mark| mark.sign).collect::<String>();
-        let mut columns = self.key_columns();
-        columns.extend((!marks.is_empty()).then(|| Column::new("", false, (0..count).map(|point| Text::plain(&signs(point))))));
-        let key_count = columns.len();
-        columns.extend(measures.iter().map(|(shown, values)| measure_column(shown, &values.estimates)));
-        // A gap separates the values of the first key.
-        let group_length = manifest.axes.first().map_or(1, |axis| count / axis.values.len());
-        let headings = (0..count).step_by(group_length).filter(|_| group_length > 1).map(|row| (row, String::new())).collect();
-        let mut tabular = Tabular { title: None, columns, key_count, headings };
-        while is_default && measures.len() > 1 && !tabular.fits_page() {
-            measures.pop();
-            tabular.columns.pop();
-        }
-        let mut notes = self.describe_measures(&measures);
-        notes.extend(marks.iter().map(|mark| format!("{} {}", mark.sign, mark.meaning)));
-        let has_held = |point: &PointVerdict| point.verdict == VerdictStatus::Held && !point.findings.is_empty();
-        notes.extend((!verdicts.is_empty() && verdicts.iter().all(has_held)).then(|| "All expectations held.".to_string()));
-        notes.extend(missing_evidence_note(verdicts).map(str::to_string));
-        let settings: Vec<&str> = manifest.set.iter().map(String::as_str).filter(|set| !set.starts_with(ADDED_MEASURE)).collect();
-        notes.extend((!settings.is_empty()).then(|| format!("With {}.", settings.join(", "))));
-        let caption = format!("Scenario {}, {} per row.", manifest.scenario, format_seed_count(manifest.seeds));
-        Ok(Document { name: manifest.scenario.clone(), caption, tabulars: vec![tabular], notes }.to_latex())
-    }
-
-    fn describe_measures(&self, measures: &[(Shown, Values)]) -> Vec<String> {
-        let names = measures.iter().map(|(shown, _)| shown.name()).collect::<Vec<_>>().join("; ");
-        let exception = describe_methods(measures.iter().flat_map(|(_, values)| &values.estimates).flatten());
-        let mut notes = vec![format!("Columns: {names}. Brackets hold 95 % confidence intervals{exception}.")];
-        for (shown, values) in measures {
-            if values.runs_without_value > 0 {
-                let [missing, runs] = [values.runs_without_value, self.manifest.rows()].map(format_count);
-                notes.push(format!("{missing} of {runs} runs have no value for the {}.", shown.name()));
-            }
-            if values.incomplete_runs > 0 {
-                let [count, runs] = [values.incomplete_runs, self.manifest.rows()].map(format_count);
-                notes.push(format!("{count} of {runs} runs count for the {} although a metric has no value.", shown.name()));
-            }
-            if shown.confidence_percent() != 95.0 {
-                notes.push(format!("The intervals of {} are at {} %.", shown.name(), shown.confidence_percent()));
-            }
-        }
-        notes
+        let overloaded = overloaded_points(manifest, &mut read)?;
+        Ok(PointTable { manifest: manifest.clone(), measures, is_default, verdicts: verdicts.to_vec(), overloaded, unanswered })
     }
 
     /// The values that the scenario's expectations bound, then the usual measures, which keep their order even if they are expected.
@@ -137,113 +96,4 @@ impl SweepTable {
         measures[..leading].compact_sort_by_key(|shown| usual.iter().position(|other| other.label() == shown.label()));
         Ok(measures)
     }
-
-    /// One column for each varied key, or one with the scenario's name.
-    fn key_columns(&self) -> Vec<Column> {
-        let manifest = &self.manifest;
-        let column = |(index, axis): (usize, &crate::sweep::Axis)| {
-            let is_numeric = super::keys::amounts(axis).is_some();
-            let text = if is_numeric { Text::quantity } else { Text::plain };
-            let cells = (0..manifest.points()).map(|point| text(&describe_value(&axis.key, manifest.settings(point)[index].1)));
-            let label = labels::short_label(&axis.key);
-            let is_unique = manifest.axes.iter().filter(|other| labels::short_label(&other.key) == label).count() == 1;
-            Column::new(if is_unique { &label } else { &axis.key }, is_numeric, cells)
-        };
-        let mut columns: Vec<Column> = manifest.axes.iter().enumerate().map(column).collect();
-        if columns.is_empty() {
-            columns.push(Column::new("scenario", false, [Text::plain(&manifest.scenario)]));
-        }
-        columns
-    }
-}
-
-/// A sign beside some rows, which a note explains.
-struct Mark {
-    sign: char,
-    points: ChunkSet<usize>,
-    meaning: String,
-}
-
-/// Returns the marks that any point needs. Each list has an entry for every point, or is empty.
-fn marks(overloaded: &[bool], unanswered: &[Option<Unanswered>], verdicts: &[PointVerdict]) -> Vec<Mark> {
-    let mut shares: Vec<Unanswered> = unanswered.iter().flatten().copied().collect();
-    shares.compact_sort_by(|one, other| one.share().total_cmp(&other.share()));
-    let mut extremes: Vec<String> = shares.first().into_iter().chain(shares.last()).map(|share| share.percentage()).collect();
-    extremes.dedup();
-    let verdict_mark = |sign: char, status: VerdictStatus| {
-        let points: ChunkSet<usize> = (0..verdicts.len()).filter(|point| verdicts[*point].verdict == status).collect();
-        let names: ChunkSet<&str> = points
-            .iter()
-            .flat_map(|point| culprits(&verdicts[*point]))
-            .map(|finding| finding.expectation.name.as_str())
-            .collect();
-        Mark { sign, points, meaning: format!("{}: {}.", labels::capitalise(status.name()), Vec::from_iter(names).join(", ")) }
-    };
-    let mut marks = vec![
-        Mark {
-            sign: '†',
-            points: (0..overloaded.len()).filter(|point| overloaded[*point]).collect(),
-            meaning: "Overloaded: the backlog grows in at least half of the runs.".to_string(),
-        },
-        Mark {
-            sign: '‡',
-            points: (0..unanswered.len()).filter(|point| unanswered[*point].is_some()).collect(),
-            meaning: format!("Latency excludes unanswered operations: {}.", extremes.join(" to ")),
-        },
-        verdict_mark('×', VerdictStatus::Failed),
-        verdict_mark('?', VerdictStatus::Undecided),
-    ];
-    marks.retain(|mark| !mark.points.is_empty());
-    marks
-}
-
-/// Typesets the values in one unit, which suits their median, each followed by its interval.
-fn measure_column(shown: &Shown, estimates: &[Option<Estimate>]) -> Column {
-    let magnitudes = estimates.iter().flatten().map(|estimate| estimate.value.abs());
-    let mut magnitudes: Vec<f64> = magnitudes.filter(|value| value.is_finite() && *value > 0.0).collect();
-    magnitudes.compact_sort_by(f64::total_cmp);
-    let typical = magnitudes.get(magnitudes.len().saturating_sub(1) / 2).copied().unwrap_or(1.0);
-    let (factor, unit) = match shown.unit() {
-        Unit::Seconds => time_unit(typical),
-        Unit::Bytes => [(1e-9, "GB"), (1e-6, "MB"), (1e-3, "kB")]
-            .into_iter()
-            .find(|(factor, _)| typical * factor >= 1.0)
-            .unwrap_or((1.0, "B")),
-        Unit::Ratio => (100.0, "%"),
-        Unit::Count => (1.0, ""),
-    };
-    let unit = match (shown.per_second(), unit) {
-        (None, "us") => "µs".to_string(),
-        (None, unit) => unit.to_string(),
-        (Some(""), "") => "1/s".to_string(),
-        (Some(counted), "") => format!("{counted}/s"),
-        (Some(_), unit) => format!("{unit}/s"),
-    };
-    let is_whole = shown.unit() == Unit::Count && magnitudes.iter().all(|value| *value == libm::trunc(*value));
-    // Three significant digits for the typical value, and at least two for each.
-    let format = |estimate: &Estimate, number: f64| {
-        let places = decimal_places(typical * factor, 3).max(decimal_places(estimate.value * factor, 2));
-        let places = if is_whole && (number == estimate.value || estimate.value.abs() >= 10.0) { 0 } else { places };
-        number.is_finite().then(|| format!("{:.places$}", number * factor))
-    };
-    let interval = |estimate: &Option<Estimate>| {
-        let (estimate, (low, high)) = estimate.as_ref().and_then(|estimate| Some((estimate, estimate.interval?)))?;
-        Some(Text::plain("\u{a0}").then(&Text::interval(format(estimate, low), format(estimate, high))))
-    };
-    let intervals: Vec<Text> = estimates.iter().map(|estimate| interval(estimate).unwrap_or_default()).collect();
-    let interval_width = Text::width_max(&intervals);
-    let cell = |(estimate, interval): (&Option<Estimate>, &Text)| {
-        let value = estimate.as_ref().map(|estimate| format(estimate, estimate.value).unwrap_or_else(|| "infinite".to_string()));
-        Text::quantity(value.as_deref().unwrap_or("–")).then(&interval.padded_to(interval_width))
-    };
-    let header = if unit.is_empty() { shown.label() } else { format!("{} ({unit})", shown.label()) };
-    Column::new(&header, true, estimates.iter().zip(&intervals).map(cell))
-}
-
-/// The number of decimal places that show this many significant digits of a value.
-fn decimal_places(value: f64, digits: i32) -> usize {
-    if value == 0.0 || !value.is_finite() {
-        return 0;
-    }
-    (digits - 1 - libm::floor(libm::log10(value.abs()) + 1e-9) as i32).clamp(0, 12) as usize
 }

@@ -60,6 +60,10 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
         "Metrics of your own, each as NAME = \"expression\", such as \"bytes.total / nodes\".").with_shape(ValueShape::Names),
     key("expect", types::table("[expect]"),
         "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
+    key("cases", types::table("[cases.NAME]"),
+        "Named sets of overrides, which run side by side. An expectation can bound one by another: \"bytes.total of delta < state\".").with_shape(ValueShape::Names),
+    key("case", types::TEXT, "The only one of the cases to run, as with --case. Default: each in turn."),
+    key("experiment", types::table("[experiment]"), "The grid and the table of `run`, `check`, `sweep`, `plot` and `report`.").table(EXPERIMENT),
     key("ci", types::table("[ci]"), "How `quorate check` runs the scenario.").table(CI.keys),
 ];
 
@@ -117,6 +121,12 @@ const DRAW: &[Key] = &[
 pub(crate) const WINDOW: Section<WindowMargins> = section![
     defaulted!("warm-up", DURATION, "0s" as 0, "Time after the start of the first clients that is not measured.") => .warm_up,
     defaulted!("cool-down", DURATION, "0s" as 0, "Time before the end of the last clients that is not measured.") => .cool_down,
+];
+
+const EXPERIMENT: &[Key] = &[
+    key("vary", types::table("{ nodes = [3, 5, 9] }"),
+        "The values of each varied key, as with --vary: a list, or a range such as \"0..0.4 step 0.1\".").with_shape(ValueShape::Names),
+    key("columns", types::MEASURES, "The measures to tabulate and to plot, as with --columns."),
 ];
 
 const MONITORING: &[Key] = &[

@@ -176,6 +176,7 @@ types! {
     QUANTITY_NAMES = plain("[\"time\", …]", List(&Text));
     CHECK_NAMES = plain("[\"converges\", …]", List(&Text));
     OPERATION_WORDS = plain("[\"get\", …]", List(&Text));
+    MEASURES = plain("[\"messages.total\", …]", List(&Text));
     DRAWN_KEYS = plain("[\"nodes\", …]", List(&Text));
     PROTOCOL_NAMES = plain("[\"raft\", …]", List(&Text));
 

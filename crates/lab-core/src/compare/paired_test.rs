@@ -1,0 +1,77 @@
+//! Decides whether a statistic of some runs keeps a bound in terms of other runs of the same seeds.
+
+use crate::expect::{Comparator, Rule, Statistic, VerdictStatus};
+use crate::statistics::paired::{Contrast, Side, column};
+use crate::statistics::{Interval, Moments, Quantile, is_binary, runs_to_bound};
+
+/// Differences below this share of the values are rounding errors.
+const TOLERANCE: f64 = 1e-10;
+
+/// A value that was read from JSON may differ in its last bit.
+pub(super) fn are_equal(one: f64, other: f64) -> bool {
+    one == other || (one / other - 1.0).abs() <= TOLERANCE
+}
+
+pub(super) struct Decision {
+    pub(super) verdict: VerdictStatus,
+    pub(super) contrast: Contrast,
+    /// If undecided: about how many pairs would decide.
+    pub(super) pairs_needed: Option<u64>,
+}
+
+/// The contrast of one statistic on both sides. `pairs` is not empty.
+pub(super) fn contrast_of(statistic: Statistic, pairs: &[[f64; 2]], level: f64) -> Contrast {
+    let exact = |of: fn(Moments) -> f64| Contrast::Estimates {
+        sides: [0, 1].map(|side| Side::exact(of(Moments::of(&column(pairs, side))))),
+        correlation: 0.0,
+    };
+    match statistic {
+        Statistic::Mean if pairs.iter().flatten().all(|value| is_binary(*value)) => Contrast::of_shares(pairs, level),
+        Statistic::Mean => Contrast::Means { pairs: pairs.to_vec(), level },
+        Statistic::Quantile(quantile) => Contrast::of_quantiles(pairs, quantile, level),
+        Statistic::StandardDeviation => Contrast::of_deviations(pairs, level),
+        Statistic::Min => exact(|moments| moments.min),
+        Statistic::Max => exact(|moments| moments.max),
+    }
+}
+
+impl Rule {
+    /// `is_exact` says that no pair shows any chance: the sides are equal in each pair, or all pairs are equal. `quantile` is the
+    /// quantile over runs that the contrast compares, if any.
+    pub(super) fn decide(&self, mut contrast: Contrast, count: u64, is_exact: bool, quantile: Option<Quantile>) -> Decision {
+        let values @ [before, after] = contrast.values();
+        // Fewer pairs cannot even show which side is larger in most seeds.
+        let pairs_min = runs_to_bound(0.5, self.level);
+        if count < pairs_min {
+            let sides = values.map(|value| Side { value, interval: Interval::UNBOUNDED });
+            contrast = Contrast::Estimates { sides, correlation: 0.0 };
+        } else if is_exact {
+            contrast = Contrast::Estimates { sides: values.map(Side::exact), correlation: 0.0 };
+        }
+        let scale = values.into_iter().filter(|value| value.is_finite()).map(f64::abs).fold(0.0, f64::max);
+        let excess = |difference: f64| Some(difference - self.offset).filter(|it| it.abs() > TOLERANCE * scale).unwrap_or(0.0);
+        let interval = contrast.interval(self.factor);
+        let [low, estimate, high] = [interval.low, after - self.factor * before, interval.high].map(excess);
+        let verdict = match [low, high].map(|end| self.comparator.holds(end, 0.0)) {
+            [true, true] => VerdictStatus::Held,
+            [false, false] if self.comparator != Comparator::Equal || low > 0.0 || high < 0.0 => VerdictStatus::Failed,
+            _ => VerdictStatus::Undecided,
+        };
+        let for_tail = quantile.filter(|_| !is_exact).map(Quantile::to_f64).map(|it| runs_to_bound(it.max(1.0 - it), self.level));
+        let least = Some(pairs_min.max(for_tail.unwrap_or(0))).filter(|least| *least > count);
+        let needed = pairs_to_decide(count, estimate, Interval { low, high }).or(least);
+        Decision { verdict, contrast, pairs_needed: needed.filter(|_| verdict == VerdictStatus::Undecided) }
+    }
+}
+
+/// The number of pairs with which an interval would exclude 0 in four of five attempts, if `estimate` were the truth. An interval
+/// shrinks with the root of the pairs, and that power takes twice the pairs with which it just touches 0.
+pub(super) fn pairs_to_decide(count: u64, estimate: f64, interval: Interval) -> Option<u64> {
+    let reach = (estimate - if estimate < 0.0 { interval.high } else { interval.low }) / estimate;
+    let needed = Some(2.0 * count as f64 * reach * reach).filter(|needed| (count as f64..1e9).contains(needed))?;
+    let step = libm::pow(10.0, libm::floor(libm::log10(needed)) - 1.0).max(1.0);
+    Some((libm::ceil(needed / step) * step) as u64)
+}
+
+#[cfg(test)]
+mod tests;

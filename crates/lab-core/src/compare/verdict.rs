@@ -1,0 +1,149 @@
+//! The verdict on a comparison, with its values before and after.
+
+use crate::expect::{BASE, Claim, Comparison, Expectation, ExpectationVerdict, MetricRef, RelativeBound, Statistic, Subject};
+use crate::expect::{DEFAULT_LEVEL, VerdictStatus};
+use crate::metrics::Unit;
+use crate::numbers::{format_count, format_number, format_value};
+use crate::report::cases::Case;
+use crate::report::grid::Grid;
+use crate::report::json::{interval_json, number_json};
+use crate::statistics::Interval;
+use crate::sweep::{Finding, PointVerdict};
+use serde_json::{Value, json};
+
+#[derive(Clone, Debug)]
+pub struct ComparisonVerdict {
+    pub bound: RelativeBound,
+    pub verdict: VerdictStatus,
+    /// The settings of the point that is bounded.
+    pub point: Vec<String>,
+    pub remarks: Vec<String>,
+    pub worst: Option<WorstPair>,
+    pub(super) pairs: u64,
+    /// Before and after: those of the reference and of the subject.
+    pub(super) values: Option<[f64; 2]>,
+    pub(super) change: Option<Change>,
+    pub(super) unit: Unit,
+    pub(super) period: &'static str,
+    pub(super) seeds_needed: Option<u64>,
+}
+
+#[derive(Clone, Debug)]
+pub struct WorstPair {
+    pub seed: u64,
+    /// An expectation that the subject's run of this seed misses.
+    pub bound: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Change {
+    Ratio(Interval),
+    Difference(Interval),
+}
+
+impl ComparisonVerdict {
+    pub(super) fn new(bound: &RelativeBound) -> ComparisonVerdict {
+        let (point, remarks, worst, pairs, values, change, period, seeds_needed) = Default::default();
+        let (bound, verdict, unit) = (bound.clone(), VerdictStatus::Undecided, Unit::Count);
+        ComparisonVerdict { bound, verdict, point, remarks, worst, pairs, values, change, unit, period, seeds_needed }
+    }
+
+    fn reference(&self) -> &str {
+        self.bound.reference_case.as_deref().unwrap_or(BASE)
+    }
+
+    /// Before, after, and the change with its interval.
+    fn cells(&self) -> Option<[String; 3]> {
+        let (values @ [before, after], change) = self.values.zip(self.change)?;
+        let amount = |value: f64| format_value(value, self.unit) + self.period;
+        let (estimate, interval) = match change {
+            Change::Ratio(interval) => (after / before, interval),
+            Change::Difference(interval) => (after - before, interval),
+        };
+        let [estimate, low, high] = [estimate, interval.low, interval.high].map(|value| match change {
+            _ if !value.is_finite() => "…".to_string(),
+            // Adding 0 turns -0 into 0.
+            Change::Ratio(_) => format!("{:+.1} %", libm::round((value - 1.0) * 1e3) / 10.0 + 0.0),
+            Change::Difference(_) => format!("{}{}", if value < 0.0 { "-" } else { "+" }, amount(value.abs())),
+        });
+        let [before, after] = values.map(amount);
+        Some([before, after, if low == high { estimate } else { format!("{estimate} [{low}, {high}]") }])
+    }
+
+    /// Such as `2.6s against 2s of push: +30.0 % [+21.2 %, +39.5 %]`.
+    fn observed(&self) -> String {
+        let values =
+            self.cells().map(|[before, after, change]| format!("{after} against {before} of {}: {change}", self.reference()));
+        let needed = self.seeds_needed.map(|seeds| format!("about {} seeds would decide", format_count(seeds)));
+        values.into_iter().chain(needed).chain(self.remarks.iter().cloned()).collect::<Vec<_>>().join("; ")
+    }
+
+    pub fn to_case(&self) -> Case {
+        let (text, expectation) = (self.bound.text.clone(), Some(self.bound.name.clone()));
+        Case { text, expectation, standing: self.verdict, observed: self.observed(), seed: self.worst.as_ref().map(|it| it.seed) }
+    }
+
+    /// Counts the comparison among the expectations of the point that it bounds.
+    pub fn add_to(&self, point: &mut PointVerdict) {
+        let RelativeBound { name, text, rule, .. } = self.bound.clone();
+        let subject = Subject::Statistic(Statistic::Mean, MetricRef::metric("comparison", self.unit));
+        let claim = Claim::Compare(Comparison { subject, comparator: rule.comparator, bound: 0.0, confidence: Some(rule.level) });
+        let verdict = ExpectationVerdict { standing: self.verdict, observed: self.observed(), ..ExpectationVerdict::default() };
+        point.findings.push(Finding { expectation: Expectation { name, text, claim }, is_declared: true, verdict });
+        point.verdict = point.verdict.max(self.verdict);
+        point.first_failed_seed = point.first_failed_seed.or(self.worst.as_ref().map(|worst| worst.seed));
+    }
+
+    pub fn to_json(&self) -> Value {
+        let (ratio, difference) = match self.change {
+            Some(Change::Ratio(interval)) => (Some(interval), None),
+            Some(Change::Difference(interval)) => (None, Some(interval)),
+            None => (None, None),
+        };
+        json!({
+            "name": self.bound.name,
+            "text": self.bound.text,
+            "vary": self.point,
+            "measure": self.bound.measure,
+            "against": self.reference(),
+            "verdict": self.verdict.name(),
+            "before": self.values.map(|[before, _]| number_json(before)),
+            "after": self.values.map(|[_, after]| number_json(after)),
+            "ratio_interval": ratio.map(interval_json),
+            "difference_interval": difference.map(interval_json),
+            "level": self.bound.rule.level,
+            "pairs": self.pairs,
+            "seeds_needed": self.seeds_needed,
+            "worst_seed": self.worst.as_ref().map(|worst| worst.seed),
+            "remarks": self.remarks,
+        })
+    }
+
+    /// One row for each comparison, with those of one name together.
+    pub fn tabulate(all: &[ComparisonVerdict]) -> Grid {
+        let mut grid = Grid::new(["comparison", "at", "before", "after", "change", "verdict"].map(String::from).to_vec());
+        let mut firsts: Vec<&RelativeBound> = Vec::new();
+        for one in all {
+            if firsts.iter().all(|first| first.name != one.bound.name) {
+                firsts.push(&one.bound);
+            }
+        }
+        for one in firsts.iter().flat_map(|first| all.iter().filter(|one| one.bound.name == first.name)) {
+            let (RelativeBound { name, text, measure, rule, .. }, point) = (&one.bound, one.point.join(" "));
+            let [before, after, change] = one.cells().unwrap_or_else(|| ["-"; 3].map(String::from));
+            let label = if name == measure { text } else { name };
+            if label != text {
+                grid.add_note(format!("{name}: {text}"));
+            }
+            if rule.level != DEFAULT_LEVEL {
+                grid.add_note(format!("The intervals of {name} are at {} %.", format_number(rule.level * 100.0)));
+            }
+            if !one.remarks.is_empty() {
+                grid.add_note(format!("{}: {}", format!("{name} {point}").trim_end(), one.remarks.join("; ")));
+            }
+            let needed = one.seeds_needed.map_or(String::new(), |seeds| format!(" (about {} seeds)", format_count(seeds)));
+            grid.rows.push(vec![label.clone(), point, before, after, change, format!("{}{needed}", one.verdict.name())]);
+        }
+        grid
+    }
+}
