@@ -8,6 +8,17 @@ inputs:
   seeds:
     description: Number of seeds for each file, by default what the file sets under [ci].
     default: ""
+  against:
+    description: >-
+      Base to compare with: a scenario, a stored result, or a folder with one for each file, such as a checkout of the main branch.
+      The job summary then shows before, after and change.
+    default: ""
+  margin:
+    description: By how much the main costs and times may exceed those of the base, such as 5%.
+    default: ""
+  vary:
+    description: Keys to vary, one on each line, such as nodes=3,5,9.
+    default: ""
   allow-programs:
     description: Set to true to let the scenarios start the programs that they name. Build those in an earlier step.
     default: "false"
@@ -121,6 +132,9 @@ runs:
         COMMAND: ${{ steps.source.outputs.command }}
         FILES: ${{ inputs.files }}
         SEEDS: ${{ inputs.seeds }}
+        AGAINST: ${{ inputs.against }}
+        MARGIN: ${{ inputs.margin }}
+        VARY: ${{ inputs.vary }}
         ALLOW_PROGRAMS: ${{ inputs.allow-programs }}
         JUNIT: ${{ inputs.junit }}
         SUMMARY: ${{ inputs.summary }}
@@ -130,6 +144,11 @@ runs:
         while IFS= read -r file; do
             [ -z "$file" ] || arguments+=("$file")
         done <<< "$FILES"
+        while IFS= read -r axis; do
+            [ -z "$axis" ] || arguments+=(--vary "$axis")
+        done <<< "${VARY:-}"
+        [ -z "${AGAINST:-}" ] || arguments+=(--against "$AGAINST")
+        [ -z "${AGAINST:-}" ] || [ -z "${MARGIN:-}" ] || arguments+=(--margin "$MARGIN")
         [ -z "$SEEDS" ] || arguments+=(--seeds "$SEEDS")
         [ "${ALLOW_PROGRAMS:-}" != true ] || arguments+=(--allow-programs)
         [ -z "$JUNIT" ] || arguments+=(--junit "$JUNIT")

@@ -116,7 +116,7 @@ def run(
 def sweep(
     scenario: Source,
     *,
-    seeds: int,
+    seeds: int | None = None,
     vary: Grid | None = None,
     set: Overrides | None = None,
     out: str | os.PathLike[str] | None = None,
@@ -212,9 +212,10 @@ def assert_holds(scenario: Source, *, seeds: int | None = None, set: Overrides |
 def assert_finds(scenario: Source, check: str, *, seeds: int | None = None, set: Overrides | None = None, **flags: Any) -> None:
     """For a test of a planted mistake: the check or expectation of this name fails."""
     __tracebackhide__ = True
-    (file,) = _document("check", scenario, dict(seeds=seeds, set=set, **flags))["files"]
-    if not any(case["verdict"] == "failed" and check in (case["text"], case["expectation"]) for case in file["cases"]):
-        verdicts = ", ".join(f"{case['text']}: {case['verdict']}" for case in file["cases"])
+    points = _document("check", scenario, dict(seeds=seeds, set=set, **flags))["files"]
+    cases = [case for point in points for case in point["cases"]]
+    if not any(case["verdict"] == "failed" and check in (case["text"], case["expectation"]) for case in cases):
+        verdicts = ", ".join(f"{case['text']}: {case['verdict']}" for case in cases)
         raise AssertionError(f"{check} did not fail; the verdicts are {verdicts}")
 
 

@@ -28,6 +28,7 @@ mod loading;
 // Layer: runs and their results
 mod certificate;
 mod event_tables;
+mod experiment;
 mod running;
 mod sweeps;
 

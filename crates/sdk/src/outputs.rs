@@ -26,7 +26,11 @@ enum Kind {
 fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
     use Kind::{Data, Folder, Markup, Scenario};
     match command {
-        Command::Run(flags) => vec![("--out", flags.out.as_ref(), Folder), ("--record", flags.record.as_ref(), Scenario)],
+        Command::Run(flags) => vec![
+            ("--out", flags.out.as_ref(), Folder),
+            ("--record", flags.record.as_ref(), Scenario),
+            ("--junit", flags.junit.as_ref(), Markup),
+        ],
         Command::Check(flags) => vec![
             ("--report", flags.report.as_ref(), Folder),
             ("--junit", flags.junit.as_ref(), Markup),
@@ -43,7 +47,7 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         Command::Shrink(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
         Command::Explore(flags) => vec![("--out", flags.out.as_ref(), Scenario)],
         Command::Why(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
-        Command::Sweep(flags) => vec![("--out", flags.missing.is_none().then_some(&flags.out), Folder)],
+        Command::Sweep(flags) => vec![("--out", flags.out.as_ref().filter(|_| flags.missing.is_none()), Folder)],
         Command::Plot(flags) => vec![("--out", flags.out.as_ref(), Markup), ("--data", flags.data.as_ref(), Data)],
         Command::Table(flags) => vec![("--plot", flags.plot.as_ref(), Markup)],
         Command::New(flags) => vec![("--out", flags.out.as_ref(), Scenario)],

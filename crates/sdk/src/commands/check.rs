@@ -1,44 +1,66 @@
 //! `quorate check`: tests scenarios in CI. Files run in parallel, and the results do not depend on the number of threads.
 
+use crate::experiment::subjects::{Subject, load_subjects};
 use crate::files::{create_folder, refuse_foreign, write_file};
-use crate::flags::CheckFlags;
+use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
 use crate::resources::parallel::stream_jobs;
 use crate::running::page::{ScenarioSource, page, safe_file_name};
-use crate::running::verdicts::{CheckedFile, VerdictCounts, check_file, github, junit, load_plans, print};
-use crate::terminal::{CliError, Format, Status, print, print_json, print_to_stderr};
+use crate::running::verdicts::{CheckedFile, VerdictCounts, github, junit, print};
+use crate::terminal::{CliError, Status, print, print_json, print_to_stderr};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::PointTable;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{MultiRunReport, RunFailure};
 use std::path::{Path, PathBuf};
 
 /// Checks all files, writes the requested reports, and prints the verdicts.
 pub(crate) fn check_scenarios(loader: &Loader, flags: &CheckFlags) -> Result<Status, CliError> {
-    let plans = load_plans(loader, flags).inspect_err(|error| report_error(flags, error))?;
-    flags.report.iter().try_for_each(|folder| prepare_pages(folder, &plans))?;
-    let check = |index: u64| {
-        let (file, plan) = &plans[index as usize];
-        check_file(loader, flags, file, plan)
-    };
-    let mut checked = Vec::new();
-    let has_failed = |(file, _): &(CheckedFile, _)| file.verdict == VerdictStatus::Failed;
-    stream_jobs(flags.threads, plans.len() as u64, "files", check, flags.fail_fast.then_some(has_failed), |result| {
-        checked.push(result);
-        Ok(())
-    })
-    .inspect_err(|error| report_error(flags, error))?;
-    if checked.len() < plans.len() {
-        print_to_stderr(&format!("note: --fail-fast stopped after {} of {} files\n", checked.len(), plans.len()));
+    let subjects = load_subjects(loader, flags).inspect_err(|error| report_error(flags, error))?;
+    flags.report.iter().try_for_each(|folder| prepare_pages(folder, &subjects))?;
+    let checked = check_subjects(loader, flags, &subjects).inspect_err(|error| report_error(flags, error))?;
+    if checked.len() < subjects.len() {
+        print_to_stderr(&format!("note: --fail-fast stopped after {} of {} files\n", checked.len(), subjects.len()));
     }
-    let (checked, run_reports): (Vec<CheckedFile>, Vec<MultiRunReport<'_>>) = checked.into_iter().unzip();
+    let (checked, run_reports): (Vec<CheckedFile>, Vec<MultiRunReport<'_>>) = checked.into_iter().flatten().unzip();
     let counts = VerdictCounts::of(&checked);
     // Print the verdicts even if a report cannot be written.
-    let write_result = write_reports(flags, &checked, &counts).and_then(|()| write_pages(loader, flags, &plans, &run_reports));
+    let write_result = write_reports(flags, &checked, &counts).and_then(|()| write_pages(loader, flags, &checked, &run_reports));
+    let tables = |format: fn(&PointTable) -> String| {
+        print_to_stderr(&print::findings(&checked, false, false));
+        print::overviews(&checked).map(|overview| format(&overview.table)).collect::<Vec<_>>().join("\n")
+    };
     match flags.format {
-        Format::Text => print(&print::text(&checked, &counts))?,
-        Format::Json => print_json(&print::json(&checked, &counts))?,
+        TableFormat::Text => print(&print::text(&checked, &counts))?,
+        TableFormat::Json => print_json(&print::json(&checked, &counts))?,
+        TableFormat::Md => print(&print::markdown(&checked, &counts, usize::MAX))?,
+        TableFormat::Csv => print(&tables(PointTable::to_csv))?,
+        TableFormat::Latex => print(&tables(PointTable::to_latex))?,
     }
     write_result.map(|()| counts.status())
+}
+
+/// The results for the points of one file.
+type Points<'p> = Vec<(CheckedFile, MultiRunReport<'p>)>;
+
+/// An experiment has all cores to itself.
+fn check_subjects<'p>(loader: &Loader, flags: &CheckFlags, subjects: &'p [Subject]) -> Result<Vec<Points<'p>>, CliError> {
+    let has_failed = |points: &Points<'p>| points.iter().any(|(point, _)| point.verdict == VerdictStatus::Failed);
+    let mut checked = Vec::new();
+    for group in subjects.chunk_by(|one, other| matches!((one, other), (Subject::Scenario(..), Subject::Scenario(..)))) {
+        let check = |index: u64| group[index as usize].check(loader, flags);
+        match group {
+            _ if flags.fail_fast && checked.last().is_some_and(has_failed) => break,
+            [Subject::Experiment(_)] => checked.push(check(0)?),
+            _ => {
+                stream_jobs(flags.threads, group.len() as u64, "files", check, flags.fail_fast.then_some(has_failed), |points| {
+                    checked.push(points);
+                    Ok(())
+                })?
+            }
+        }
+    }
+    Ok(checked)
 }
 
 /// Replaces the reports of an earlier check. The error itself matters more than any failure to write them.
@@ -65,13 +87,14 @@ fn write_reports(flags: &CheckFlags, checked: &[CheckedFile], counts: &VerdictCo
 fn write_pages(
     loader: &Loader,
     flags: &CheckFlags,
-    plans: &[(PathBuf, Plan)],
+    checked: &[CheckedFile],
     reports: &[MultiRunReport<'_>],
 ) -> Result<(), CliError> {
     let Some(folder) = &flags.report else { return Ok(()) };
-    let failed = plans.iter().zip(reports).filter(|(_, report)| report.verdict == VerdictStatus::Failed);
-    for (page_index, ((file, plan), report)) in failed.enumerate() {
-        let scenario = ScenarioInput::new(loader, file, &flags.set);
+    let failed = checked.iter().zip(reports).filter(|(_, report)| report.verdict == VerdictStatus::Failed);
+    for (page_index, (checked, report)) in failed.enumerate() {
+        let (plan, sets) = (report.plan, [&flags.set[..], &checked.settings].concat());
+        let scenario = ScenarioInput::new(loader, &checked.file, &sets);
         let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
         let page = page(plan, report, &ScenarioSource::File(scenario), flags.threads, &run_error)?;
         write_file(&page_path(folder, page_index, plan), &page)?;
@@ -85,9 +108,9 @@ fn page_path(folder: &Path, page_index: usize, plan: &Plan) -> PathBuf {
 }
 
 /// Creates the folder of the pages. Fails if any page could replace a file that quorate did not write.
-fn prepare_pages(folder: &Path, plans: &[(PathBuf, Plan)]) -> Result<(), CliError> {
+fn prepare_pages(folder: &Path, subjects: &[Subject]) -> Result<(), CliError> {
     let is_page = |text: &str| text.starts_with("<!doctype html>") && text.contains("quorate: a deterministic simulator");
-    for (position, (_, plan)) in plans.iter().enumerate() {
+    for (position, plan) in subjects.iter().flat_map(Subject::plans).enumerate() {
         (0..=position).try_for_each(|page_index| refuse_foreign(&page_path(folder, page_index, plan), u64::MAX, is_page))?;
     }
     create_folder(folder)

@@ -1,18 +1,17 @@
 //! `quorate diff`: compares two results, metric by metric, over the seeds that both contain. [`quorate_lab::compare`] does the
-//! statistics, and [`stored_result`] reads the results.
+//! statistics.
 
-mod stored_result;
-
+use crate::built_in::library;
 use crate::flags::DiffFlags;
 use crate::loading::Loader;
-use crate::terminal::{CliError, PathText, Status, print_as};
-use quorate_engine::collections::ChunkMap;
+use crate::sweeps::comparisons::{NewViolation, PairedRuns};
+use crate::sweeps::stored_result::{Row, StoredResult};
+use crate::terminal::{CliError, PathText, Status, print_as, shell_quoted};
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_lab::internal::{MeasuredRuns, defines_metric, may_be_derived, split_list};
+use quorate_lab::internal::{Doubt, MeasuredRuns, defines_metric, may_be_derived, split_list};
 use quorate_lab::run::Unanswered;
 use serde_json::{Value, json};
-use std::cell::LazyCell;
-use stored_result::{Row, StoredResult};
+use std::path::PathBuf;
 
 /// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
 const FAILED: &str = "failed";
@@ -27,15 +26,20 @@ struct PointComparison {
     identical: u64,
     /// The first seed that passed in the old result and failed in the new one.
     first_regressed_seed: Option<u64>,
+    /// Each with the command that replays its first seed.
+    new_violations: Vec<(NewViolation, String)>,
     metrics: Vec<MetricComparison>,
+    /// The metrics that count rounds of different lengths.
+    unequal_rounds: Vec<String>,
     /// For each of `metrics`, the number of paired runs without a value, in the old and in the new result.
     missing: Vec<[usize; 2]>,
     /// The operations that the compared latencies omit, in the old and in the new result.
     unanswered: [Option<Unanswered>; 2],
 }
 
-/// Compares two results. The command fails if a metric became worse by more than the margin.
+/// Compares two results. The command fails if a check newly fails, or a metric became worse by more than the margin.
 pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Status, CliError> {
+    refuse_scenarios(loader, flags)?;
     let [chosen, less, more] = [&flags.metric, &flags.less, &flags.more].map(|lists| items(lists));
     let (before, after) = (StoredResult::open(loader, &flags.before)?, StoredResult::open(loader, &flags.after)?);
     let common: Vec<String> =
@@ -62,7 +66,21 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
     let unmatched = Unmatched::of(&before, &after, &points);
     print_as(flags.format, || text(flags, &points, &unmatched), || json(flags, &points, &unmatched))?;
     let regressed = points.iter().flat_map(|point| &point.metrics).any(|metric| metric.finding == Finding::Regression);
-    Ok(if regressed { Status::Failed } else { Status::Held })
+    Ok(if regressed || points.iter().any(|point| !point.new_violations.is_empty()) { Status::Failed } else { Status::Held })
+}
+
+fn refuse_scenarios(loader: &Loader, flags: &DiffFlags) -> Result<(), CliError> {
+    let is_scenario = |path: &&PathBuf| {
+        path.extension().is_some_and(|extension| extension == "toml") || library::is_built_in(&library::resolve(path.into()))
+    };
+    let Some(scenario) = [&flags.after, &flags.before].into_iter().find(is_scenario) else { return Ok(()) };
+    let other = if *scenario == flags.after { &flags.before } else { &flags.after };
+    Err(CliError::Input(format!(
+        "{} is a scenario, and diff reads stored results; to run and compare it: {} --against {}",
+        scenario.to_text(),
+        loader.command_start("check", scenario).join(" "),
+        shell_quoted(&other.to_text())
+    )))
 }
 
 fn items(lists: &[String]) -> Vec<String> {
@@ -78,24 +96,21 @@ fn compare_point(
     names: &[String],
     rules: &ComparisonRules,
 ) -> Result<PointComparison, CliError> {
-    let (old_rows, new_rows) = (before.rows(settings)?, after.rows(settings)?);
-    let new_index_by_seed: ChunkMap<u64, usize> = new_rows.iter().enumerate().map(|(index, row)| (row.seed, index)).collect();
-    let pairs: Vec<(usize, usize)> =
-        old_rows.iter().enumerate().filter_map(|(index, row)| Some((index, *new_index_by_seed.get(&row.seed)?))).collect();
+    let paired = PairedRuns::new(loader, [before, after].map(|side| (side, settings.to_string())))?;
+    let PairedRuns { rows: [old_rows, new_rows], pairs, .. } = &paired;
     if pairs.is_empty() {
         let point_text = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
         return Err(CliError::Input(format!("the results have no common seed{point_text}, so no runs can be compared")));
     }
-    let indices: Vec<[usize; 2]> = pairs.iter().map(|pair| (*pair).into()).collect();
+    let indices: Vec<[usize; 2]> = pairs.iter().map(|(_, indices)| *indices).collect();
     let (sides, paths) = ([before, after], [&flags.before, &flags.after]);
-    let plans = LazyCell::new(|| sides.map(|side| side.plan(loader, settings)));
     let (mut metrics, mut missing) = (Vec::new(), Vec::new());
     for name in names {
         let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
-        let is_derived = || plans.iter().all(|plan| plan.as_ref().is_some_and(|plan| defines_metric(plan, name)));
+        let is_derived = || paired.plans().iter().all(|plan| plan.as_ref().is_some_and(|plan| defines_metric(plan, name)));
         if is_stored && !(may_be_derived(name) && is_derived()) {
             let columns = match name.as_str() {
-                FAILED => [failure_indicators(&old_rows), failure_indicators(&new_rows)],
+                FAILED => [failure_indicators(old_rows), failure_indicators(new_rows)],
                 name => [before.column(settings, name)?, after.column(settings, name)?],
             };
             let values = [0, 1].map(|side| indices.iter().map(|pair| columns[side][pair[side]]).collect::<Vec<_>>());
@@ -104,7 +119,7 @@ fn compare_point(
             continue;
         }
         let measure = |side: usize| {
-            sides[side].measure(loader, settings, plans[side].as_ref(), name).map_err(|error| match error {
+            sides[side].measure(loader, settings, paired.plans()[side].as_ref(), name).map_err(|error| match error {
                 CliError::Input(_) if !is_stored && sides[1 - side].columns().contains(name) => CliError::Input(format!(
                     "{name} is not a metric of both results: the runs of {} did not measure it",
                     paths[side].to_text()
@@ -117,15 +132,28 @@ fn compare_point(
         metrics.push(MeasuredRuns::compare(runs.each_ref(), &indices, name, rules).map_err(CliError::Input)?);
         missing.push([0, 1].map(|side| indices.iter().filter(|pair| runs[side].lacks_value(pair[side])).count()));
     }
-    let row_pairs = || pairs.iter().map(|(old_index, new_index)| (&old_rows[*old_index], &new_rows[*new_index]));
+    let mut unequal_rounds = Vec::new();
+    let is_directed = |name: &String| rules.lower_is_better.contains(name) || rules.higher_is_better.contains(name);
+    for metric in metrics.iter_mut().filter(|metric| metric.finding > Finding::NotSignificant && !is_directed(&metric.name)) {
+        if paired.counts_unequal_rounds(&metric.name) {
+            metric.finding = Finding::Changed;
+            unequal_rounds.push(metric.name.clone());
+        }
+    }
+    let with_replay = |violation: NewViolation| {
+        let replay = after.replay(loader, settings, violation.seeds[0]);
+        (violation, replay)
+    };
+    let row_pairs = || indices.iter().map(|[old_index, new_index]| (&old_rows[*old_index], &new_rows[*new_index]));
     let has_passed = |row: &Row| row.verdict != "failed";
     let mut unanswered = [None, None];
     if names.iter().any(|name| Unanswered::affects(name)) {
-        let (old_indices, new_indices): (Vec<usize>, Vec<usize>) = pairs.iter().copied().unzip();
-        unanswered = [before.unanswered(settings, &old_indices)?, after.unanswered(settings, &new_indices)?];
+        unanswered = [before.unanswered(settings, &paired.indices(0))?, after.unanswered(settings, &paired.indices(1))?];
     }
     Ok(PointComparison {
         unanswered,
+        unequal_rounds,
+        new_violations: paired.new_violations().into_iter().map(with_replay).collect(),
         settings: settings.to_string(),
         pairs: pairs.len() as u64,
         identical: row_pairs().filter(|(old, new)| old.digest == new.digest).count() as u64,
@@ -164,8 +192,24 @@ const FINDINGS_BY_SEVERITY: [Finding; 6] =
 /// Formats the comparison as text, starting with the number of metrics per finding.
 fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> String {
     let all_metrics = || points.iter().flat_map(|point| &point.metrics);
-    let count = |finding: Finding| all_metrics().filter(|metric| metric.finding == finding).count();
-    let counts_by_finding = FINDINGS_BY_SEVERITY.map(|finding| format!("{} {}", count(finding), finding.name())).join(", ");
+    let doubt = |metric: &MetricComparison| Doubt::about(metric, flags.margin);
+    let is_undecided = |metric: &&MetricComparison| metric.finding == Finding::NotSignificant && doubt(metric).is_some();
+    let count = |finding: Finding| {
+        let violations = points.iter().flat_map(|point| &point.new_violations).filter(|_| finding == Finding::Regression);
+        all_metrics().filter(|metric| metric.finding == finding && !is_undecided(metric)).count() + violations.count()
+    };
+    let mut counts_by_finding = FINDINGS_BY_SEVERITY.map(|finding| format!("{} {}", count(finding), finding.name())).join(", ");
+    if let undecided @ 1.. = all_metrics().filter(is_undecided).count() {
+        counts_by_finding += &format!(", {undecided} undecided");
+    }
+    let describe = |metric: &MetricComparison| {
+        let mut text = format!("{}: {}", metric.name, metric.describe());
+        if let Some(Doubt { seeds_needed }) = doubt(metric) {
+            text += if metric.finding == Finding::Worse { "; undecided whether it exceeds the margin" } else { "" };
+            text.extend(seeds_needed.map(|seeds| format!("; about {seeds} seeds would decide")));
+        }
+        text
+    };
     let mut text = format!("{} against {}: {counts_by_finding}\n", flags.after.to_text(), flags.before.to_text());
     text += &format!(
         "margin {} %, {} % joint confidence over all {} comparisons\n",
@@ -183,15 +227,24 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         for (side, unanswered) in ["before", "now"].into_iter().zip(point.unanswered) {
             text.extend(unanswered.map(|unanswered| format!("  each latency {side} {unanswered}\n")));
         }
+        for (NewViolation { check, seeds }, replay) in &point.new_violations {
+            text += &format!("  REGRESSION {check} is violated in {} of {} runs, and was in none\n", seeds.len(), point.pairs);
+            text += &format!("             first seed {}, replay: {replay}\n", seeds[0]);
+        }
         let is_listed = |finding: &Finding| !matches!(finding, Finding::NotSignificant | Finding::Identical);
         for finding in FINDINGS_BY_SEVERITY.into_iter().filter(is_listed) {
             for metric in point.metrics.iter().filter(|metric| metric.finding == finding) {
-                text += &format!("  {:<10} {}: {}\n", finding.name().to_uppercase(), metric.name, metric.describe());
+                text += &format!("  {:<10} {}\n", finding.name().to_uppercase(), describe(metric));
             }
         }
+        text.extend(point.metrics.iter().filter(is_undecided).map(|metric| format!("  undecided  {}\n", describe(metric))));
         for finding in [Finding::NotSignificant, Finding::Identical] {
-            let names: Vec<&str> =
-                point.metrics.iter().filter(|metric| metric.finding == finding).map(|metric| metric.name.as_str()).collect();
+            let names: Vec<&str> = point
+                .metrics
+                .iter()
+                .filter(|metric| metric.finding == finding && !is_undecided(metric))
+                .map(|metric| metric.name.as_str())
+                .collect();
             // Most metrics are usually identical, so only their number is shown.
             let listed = if finding == Finding::Identical { format!("{} metrics", names.len()) } else { names.join(", ") };
             if !names.is_empty() {
@@ -201,12 +254,12 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         let chosen = items(&flags.metric);
         for (metric, [before, after]) in point.metrics.iter().zip(&point.missing) {
             let is_chosen = chosen.contains(&metric.name);
-            if is_chosen && metric.finding == Finding::NotSignificant {
-                let is_bounded = metric.change.low.is_finite() && metric.change.high.is_finite();
-                let doubt = if is_bounded { "" } else { "; these runs cannot bound the change, so \"same\" shows nothing" };
-                text += &format!("  {}: {}{doubt}\n", metric.name, metric.describe());
+            if is_chosen && metric.finding == Finding::NotSignificant && !is_undecided(&metric) {
+                text += &format!("  {}\n", describe(metric));
             }
-            if is_chosen && metric.finding == Finding::Changed {
+            if point.unequal_rounds.contains(&metric.name) {
+                text += &format!("  {}: the rounds differ in length, so neither side is better\n", metric.name);
+            } else if is_chosen && metric.finding == Finding::Changed {
                 text += &format!("  {}: say with --less or --more which direction is better\n", metric.name);
             }
             if before + after > 0 && (is_chosen || metric.finding != Finding::Identical) {
@@ -225,16 +278,21 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
 fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> Value {
     let metric = |(metric, [before, after]): (&MetricComparison, &[usize; 2])| {
         let mut fields = metric.to_json();
+        let doubt = Doubt::about(metric, flags.margin);
+        fields["verdict"] = json!(doubt.map_or(metric.finding.name(), |_| "undecided"));
+        fields["seeds_needed"] = json!(doubt.and_then(|doubt| doubt.seeds_needed));
         fields["missing_before"] = json!(before);
         fields["missing_after"] = json!(after);
         fields
     };
+    let violation = |(NewViolation { check, seeds }, replay): &(NewViolation, String)| json!({ "check": check, "runs": seeds.len(), "first_seed": seeds[0], "replay": replay });
     let point = |point: &PointComparison| {
         json!({
             "point": point.settings,
             "pairs": point.pairs,
             "identical": point.identical,
             "first_broken_seed": point.first_regressed_seed,
+            "new_violations": point.new_violations.iter().map(violation).collect::<Value>(),
             "unanswered_before": point.unanswered[0].map(Unanswered::share),
             "unanswered_after": point.unanswered[1].map(Unanswered::share),
             "metrics": point.metrics.iter().zip(&point.missing).map(metric).collect::<Vec<_>>(),

@@ -27,5 +27,5 @@ pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<St
             loader.command_start("run", &flags.file).join(" ")
         )));
     }
-    run_scenario(scenario, &RunFlags { full: flags.full, format: flags.format, ..RunFlags::default() })
+    run_scenario(scenario, &RunFlags { full: flags.full, format: flags.format.into(), ..RunFlags::default() })
 }

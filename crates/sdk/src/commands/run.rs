@@ -1,10 +1,59 @@
-//! `quorate run`: runs a scenario with one seed or many, and prints a report.
+//! `quorate run`: runs a scenario with one seed or many, and prints a report. With cases or varied keys, it prints their table.
 
-use crate::flags::RunFlags;
+use crate::built_in::features::require_parquet;
+use crate::built_in::version::with_commit;
+use crate::experiment::Experiment;
+use crate::files::write_file;
+use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::run::run_scenario;
-use crate::terminal::{CliError, Status};
+use crate::running::verdicts::{CheckedFile, VerdictCounts, junit, print};
+use crate::sweeps::request::SweepRequest;
+use crate::terminal::{CliError, Status, print, print_json, print_to_stderr};
+use quorate_lab::internal::Grid;
+use serde_json::json;
 
 pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliError> {
-    run_scenario(ScenarioInput::new(loader, &flags.file, &flags.set), flags)
+    let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.columns)?;
+    if request.vary.is_empty() && flags.columns.is_empty() && matches!(flags.format, TableFormat::Text | TableFormat::Json) {
+        return run_scenario(ScenarioInput::new(loader, &flags.file, &flags.set).with_texts(&request.texts), flags);
+    }
+    reject_flags_of_one_point(flags)?;
+    flags.out.iter().try_for_each(|_| require_parquet())?;
+    let experiment = Experiment::plan(loader, request.with_seeds(flags.seed, flags.seeds))?;
+    let points: Vec<CheckedFile> =
+        experiment.run(loader, flags.threads, flags.out.as_deref())?.into_iter().map(|(point, _)| point).collect();
+    flags.junit.iter().try_for_each(|path| write_file(path, &junit::report(&points)?))?;
+    let overview = points[0].overview.as_ref().expect("the points of an experiment have its overview");
+    let verdict = points.iter().map(|point| point.verdict).fold(points[0].verdict, Ord::max);
+    match flags.format {
+        TableFormat::Text => print(&format!("{}  {}", print::headline(verdict), print::experiment(&points, flags.full)))?,
+        TableFormat::Json => {
+            let mut document = json!({ "quorate": env!("CARGO_PKG_VERSION"), "verdict": verdict.name() });
+            overview.to_json().as_object().into_iter().flatten().for_each(|(key, value)| document[key] = value.clone());
+            document["points"] = print::json(&points, &VerdictCounts::of(&points))["files"].take();
+            print_json(&with_commit(document))?
+        }
+        TableFormat::Md => print(&overview.format(Grid::to_markdown))?,
+        TableFormat::Csv => print(&overview.table.to_csv())?,
+        TableFormat::Latex => print(&overview.table.to_latex())?,
+    }
+    if !matches!(flags.format, TableFormat::Text | TableFormat::Json) {
+        print_to_stderr(&print::findings(&points, false, false));
+    }
+    Ok(verdict.into())
+}
+
+fn reject_flags_of_one_point(flags: &RunFlags) -> Result<(), CliError> {
+    let given = [
+        ("--record", flags.record.is_some()),
+        ("--guided", flags.guided),
+        ("--twice", flags.twice),
+        ("--verify", flags.verify),
+        ("--fail-fast", flags.fail_fast),
+        ("--playground", flags.playground.is_some()),
+    ];
+    given.iter().find(|(_, is_given)| *is_given).map_or(Ok(()), |(flag, _)| {
+        Err(CliError::Input(format!("{flag} does not work with a table of points; choose one point with --case and --set")))
+    })
 }

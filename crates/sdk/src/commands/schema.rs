@@ -18,7 +18,7 @@ use quorate_lab::text::schema::{Key, SCENARIO, TABLE};
 const INLINE_KEYS_MAX: usize = 5;
 
 /// Maps a section of the format to the page that explains it, relative to the reference's folder.
-const TOPIC_PAGES: [(&str, &str); 10] = [
+const TOPIC_PAGES: [(&str, &str); 11] = [
     ("network", "network.md"),
     ("hosts", "clocks-and-disks.md"),
     ("disks", "clocks-and-disks.md"),
@@ -28,6 +28,7 @@ const TOPIC_PAGES: [(&str, &str); 10] = [
     ("draw", "drawn-scenarios.md"),
     ("workload", "workloads.md"),
     ("workload.clients", "workloads.md#client-populations"),
+    ("experiment", "comparisons.md#cases"),
     ("ci", "ci.md"),
 ];
 

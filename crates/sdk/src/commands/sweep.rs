@@ -1,24 +1,25 @@
 //! `quorate sweep`: runs the missing parts of a sweep. Intact parts are kept, so the same command resumes an interrupted one.
 
 use crate::flags::SweepFlags;
-use crate::loading::{Loader, ScenarioInput};
+use crate::loading::Loader;
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::sweeps::folder::Folder;
 use crate::sweeps::part_error::PartError;
+use crate::sweeps::request::SweepRequest;
 use crate::sweeps::resume::Earlier;
-use crate::sweeps::work::{self, WorkError};
-use crate::sweeps::{all_set_args, plan_sweep, replay_command, scenario_copy, summary};
+use crate::sweeps::{describe_work_error, plan_sweep, scenario_copy, summary, work};
 use crate::terminal::{CliError, PathText, Status, print, print_to_stderr, shell_quoted};
-use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Manifest, Shard, format_ranges};
 use rayon::prelude::*;
 use std::ops::Range;
 
 /// Runs the missing parts of the sweep or of a shard, or with `--missing` lists the incomplete shards.
 pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, CliError> {
-    let mut sweep = plan_sweep(loader, flags, &flags.summary.columns)?;
-    let folder = Folder::new(&flags.out);
-    summary::check_flags(flags, &sweep)?;
+    let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.summary.columns)?;
+    let (request, out) = (SweepRequest { seed: flags.seed, seeds: flags.seeds, ..request }, flags.folder());
+    let mut sweep = plan_sweep(loader, &request, &[&request.design.columns[..], &flags.summary.columns].concat())?;
+    let folder = Folder::new(&out);
+    summary::check_flags(flags, &request.columns, &sweep)?;
     let pool = thread_pool(flags.threads)?;
     let earlier = Earlier::find(loader, &folder, &sweep)?;
     let manifest = earlier.as_ref().map_or(&sweep.manifest, |earlier| &earlier.manifest);
@@ -47,18 +48,15 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     progress.reset_eta();
     let result = work::run_and_write(&sweep, &folder, &parts_to_run, &pool, &progress);
     progress.finish_and_clear();
-    result.map_err(|error| match error {
-        WorkError::Other(error) => error,
-        WorkError::Run(row, failure) => error_for_failed_row(loader, flags, &sweep.manifest, row, &failure),
-    })?;
+    result.map_err(|error| describe_work_error(loader, &request, &sweep.manifest, error))?;
     match flags.shard {
-        None => return summary::merge_and_print(loader, &flags.summary, &flags.out),
+        None => return summary::merge_and_print(loader, flags.summary.format, &request.columns, &out),
         Some(Shard { number, of }) => {
             let (part_count, total_parts) = (parts.end - parts.start, partitioning.parts());
             print(&format!(
                 "shard {number} of {of}: {rows} rows in {part_count} of {total_parts} parts are complete\n\
                  when all shards are complete: quorate merge {}\n",
-                shell_quoted(&flags.out.to_text())
+                shell_quoted(&out.to_text())
             ))?;
         }
     }
@@ -112,15 +110,4 @@ fn missing_parts(
         parts_to_run.push(part);
     }
     Ok(parts_to_run)
-}
-
-/// Builds the error for a row that produced no report, with a command that replays the row.
-fn error_for_failed_row(loader: &Loader, flags: &SweepFlags, manifest: &Manifest, row: u64, failure: &RunFailure) -> CliError {
-    let (point, seed) = manifest.point_and_seed(row);
-    match ScenarioInput::new(loader, &flags.file, &all_set_args(manifest, point)).run_error(seed, failure) {
-        located @ CliError::InvalidFile(..) => {
-            CliError::Rendered(format!("{}to replay it: {}\n", located.text(), replay_command(loader, manifest, point, seed)))
-        }
-        error => error,
-    }
 }

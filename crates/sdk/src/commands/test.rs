@@ -30,7 +30,7 @@ pub(crate) fn test_program(loader: &Loader, flags: &TestFlags) -> Result<Status,
     warnings.extend(flags.ignored.warnings());
     warn_once(&warnings);
     let (sets, generated) = (&flags.test.set, Generated { text: &text, words: &flags.words });
-    let scenario = ScenarioInput { loader, path: Path::new(NAME), sets, generated: Some(&generated) };
+    let scenario = ScenarioInput { loader, path: Path::new(NAME), sets, generated: Some(&generated), texts: None };
     if flags.show {
         let (plan, texts) = scenario.load_with_texts()?;
         let changed = || with_defaults(&plan, &texts.source(), &scenario_file::overrides(sets).ok()?).ok();
@@ -50,7 +50,7 @@ pub(crate) fn test_program(loader: &Loader, flags: &TestFlags) -> Result<Status,
         threads: flags.threads,
         twice: flags.twice,
         full: flags.full,
-        format: flags.format,
+        format: flags.format.into(),
         ..RunFlags::default()
     };
     run_scenario(scenario, &run)

@@ -3,7 +3,10 @@
 use crate::files::scenario_files;
 use crate::flags::ValidateFlags;
 use crate::loading::{Loader, ScenarioInput};
+use crate::sweeps::request::SweepRequest;
+use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, Format, PathText, SourceTexts, Status, print, print_json, print_to_stderr};
+use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::{self, RunFailure};
 use quorate_lab::text::{Errors, Problem, is_table, line_column};
@@ -56,7 +59,7 @@ fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, C
     let validity = if is_table {
         crate::loading::table_plan::load_plan(loader, path, sets, None).map(|plan| Validity::Valid(plan.name().to_string()))
     } else {
-        validate_scenario(ScenarioInput::new(loader, path, sets))
+        validate_points(loader, path, sets)
     };
     match validity {
         Err(CliError::InvalidFile(errors, texts)) => Ok(Validity::Invalid(errors, texts)),
@@ -66,8 +69,22 @@ fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, C
     }
 }
 
-fn validate_scenario(scenario: ScenarioInput<'_>) -> Result<Validity, CliError> {
-    let plan = scenario.load()?;
+/// Checks each case at each value of the keys that the file varies.
+fn validate_points(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
+    let request = SweepRequest::read(path, sets, &[], &[])?;
+    let mut validity = Validity::Valid(String::new());
+    for sets in sets_of_points(&request)? {
+        if matches!(validity, Validity::Valid(_)) {
+            let scenario = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts);
+            // What is idle at one point may matter at another.
+            let plan = if request.vary.is_empty() { scenario.load() } else { scenario.load_without_warnings() };
+            validity = validate_scenario(scenario, plan?)?;
+        }
+    }
+    Ok(validity)
+}
+
+fn validate_scenario(scenario: ScenarioInput<'_>, plan: Plan) -> Result<Validity, CliError> {
     let Err(failure) = run::check_with_protocol(&plan) else { return Ok(Validity::Valid(plan.name)) };
     scenario.locate_failure(&failure).map_or(Ok(Validity::RejectedByProtocol(failure)), Err)
 }

@@ -23,6 +23,7 @@ pub(crate) use explore::*;
 pub(crate) use others::*;
 pub(crate) use paper::*;
 use quorate_harness::registry::Registry;
+use quorate_lab::internal::CASE;
 pub(crate) use runs::*;
 pub(crate) use search::*;
 use std::path::PathBuf;
@@ -42,10 +43,17 @@ pub(crate) struct Flags {
     pub(crate) allow_programs: bool,
 }
 
+/// The commands that take `--case NAME`, which stands for `--set case=NAME`.
+const WITH_CASES: [&str; 13] =
+    ["run", "check", "report", "trace", "certify", "shrink", "why", "explore", "sweep", "search", "plot", "validate", "show"];
+
 /// Builds the clap command, with the registry's protocols as the valid values of `new --protocol`.
 pub(crate) fn command(registry: &Registry) -> clap::Command {
     let protocol_names = PossibleValuesParser::new(registry.names());
-    Flags::command().mut_subcommand("new", |new| new.mut_arg("protocol", |protocol| protocol.value_parser(protocol_names)))
+    let case = Arg::new(CASE).long(CASE).value_name("NAME").help("Take only this one of the scenario's [cases]");
+    let command =
+        WITH_CASES.iter().fold(Flags::command(), |command, name| command.mut_subcommand(name, |inner| inner.arg(&case)));
+    command.mut_subcommand("new", |new| new.mut_arg("protocol", |protocol| protocol.value_parser(protocol_names)))
 }
 
 /// Parses the command line of this process, and applies `--color` and `--memory-limit`.
@@ -58,7 +66,32 @@ pub(crate) fn parse(registry: &Registry) -> Result<Flags, clap::Error> {
     if let (Command::Test(test), Some((_, matches))) = (&mut flags.command, matches.subcommand()) {
         test.words = test::given_words(matches);
     }
+    if let Some(case) = matches.subcommand().and_then(|(_, flags)| flags.try_get_one::<String>(CASE).ok().flatten()) {
+        overrides_of(&mut flags.command).insert(0, format!("{CASE}={case}"));
+    }
+    if let Command::Sweep(sweep) = &mut flags.command {
+        sweep.out = Some(sweep.folder());
+    }
     Ok(flags)
+}
+
+fn overrides_of(command: &mut Command) -> &mut Vec<String> {
+    match command {
+        Command::Run(flags) => &mut flags.set,
+        Command::Check(flags) => &mut flags.set,
+        Command::Report(flags) => &mut flags.set,
+        Command::Trace(flags) => &mut flags.set,
+        Command::Certify(flags) => &mut flags.set,
+        Command::Shrink(flags) => &mut flags.set,
+        Command::Why(flags) => &mut flags.set,
+        Command::Explore(flags) => &mut flags.set,
+        Command::Sweep(flags) => &mut flags.set,
+        Command::Search(flags) => &mut flags.set,
+        Command::Plot(flags) => &mut flags.set,
+        Command::Validate(flags) => &mut flags.set,
+        Command::Show(flags) => &mut flags.set,
+        _ => unreachable!("only the commands of WITH_CASES have --case"),
+    }
 }
 
 /// Parses a command line without running it, for tests of the examples in the help. The first word is the program.

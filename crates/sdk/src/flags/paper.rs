@@ -1,5 +1,6 @@
 //! The flags that prepare figures and tables for a paper.
 
+use super::TableFormat;
 use clap::{Args, ValueEnum};
 use quorate_lab::figures::{Appearance, AxisRange, BoundRequest};
 
@@ -60,20 +61,11 @@ impl AppearanceFlags {
 
 #[derive(Args, Default)]
 pub(crate) struct SummaryFlags {
-    /// Output format of the summary.
-    #[arg(long, value_enum, default_value_t = SummaryFormat::Text)]
-    pub(crate) format: SummaryFormat,
-    /// For --format latex: the measures or expectations to tabulate, such as "ops.goodput,p99(op.latency)". Default: up to three, starting
-    /// with those that the scenario expects.
+    /// Output format of the summary; md, csv and latex are a table with a row for each point.
+    #[arg(long, value_enum, default_value_t = TableFormat::Text)]
+    pub(crate) format: TableFormat,
+    /// The measures or expectations to tabulate, such as "ops.goodput,p99(op.latency)". Default: those in [experiment], or
+    /// up to three, starting with those that the scenario expects.
     #[arg(long, value_name = "MEASURES")]
     pub(crate) columns: Vec<String>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
-pub(crate) enum SummaryFormat {
-    #[default]
-    Text,
-    Json,
-    /// A table for LaTeX with booktabs, with a row for each point.
-    Latex,
 }

@@ -16,7 +16,7 @@ pub(crate) struct RunFlags {
     /// Seed to run. Default: the seed in the file.
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// Run N consecutive seeds and summarise them.
+    /// Run N consecutive seeds and summarise them. Default for a table: the number in [ci].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
     /// Stop at the first seed that fails by itself, and summarise the seeds up to it. Does not depend on --threads.
@@ -28,13 +28,21 @@ pub(crate) struct RunFlags {
     /// Override a key of the file, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
+    /// Run with each of these values of a key, and print a table: a list such as nodes=3,5,9, or a range such as
+    /// 'network.loss=0..0.4 step 0.1'. Repeat to run every combination.
+    #[arg(long, value_name = "KEY=VALUES")]
+    pub(crate) vary: Vec<String>,
+    /// The measures to tabulate, such as "messages.per_op,p99(op.latency)". Default: those in [experiment], or up to three usual ones.
+    #[arg(long, value_name = "MEASURES")]
+    pub(crate) columns: Vec<String>,
     /// Print the full report: costs by message kind, and every fault, check and metric. Default: one screen.
     #[arg(long)]
     pub(crate) full: bool,
-    /// Output format. JSON always contains the full report.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format. JSON always contains the full report; md, csv and latex are a table.
+    #[arg(long, value_enum, default_value_t = TableFormat::Text)]
+    pub(crate) format: TableFormat,
     /// Also write the JSON report and the client histories to this folder. With --seeds, also write runs.jsonl, one line per run.
+    /// With a table, write the folder of a sweep.
     #[arg(short, long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) out: Option<PathBuf>,
     /// Also record the run in this file, for quorate replay. The file is a scenario with every random choice written out.
@@ -52,8 +60,8 @@ pub(crate) struct RunFlags {
     /// Also print a link that opens the run in the playground hosted at this URL. Default: the value of QUORATE_PLAYGROUND.
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
     pub(crate) playground: Option<String>,
-    /// The flag of `quorate test`.
-    #[arg(skip)]
+    /// Also write the verdicts to this file, as JUnit XML.
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "guided")]
     pub(crate) junit: Option<PathBuf>,
 }
 
@@ -87,6 +95,20 @@ pub(crate) struct CheckFlags {
     /// Override a key of every file, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
+    /// Run with each of these values of a key, and print a table: a list such as nodes=3,5,9, or a range such as
+    /// 'network.loss=0..0.4 step 0.1'. Repeat to run every combination.
+    #[arg(long, value_name = "KEY=VALUES")]
+    pub(crate) vary: Vec<String>,
+    /// The measures to tabulate, such as "messages.per_op,p99(op.latency)". Default: those in [experiment], or up to three usual ones.
+    #[arg(long, value_name = "MEASURES")]
+    pub(crate) columns: Vec<String>,
+    /// Compare with this base, seed by seed: a scenario, a stored result, or a folder with one of these for each file. --vary also
+    /// applies to a base scenario, and --set does not.
+    #[arg(long, value_name = "BASE", value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
+    pub(crate) against: Option<PathBuf>,
+    /// By how much the main costs and times may exceed those of the base. Default: 10%, unless an expectation refers to the base.
+    #[arg(long, value_name = "PART", value_parser = margin, requires = "against")]
+    pub(crate) margin: Option<f64>,
     /// Also write the verdicts to this file, as JUnit XML.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) junit: Option<PathBuf>,
@@ -96,9 +118,9 @@ pub(crate) struct CheckFlags {
     /// Also write an HTML page to this folder for each failing scenario, with a diagram of a failing run.
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath)]
     pub(crate) report: Option<PathBuf>,
-    /// Output format.
-    #[arg(long, value_enum, default_value_t = Format::Text)]
-    pub(crate) format: Format,
+    /// Output format: md is the summary, and csv and latex are the table of each file.
+    #[arg(long, value_enum, default_value_t = TableFormat::Text)]
+    pub(crate) format: TableFormat,
     /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
@@ -272,18 +294,18 @@ pub(crate) struct SweepFlags {
     /// 'network.loss=0..0.4 step 0.1' or 'network.latency=1ms..1s log 7'. Repeat to run every combination.
     #[arg(long = "vary", value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
-    /// Number of seeds for each combination of values.
+    /// Number of seeds for each combination of values. Default: the number in [ci].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
-    pub(crate) seeds: u64,
+    pub(crate) seeds: Option<u64>,
     /// First seed. Default: the seed in the file.
     #[arg(long, value_name = "FIRST")]
     pub(crate) seed: Option<u64>,
     /// Override a key of the file in every run, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
-    /// Folder for the results. Created if it does not exist.
+    /// Folder for the results. Created if it does not exist. Default: NAME-sweep, for the file NAME.toml.
     #[arg(short, long, value_name = "DIR", value_hint = ValueHint::DirPath)]
-    pub(crate) out: PathBuf,
+    pub(crate) out: Option<PathBuf>,
     /// Run only one shard of the sweep, such as 3/8 for the third of eight. quorate merge combines the shards.
     #[arg(long, value_name = "K/N", value_parser = Shard::parse)]
     pub(crate) shard: Option<Shard>,
@@ -295,6 +317,14 @@ pub(crate) struct SweepFlags {
     /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
+}
+
+impl SweepFlags {
+    pub(crate) fn folder(&self) -> PathBuf {
+        self.out
+            .clone()
+            .unwrap_or_else(|| format!("{}-sweep", self.file.file_stem().unwrap_or_default().to_string_lossy()).into())
+    }
 }
 
 #[derive(Args)]
@@ -446,8 +476,9 @@ pub(crate) struct TableFlags {
     pub(crate) threads: Option<u16>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum TableFormat {
+    #[default]
     Text,
     /// Markdown.
     Md,
@@ -455,6 +486,12 @@ pub(crate) enum TableFormat {
     Json,
     /// LaTeX with booktabs.
     Latex,
+}
+
+impl From<Format> for TableFormat {
+    fn from(format: Format) -> TableFormat {
+        if format == Format::Json { TableFormat::Json } else { TableFormat::Text }
+    }
 }
 
 /// Parses a margin, such as `5%` or `0.05`.

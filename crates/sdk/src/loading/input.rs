@@ -17,6 +17,8 @@ pub(crate) struct ScenarioInput<'a> {
     /// The values of the `--set` flags.
     pub(crate) sets: &'a [String],
     pub(crate) generated: Option<&'a Generated<'a>>,
+    /// The file, if it has been read already.
+    pub(crate) texts: Option<&'a SourceTexts>,
 }
 
 /// The scenario of `quorate test`, and the flags that produce it.
@@ -27,20 +29,28 @@ pub(crate) struct Generated<'a> {
 
 impl<'a> ScenarioInput<'a> {
     pub(crate) fn new(loader: &'a Loader, path: &'a Path, sets: &'a [String]) -> ScenarioInput<'a> {
-        ScenarioInput { loader, path, sets, generated: None }
+        ScenarioInput { loader, path, sets, generated: None, texts: None }
+    }
+
+    pub(crate) fn with_texts(self, texts: &'a SourceTexts) -> ScenarioInput<'a> {
+        ScenarioInput { texts: Some(texts), ..self }
     }
 
     /// Reads the scenario's own text.
     pub(crate) fn read(self) -> Result<SourceTexts, CliError> {
         match self.generated {
             Some(generated) => Ok(SourceTexts::generated(&self.path.to_text(), generated.text.to_string())),
-            None => SourceTexts::read(self.path),
+            None => self.texts.cloned().map_or_else(|| SourceTexts::read(self.path), Ok),
         }
     }
 
     /// Reads the scenario, applies `--set`, and then reads the files that the scenario references.
     pub(crate) fn load(self) -> Result<Plan, CliError> {
         self.load_with_texts().map(|(plan, _)| plan)
+    }
+
+    pub(crate) fn load_without_warnings(self) -> Result<Plan, CliError> {
+        Parser::new(self.loader, self.path, &overrides(self.sets)?).parse_with_files(self.read()?)
     }
 
     /// Like [`Self::load`], but also returns the texts, because standard input and pipes cannot be read again.

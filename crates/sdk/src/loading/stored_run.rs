@@ -21,6 +21,7 @@ pub(crate) struct RunResult {
     /// Number of seeds; `None` for the result of a single run.
     pub(crate) seeds: Option<u64>,
     digest: String,
+    has_changed_class: bool,
     /// The commit of quorate that wrote the result, if known.
     commit: Option<String>,
 }
@@ -30,6 +31,16 @@ const RERUN_HINT: &str = "run the scenario again with --out";
 impl RunResult {
     /// Reads a JSON report of `quorate run`.
     pub(crate) fn read(loader: &Loader, path: &Path) -> Result<RunResult, CliError> {
+        let result = RunResult::read_without_warning(loader, path)?;
+        if result.has_changed_class {
+            let change = "the class has changed since this result was stored, and its checks and metrics are computed again";
+            warn_once(&[format!("{}: warning: {change}", path.to_text())]);
+        }
+        Ok(result)
+    }
+
+    /// For a caller that repeats no run.
+    pub(crate) fn read_without_warning(loader: &Loader, path: &Path) -> Result<RunResult, CliError> {
         protect_input(path)?;
         let bytes = std::fs::read(path).map_err(|error| CliError::io("read", path, &error))?;
         let input_error = |problem: &str| CliError::Input(format!("{}: {problem}", path.to_text()));
@@ -52,11 +63,8 @@ impl RunResult {
                 input_error(&problem)
             })?;
         }
-        if plan.checksum_of_class().is_some_and(|checksum| report[programs::CLASS_FIELD] != checksum) {
-            let change = "the class has changed since this result was stored, and its checks and metrics are computed again";
-            warn_once(&[format!("{}: warning: {change}", path.to_text())]);
-        }
         Ok(RunResult {
+            has_changed_class: plan.checksum_of_class().is_some_and(|checksum| report[programs::CLASS_FIELD] != checksum),
             path: path.to_path_buf(),
             plan,
             first_seed,

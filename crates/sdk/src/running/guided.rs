@@ -3,10 +3,10 @@
 use super::reproduction::Reproduction;
 use super::run::{run_command, run_one};
 use crate::built_in::version::with_commit;
-use crate::flags::RunFlags;
+use crate::flags::{RunFlags, TableFormat};
 use crate::loading::ScenarioInput;
 use crate::resources::parallel::{progress_bar, run_until_error, thread_pool};
-use crate::terminal::{CliError, Status, labelled_command, print_as, report_style};
+use crate::terminal::{CliError, Format, Status, labelled_command, print_as, report_style};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::guide::{Guide, Trial};
 use quorate_lab::plan::Plan;
@@ -28,7 +28,8 @@ pub(crate) fn run_guided(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &P
         format!("\n{}", labelled_command("Replay", &run_command(scenario, flags, &Reproduction::of_seeds(trial.seed, 1))))
     });
     let text = || guide.to_text(report_style(), flags.full) + &replay.unwrap_or_default();
-    print_as(flags.format, text, || with_commit(guide.to_json())).map(|_| guide.verdict().into())
+    let format = if flags.format == TableFormat::Json { Format::Json } else { Format::Text };
+    print_as(format, text, || with_commit(guide.to_json())).map(|_| guide.verdict().into())
 }
 
 /// The overrides with which `quorate run` repeats one run of the search.

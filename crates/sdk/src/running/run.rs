@@ -4,18 +4,16 @@
 use super::guided::run_guided;
 use super::playground;
 use super::reproduction::Reproduction;
-use super::verdicts::write_junit;
+use super::verdicts::{unjudged_comparisons, write_junit};
 use crate::built_in::planted;
 use crate::built_in::version::with_commit;
 use crate::files::result_folder::NewResult;
 use crate::files::write_file;
-use crate::flags::RunFlags;
+use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{ScenarioInput, programs};
 use crate::resources::parallel::stream_jobs;
 use crate::resources::spill;
-use crate::terminal::{
-    CliError, Format, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style,
-};
+use crate::terminal::{CliError, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style};
 use quorate_check::history::write;
 use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Digest;
@@ -146,6 +144,7 @@ fn run_many(
             u64::MAX
         )));
     }
+    unjudged_comparisons(plan).for_each(|(_, note)| print_to_stderr(&format!("note: {note}\n")));
     let run = |index: u64| {
         let seed = first_seed + index;
         let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
@@ -202,8 +201,8 @@ fn print_report(
     verdict: VerdictStatus,
 ) -> Result<Status, CliError> {
     match flags.format {
-        Format::Json => print(document)?,
-        Format::Text => print(&(text() + &planted_hint(plan, verdict)))?,
+        TableFormat::Json => print(document)?,
+        _ => print(&(text() + &planted_hint(plan, verdict)))?,
     }
     Ok(verdict.into())
 }
@@ -267,7 +266,7 @@ fn run_seed<'p>(
     detail: ReportDetail,
 ) -> Result<RunReport<'p>, CliError> {
     let verify = if flags.verify { Verify::Always } else { Verify::IfExpected };
-    let is_summarised = detail == ReportDetail::Evidence && flags.format == Format::Text && !flags.full;
+    let is_summarised = detail == ReportDetail::Evidence && flags.format == TableFormat::Text && !flags.full;
     let run_plan = if is_summarised { quorate_lab::internal::run_seed_for_summary } else { run_seed_with_detail };
     let detail = match (&flags.out, flags.twice) {
         (Some(_), _) => ReportDetail::History,

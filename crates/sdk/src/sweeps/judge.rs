@@ -28,6 +28,7 @@ pub(crate) fn judge_points(results: &Results, points: &[u64]) -> Result<Vec<Poin
         };
         verdicts.push(judge_point(results, point, &expectations)?);
     }
+    super::comparisons::add_comparisons(results, &mut verdicts)?;
     Ok(verdicts)
 }
 

@@ -1,14 +1,26 @@
-//! Summarises the columns that a figure or a LaTeX table shows.
+//! Summarises the columns that a figure or a table shows.
 
+use super::judge;
 use super::read::Results;
 use crate::resources::parallel::progress_bar;
 use crate::terminal::CliError;
 use quorate_lab::figures::{Chart, SweepChart, SweepMeasure};
+use quorate_lab::internal::{PointTable, SweepSource, measure_table, sweep_table};
 use quorate_lab::sweep::{PointSummary, PointVerdict};
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
 pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<Chart, CliError> {
     figure.draw(verdicts, |measure| summarise_measure(results, measure, figure.points()))
+}
+
+/// `verdicts` are those on all points, or empty if they are unknown.
+pub(crate) fn tabulate(results: &Results, columns: &[String], verdicts: &[PointVerdict]) -> Result<PointTable, CliError> {
+    let expectations = judge::expectations(results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
+    let source = SweepSource { manifest: &results.manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
+    let (probes, table) = sweep_table(source, columns).map_err(CliError::Input)?;
+    let (points, mut verdicts) = (Vec::from_iter(0..results.manifest.points()), verdicts.to_vec());
+    judge::add_probes(results, &probes, &mut verdicts)?;
+    measure_table(&table, &verdicts, |measure| summarise_measure(results, measure, &points))
 }
 
 /// Summarises one metric at each of the points.

@@ -1,14 +1,17 @@
 //! Verifies that all parts (Parquet files) of a sweep are present and intact, and judges and summarises each point
 //! (combination of parameter values). The summary files are written only after all parts have been read.
 
+use super::comparisons::add_comparisons;
 use super::read::Results;
-use super::{failures, judge, replay_command, varied_set_args};
+use super::request::key_of;
+use super::{failures, judge, replay_command, run_command, varied_set_args};
 use crate::loading::Loader;
 use crate::resources::parallel::progress_bar;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::{CASE, ComparisonVerdict};
 use quorate_lab::sweep::{
     FailureGroups, PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note,
 };
@@ -17,32 +20,36 @@ use serde_json::json;
 use std::path::{Path, PathBuf};
 
 pub(crate) struct Merged {
-    results: Results,
+    pub(crate) results: Results,
     /// The digest of all rows.
     pub(crate) digest: Digest,
     pub(crate) points: Vec<PointSummary>,
     /// Empty if the expectations are unknown.
-    pub(super) verdicts: Vec<PointVerdict>,
+    pub(crate) verdicts: Vec<PointVerdict>,
+    /// The verdicts include these.
+    pub(crate) comparisons: Vec<ComparisonVerdict>,
     failures: FailureGroups,
     summary_paths: Vec<PathBuf>,
 }
 
 /// Reads all parts and writes the summary files.
 pub(crate) fn merge_folder(loader: &Loader, path: &Path) -> Result<Merged, CliError> {
-    let results = Results::open(loader, path).map_err(|error| with_stored_runs(loader, path, error))?;
-    let folder = super::folder::Folder::new(path);
-    folder.refuse_foreign_summaries()?;
-    let (digest, points, verdicts, failures) = summarise_points(&results)?;
-    let manifest = &results.manifest;
-    let csv = folder.write_text("summary.csv", &to_csv(manifest, &points))?;
-    let markdown = to_markdown_with_verdicts(manifest, &points, &verdicts, &digest.to_string());
-    let markdown = folder.write_text("summary.md", &(markdown + &failures::to_markdown(&results, &failures)))?;
+    merge_results(Results::open(loader, path).map_err(|error| with_stored_runs(loader, path, error))?)
+}
+
+pub(crate) fn merge_results(results: Results) -> Result<Merged, CliError> {
+    results.folder.refuse_foreign_summaries()?;
+    let merged = summarise_points(results)?;
+    let Merged { results: results @ Results { manifest, folder, .. }, digest, points, verdicts, failures, .. } = &merged;
+    let csv = folder.write_text("summary.csv", &to_csv(manifest, points))?;
+    let markdown = to_markdown_with_verdicts(manifest, points, verdicts, &digest.to_string());
+    let markdown = folder.write_text("summary.md", &(markdown + &failures::to_markdown(results, failures)))?;
     let mut summary_paths = vec![csv, markdown];
     if !verdicts.is_empty() {
-        summary_paths.push(folder.write_text("verdicts.csv", &verdicts_to_csv(manifest, &verdicts))?);
+        summary_paths.push(folder.write_text("verdicts.csv", &verdicts_to_csv(manifest, verdicts))?);
     }
     folder.remove_leftovers()?;
-    Ok(Merged { results, digest, points, verdicts, failures, summary_paths })
+    Ok(Merged { summary_paths, ..merged })
 }
 
 /// Adds to the error about an incomplete sweep what it has found so far.
@@ -53,12 +60,9 @@ fn with_stored_runs(loader: &Loader, path: &Path, error: CliError) -> CliError {
     }
 }
 
-/// Reads all rows, and returns their digest, the summary and verdict of each point, and the failures. There are no verdicts if
-/// the expectations are unknown.
-pub(crate) fn summarise_points(
-    results: &Results,
-) -> Result<(Digest, Vec<PointSummary>, Vec<PointVerdict>, FailureGroups), CliError> {
-    let manifest = &results.manifest;
+/// Reads all rows, and summarises and judges each point. Writes nothing.
+pub(crate) fn summarise_points(whole: Results) -> Result<Merged, CliError> {
+    let (results, manifest) = (&whole, &whole.manifest);
     let progress = progress_bar(manifest.rows(), "rows");
     let mut reader = results.reader((0..manifest.columns.len()).collect());
     let (mut digest, mut part_digest) = (RowDigest::EMPTY, RowDigest::EMPTY);
@@ -91,7 +95,17 @@ pub(crate) fn summarise_points(
         progress.inc(manifest.seeds);
     }
     progress.finish_and_clear();
-    Ok((digest.finish(manifest), points, verdicts.into_iter().collect::<Option<_>>().unwrap_or_default(), failures))
+    let mut verdicts: Vec<PointVerdict> = verdicts.into_iter().collect::<Option<_>>().unwrap_or_default();
+    let comparisons = add_comparisons(results, &mut verdicts)?;
+    Ok(Merged {
+        digest: digest.finish(manifest),
+        results: whole,
+        points,
+        verdicts,
+        comparisons,
+        failures,
+        summary_paths: Vec::new(),
+    })
 }
 
 /// The first point that failed, with a seed that contributes to the failure and a command that shows it.
@@ -110,16 +124,17 @@ pub(crate) fn first_failure(results: &Results, points: &[PointSummary], verdicts
     let failed = verdicts.iter().find(|point| point.verdict == VerdictStatus::Failed)?;
     Some(match failed.decisive_run() {
         Some(index) => of_run(failed.point, manifest.first_seed + index as u64),
-        // Only all seeds together show that a statistic fails.
-        None => FirstFailure {
-            point: failed.point,
-            seed: failed.first_failed_seed,
-            command: format!(
-                "{} --seeds {}",
-                replay_command(loader, manifest, failed.point, manifest.first_seed),
-                manifest.seeds
-            ),
-        },
+        // Only all seeds together show that a statistic fails, and only all cases that a comparison does.
+        None => {
+            let mut varied = varied_set_args(manifest, failed.point);
+            varied.retain(|set| key_of(set) != CASE);
+            let command = run_command(loader, manifest, &[&manifest.set[..], &varied].concat(), manifest.first_seed);
+            FirstFailure {
+                point: failed.point,
+                seed: failed.first_failed_seed,
+                command: format!("{command} --seeds {}", manifest.seeds),
+            }
+        }
     })
 }
 
@@ -151,7 +166,7 @@ impl Merged {
         self.points.iter().map(count).sum()
     }
 
-    pub(crate) fn to_text(&self, folder: &Path) -> String {
+    pub(crate) fn to_text(&self, folder: &Path, table: &str) -> String {
         let manifest = &self.results.manifest;
         let last_seed = manifest.first_seed + (manifest.seeds - 1);
         let mut text = format!(
@@ -164,6 +179,7 @@ impl Merged {
             self.digest
         );
         text.extend(missing_evidence_note(&self.verdicts).map(|note| format!("{note}\n")));
+        text += table;
         if !self.verdicts.is_empty() {
             text += &format!("\n{}\npoints: {}\n", verdicts_to_text(manifest, &self.verdicts), count_verdicts(&self.verdicts));
         }

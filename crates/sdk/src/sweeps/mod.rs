@@ -3,6 +3,7 @@
 
 #[cfg(feature = "parquet")]
 mod columns;
+pub(crate) mod comparisons;
 mod failures;
 pub(crate) mod folder;
 pub(crate) mod judge;
@@ -17,25 +18,30 @@ pub(crate) mod part_error;
 #[cfg(feature = "parquet")]
 mod part_rows;
 pub(crate) mod read;
+pub(crate) mod request;
 pub(crate) mod resume;
 pub(crate) mod scenario_copy;
+pub(crate) mod stored_result;
 pub(crate) mod summary;
 pub(crate) mod work;
 
 use crate::built_in::library;
-use crate::flags::SweepFlags;
-use crate::loading::{Loader, Parser, scenario_file};
-use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, shell_quoted};
+use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
+use crate::resources::parallel::{progress_bar, thread_pool};
+use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, set_flags, shell_quoted};
 use folder::Folder;
-use quorate_lab::internal::SweepSource;
+use quorate_lab::internal::{CASE, SweepSource};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
 use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
+use read::Results;
+use request::SweepRequest;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 use work::WorkError;
 
-/// Runs these parts even if they exist, without a progress bar. Used by `bench` and `plot`.
+/// Runs these parts even if they exist, without a progress bar. Used by `bench`.
 pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &rayon::ThreadPool) -> Result<(), CliError> {
     let folder = Folder::new(path);
     folder.claim(&sweep.manifest, None)?;
@@ -47,6 +53,41 @@ pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &ra
     })
 }
 
+/// Runs all parts, into `out` or into a folder that lasts as long as the result.
+pub(crate) fn run_whole(
+    loader: &Loader,
+    request: &SweepRequest,
+    sweep: Arc<Sweep>,
+    threads: Option<u16>,
+    out: Option<&Path>,
+) -> Result<Results, CliError> {
+    let temporary =
+        tempfile::tempdir().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
+    let (path, manifest) = (out.unwrap_or(temporary.path()), &sweep.manifest);
+    let folder = Folder::new(path);
+    folder.claim(manifest, Some(&String::from_utf8_lossy(&request.texts.bytes)))?;
+    let (parts, progress) = (Vec::from_iter(0..manifest.partitioning.parts()), progress_bar(manifest.rows(), "runs"));
+    let result = work::run_and_write(&sweep, &folder, &parts, &thread_pool(threads)?, &progress);
+    progress.finish_and_clear();
+    result.map_err(|error| describe_work_error(loader, request, manifest, error))?;
+    let results = Results::open(loader, path)?;
+    Ok(Results { fresh: Some((sweep, Arc::new(temporary))), ..results })
+}
+
+/// For a row that produced no report, the error has a command that replays the row.
+pub(crate) fn describe_work_error(loader: &Loader, request: &SweepRequest, manifest: &Manifest, error: WorkError) -> CliError {
+    let ((point, seed), failure) = match error {
+        WorkError::Other(error) => return error,
+        WorkError::Run(row, failure) => (manifest.point_and_seed(row), failure),
+    };
+    match ScenarioInput::new(loader, &request.file, &all_set_args(manifest, point)).run_error(seed, &failure) {
+        located @ CliError::InvalidFile(..) => {
+            CliError::Rendered(format!("{}to replay it: {}\n", located.text(), replay_command(loader, manifest, point, seed)))
+        }
+        error => error,
+    }
+}
+
 /// Sums the file sizes of all parts. A missing part counts as 0 bytes.
 pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
     let folder = Folder::new(path);
@@ -56,14 +97,12 @@ pub(crate) fn total_part_size_bytes(sweep: &Sweep, path: &Path) -> u64 {
 
 /// Parses the scenario at every point of the grid, so that errors are reported before anything runs. The runs also measure what the
 /// lists of `measures` need. That takes further overrides, so that the manifest records how to repeat the sweep.
-pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags, measures: &[String]) -> Result<Sweep, CliError> {
-    let overrides = scenario_file::overrides(&flags.set)?;
-    let axes = grid(&flags.vary, &overrides).map_err(CliError::Input)?;
-    let texts = SourceTexts::read(&flags.file)?;
-    let sweep = plan_grid(loader, flags, &texts, axes.clone(), &flags.set)?;
-    warn_about_unused_settings(&texts, &overrides, &axes, sweep.plans());
+pub(crate) fn plan_sweep(loader: &Loader, request: &SweepRequest, measures: &[String]) -> Result<Sweep, CliError> {
+    let overrides = scenario_file::overrides(&request.set)?;
+    let sweep = plan_grid(loader, request, &request.set)?;
+    warn_about_unused_settings(&request.texts, &overrides, &sweep.manifest.axes, sweep.plans());
     let added = with_source(&sweep, |source| source.settings_to_measure(measures));
-    if added.is_empty() { Ok(sweep) } else { plan_grid(loader, flags, &texts, axes, &[&flags.set[..], &added].concat()) }
+    if added.is_empty() { Ok(sweep) } else { plan_grid(loader, request, &[&request.set[..], &added].concat()) }
 }
 
 /// Lends what the measures of a sweep can refer to. The expectations are those of the first point.
@@ -72,27 +111,24 @@ pub(crate) fn with_source<T>(sweep: &Sweep, action: impl FnOnce(SweepSource<'_>)
     action(SweepSource { manifest: &sweep.manifest, expectations: &sweep.plans()[0].expectations, plan_at })
 }
 
-fn plan_grid(
-    loader: &Loader,
-    flags: &SweepFlags,
-    texts: &SourceTexts,
-    axes: Vec<Axis>,
-    set: &[String],
-) -> Result<Sweep, CliError> {
+fn plan_grid(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<Sweep, CliError> {
+    let (axes, plans) = plan_points(loader, request, set)?;
+    let seeds = request.seeds.unwrap_or(request.seeds_min.max(plans[0].ci.seeds.into()));
+    let first_seed = request.seed.unwrap_or(plans[0].seed);
+    Sweep::new(&request.file.to_text(), set, axes, plans, seeds, first_seed).map_err(CliError::Input)
+}
+
+fn plan_points(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<(Vec<Axis>, Vec<Plan>), CliError> {
     let overrides = scenario_file::overrides(set)?;
-    let points = axes.iter().try_fold(1u64, |points, axis| points.checked_mul(axis.values.len() as u64));
-    let points = points.filter(|points| *points <= POINTS_MAX);
-    let Some(points) = points else {
-        return Err(CliError::Input(format!("the grid has more than {POINTS_MAX} points; vary fewer keys or values")));
-    };
+    let axes = grid(&request.vary, &overrides).map_err(CliError::Input)?;
+    let points = count_points(&axes)?;
     let plan_point = |point| {
         let varied = varied_overrides(&axes, point);
-        let plan = Parser::new(loader, &flags.file, &[&overrides[..], &varied].concat()).parse_and_check(texts.clone());
-        plan.map_err(|error| describe_error_at_point(&flags.vary, &varied, error))
+        let plan = Parser::new(loader, &request.file, &[&overrides[..], &varied].concat()).parse_and_check(request.texts.clone());
+        plan.map_err(|error| describe_error_at_point(&request.vary, &varied, error))
     };
     let plans = (0..points).map(plan_point).collect::<Result<Vec<Plan>, CliError>>()?;
-    let first_seed = flags.seed.unwrap_or(plans[0].seed);
-    Sweep::new(&flags.file.to_text(), set, axes, plans, flags.seeds, first_seed).map_err(CliError::Input)
+    Ok((axes, plans))
 }
 
 /// Prints each warning once. Which settings take effect depends on the protocol, so the first point of each protocol stands for
@@ -128,6 +164,19 @@ fn warn_about_unused_settings(texts: &SourceTexts, fixed: &[Override], axes: &[A
         let overrides = [fixed, &varied_overrides(axes, point as u64)].concat();
         crate::terminal::warn_once(&risky_options(plan, &texts.source(), &overrides));
     }
+}
+
+fn count_points(axes: &[Axis]) -> Result<u64, CliError> {
+    let points = axes.iter().try_fold(1u64, |points, axis| points.checked_mul(axis.values.len() as u64));
+    let too_many = || CliError::Input(format!("the grid has more than {POINTS_MAX} points; vary fewer keys or values"));
+    points.filter(|points| *points <= POINTS_MAX).ok_or_else(too_many)
+}
+
+/// The `--set` arguments of each point. A plain scenario has one.
+pub(crate) fn sets_of_points(request: &SweepRequest) -> Result<Vec<Vec<String>>, CliError> {
+    let axes = grid(&request.vary, &scenario_file::overrides(&request.set)?).map_err(CliError::Input)?;
+    let varied = |point| settings(&axes, point).into_iter().map(|(key, value)| format!("{key}={value}"));
+    Ok((0..count_points(&axes)?).map(|point| request.set.iter().cloned().chain(varied(point)).collect()).collect())
 }
 
 fn varied_overrides(axes: &[Axis], point: u64) -> Vec<Override> {
@@ -176,7 +225,10 @@ fn bare_range_help(Override { key, value }: &Override) -> Option<String> {
 
 /// The values at a point as flags: `--vary nodes=3 --vary network.loss=0.1`.
 fn vary_flags(varied: &[Override]) -> String {
-    varied.iter().map(|setting| format!("--vary {}={}", setting.key, setting.value)).collect::<Vec<_>>().join(" ")
+    let flag = |Override { key, value }: &Override| {
+        if key == CASE { format!("--case {value}") } else { format!("--vary {key}={value}") }
+    };
+    varied.iter().map(flag).collect::<Vec<_>>().join(" ")
 }
 
 /// The varied keys at a point, as `KEY=VALUE` arguments for `--set`.
@@ -195,8 +247,13 @@ fn scenario_arguments(loader: &Loader, manifest: &Manifest) -> String {
 }
 
 pub(crate) fn replay_command(loader: &Loader, manifest: &Manifest, point: u64, seed: u64) -> String {
-    let line = format!("{} run {} --seed {seed}", program(), scenario_arguments(loader, manifest));
-    all_set_args(manifest, point).iter().fold(line, |line, set| line + " --set " + &shell_quoted(set))
+    run_command(loader, manifest, &all_set_args(manifest, point), seed)
+}
+
+fn run_command(loader: &Loader, manifest: &Manifest, sets: &[String], seed: u64) -> String {
+    [vec![format!("{} run {} --seed {seed}", program(), scenario_arguments(loader, manifest))], set_flags(sets)]
+        .concat()
+        .join(" ")
 }
 
 /// The command that runs the missing parts of a sweep.

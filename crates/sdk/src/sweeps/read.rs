@@ -10,18 +10,25 @@ use super::{resume_command, scenario_copy};
 use crate::loading::Loader;
 use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_engine::outcome::Digest;
+use quorate_lab::internal::Design;
 use quorate_lab::plan::Plan;
-use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, format_ranges};
+use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, Sweep, format_ranges};
+use quorate_lab::text::Source;
 use std::fmt::Display;
 use std::path::Path;
+use std::sync::Arc;
+use tempfile::TempDir;
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
 
 /// A complete sweep.
+#[derive(Clone)]
 pub(crate) struct Results {
     pub(crate) manifest: Manifest,
     pub(crate) loader: Loader,
     pub(super) folder: Folder,
+    /// If this command has just run the sweep: its plans, and the folder that holds it unless the user has named one.
+    pub(super) fresh: Option<(Arc<Sweep>, Arc<TempDir>)>,
 }
 
 impl Results {
@@ -52,12 +59,12 @@ impl Results {
         let Some(manifest) = folder.manifest()? else {
             return Err(CliError::Input(format!("{}: not a sweep: sweep.json is missing", path.to_text())));
         };
-        Ok(Results { manifest, loader: loader.clone(), folder })
+        Ok(Results { manifest, loader: loader.clone(), folder, fresh: None })
     }
 
     /// Fails if a part is missing, or if the folder contains a Parquet file that is not a part.
     fn check_completeness(&self) -> Result<(), CliError> {
-        let Results { manifest, loader, folder } = self;
+        let Results { manifest, loader, folder, .. } = self;
         if let Some(unrelated_file) = folder.unrelated_files(manifest)?.first() {
             let bytes = std::fs::read(unrelated_file).map_err(|error| CliError::io("read", unrelated_file, &error))?;
             // No part has the number `u64::MAX`, so `open` always fails, and its error explains what the file is.
@@ -82,7 +89,21 @@ impl Results {
 
     /// The scenario at a point, if it can still be read.
     pub(crate) fn plan(&self, point: u64) -> Option<Plan> {
-        scenario_copy::plan(&self.loader, &self.folder.path, &self.manifest, point)
+        match &self.fresh {
+            Some((sweep, _)) => sweep.plans().get(point as usize).cloned(),
+            None => scenario_copy::plan(&self.loader, &self.folder.path, &self.manifest, point),
+        }
+    }
+
+    /// The text that ran, if it can still be read.
+    pub(crate) fn scenario_text(&self) -> Option<String> {
+        scenario_copy::text(&self.folder.path, &self.manifest)
+    }
+
+    /// The columns in the scenario's `[experiment]`.
+    pub(crate) fn written_columns(&self) -> Vec<String> {
+        let design = |text: String| Design::of(&Source { name: String::new(), bytes: text.as_bytes() }, &[]).ok();
+        self.scenario_text().and_then(design).unwrap_or_default().columns
     }
 
     /// Creates a reader at row 0. `columns` are indices into the manifest's columns.
@@ -92,7 +113,7 @@ impl Results {
 
     /// Reads a part, and fails if it is missing or damaged.
     pub(crate) fn part(&self, part: u64) -> Result<Part, CliError> {
-        let Results { manifest, loader, folder } = self;
+        let Results { manifest, loader, folder, .. } = self;
         folder.read_part(manifest, part)?.map_err(|error| {
             let hint = if error == PartError::Missing { "run this again" } else { "delete it and run this again" };
             let (path, command) = (folder.part_path(part), resume_command(loader, manifest, &folder.path));

@@ -1,11 +1,11 @@
-//! Reads the inputs of `quorate diff`: a folder or file written by `quorate run --out`, or the folder of a sweep.
+//! Reads one side of a comparison: a folder or file written by `quorate run --out`, or the folder of a sweep.
 
+use super::read::{Reader, Results};
+use super::varied_set_args;
 use crate::loading::{Loader, RunResult};
-use crate::sweeps::read::{Reader, Results};
-use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
-use quorate_lab::internal::MeasuredRuns;
+use quorate_lab::internal::{MeasuredRuns, violated_checks};
 use quorate_lab::metrics;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::Unanswered;
@@ -14,7 +14,8 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
-pub(super) enum StoredResult {
+#[derive(Clone)]
+pub(crate) enum StoredResult {
     Runs {
         /// The file that holds the scenario.
         report: PathBuf,
@@ -29,14 +30,50 @@ pub(super) enum StoredResult {
 
 /// The identity and verdict of one run. Its metrics are stored by column.
 #[derive(Clone)]
-pub(super) struct Row {
-    pub(super) seed: u64,
-    pub(super) digest: String,
-    pub(super) verdict: String,
+pub(crate) struct Row {
+    pub(crate) seed: u64,
+    pub(crate) digest: String,
+    pub(crate) verdict: String,
+    /// The violated checks. The sweeps of the first release do not have them.
+    pub(crate) violated: Option<Vec<String>>,
+}
+
+impl Row {
+    pub(super) fn may_violate(&self, check: &String) -> bool {
+        self.violated.as_ref().map_or(self.verdict == "failed", |violated| violated.contains(check))
+    }
 }
 
 impl StoredResult {
-    pub(super) fn open(loader: &Loader, path: &Path) -> Result<StoredResult, CliError> {
+    /// Tells a result from a scenario, and from any other folder.
+    pub(crate) fn is_at(path: &Path) -> bool {
+        let is_report = || {
+            let document = std::fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
+            document.is_some_and(|document| document.get("digest").is_some())
+        };
+        ["runs.jsonl", "report.json", "sweep.json"].iter().any(|name| path.join(name).exists())
+            || path.is_file() && (path.extension().is_some_and(|extension| extension == "jsonl") || is_report())
+    }
+
+    /// The first seed, and the number of seeds.
+    pub(crate) fn seeds(&self) -> (u64, u64) {
+        match self {
+            StoredResult::Runs { rows, .. } => (rows[0].seed, rows.len() as u64),
+            StoredResult::Sweep(results) => (results.manifest.first_seed, results.manifest.seeds),
+        }
+    }
+
+    /// The command that shows a failing run. A result of `run` does not name its file, so all its runs are repeated.
+    pub(crate) fn replay(&self, loader: &Loader, point: &str, seed: u64) -> String {
+        match self {
+            StoredResult::Runs { report, .. } => {
+                format!("{} --out report.html", loader.command_start("report", report).join(" "))
+            }
+            StoredResult::Sweep(results) => super::replay_command(loader, &results.manifest, point_number(results, point), seed),
+        }
+    }
+
+    pub(crate) fn open(loader: &Loader, path: &Path) -> Result<StoredResult, CliError> {
         if !path.is_dir() {
             return read_runs(path);
         }
@@ -55,14 +92,14 @@ impl StoredResult {
     }
 
     /// Returns the parameter values of each point of a sweep's grid. Plain runs have a single point, the empty string.
-    pub(super) fn points(&self) -> Vec<String> {
+    pub(crate) fn points(&self) -> Vec<String> {
         match self {
             StoredResult::Runs { .. } => vec![String::new()],
             StoredResult::Sweep(results) => (0..results.manifest.points()).map(|point| settings(results, point)).collect(),
         }
     }
 
-    pub(super) fn columns(&self) -> Vec<String> {
+    pub(crate) fn columns(&self) -> Vec<String> {
         match self {
             StoredResult::Runs { columns, .. } => columns.clone(),
             StoredResult::Sweep(results) => results.manifest.columns.iter().map(|column| column.name.clone()).collect(),
@@ -70,7 +107,7 @@ impl StoredResult {
     }
 
     /// The runs of a point, in the order of the file.
-    pub(super) fn rows(&self, point: &str) -> Result<Vec<Row>, CliError> {
+    pub(crate) fn rows(&self, point: &str) -> Result<Vec<Row>, CliError> {
         match self {
             StoredResult::Runs { rows, .. } => Ok(rows.clone()),
             StoredResult::Sweep(results) => {
@@ -78,8 +115,10 @@ impl StoredResult {
                 let (mut reader, end) = reader(results, point, Vec::new());
                 while let Some(block) = reader.next(end)? {
                     for (index, (digest, verdict)) in block.digests.iter().zip(&block.verdicts).enumerate() {
-                        let (_, seed) = results.manifest.point_and_seed(block.first + index as u64);
-                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string() });
+                        let row = block.first + index as u64;
+                        let (number, seed) = results.manifest.point_and_seed(row);
+                        let violated = reader.evidence()?.and_then(|evidence| violated_checks(evidence, number, row));
+                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), violated });
                     }
                 }
                 Ok(rows)
@@ -88,7 +127,7 @@ impl StoredResult {
     }
 
     /// The unanswered operations of the runs with these indices, if their share is large.
-    pub(super) fn unanswered(&self, point: &str, indices: &[usize]) -> Result<Option<Unanswered>, CliError> {
+    pub(crate) fn unanswered(&self, point: &str, indices: &[usize]) -> Result<Option<Unanswered>, CliError> {
         if !Unanswered::METRICS.iter().all(|name| self.columns().iter().any(|column| column == name)) {
             return Ok(None);
         }
@@ -98,15 +137,15 @@ impl StoredResult {
     }
 
     /// The scenario at a point, if it can still be read.
-    pub(super) fn plan(&self, loader: &Loader, point: &str) -> Option<Plan> {
+    pub(crate) fn plan(&self, loader: &Loader, point: &str) -> Option<Plan> {
         match self {
-            StoredResult::Runs { report, .. } => RunResult::read(loader, report).ok().map(|result| result.plan),
+            StoredResult::Runs { report, .. } => RunResult::read_without_warning(loader, report).ok().map(|result| result.plan),
             StoredResult::Sweep(results) => results.plan(point_number(results, point)),
         }
     }
 
     /// Parses a measure, and reads what it needs of the runs of a point.
-    pub(super) fn measure(
+    pub(crate) fn measure(
         &self,
         loader: &Loader,
         point: &str,
@@ -136,7 +175,7 @@ impl StoredResult {
     }
 
     /// The values of a metric, in the order of the runs.
-    pub(super) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
+    pub(crate) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
         let column_index = self.columns().iter().position(|column| column == name);
         let column_index = column_index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
         match self {
@@ -172,6 +211,7 @@ fn reader<'r>(results: &'r Results, point: &str, columns: Vec<usize>) -> (Reader
 
 /// Reads a runs.jsonl, or the report.json of a single run.
 fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
+    crate::files::protect_input(path)?;
     let file = File::open(path).map_err(|error| CliError::io("read", path, &error))?;
     let mut documents = Vec::new();
     if path.extension().is_some_and(|extension| extension == "jsonl") {
@@ -203,7 +243,18 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
         for (column, values) in columns.iter().zip(&mut values) {
             values.push(metrics.get(column).and_then(Value::as_f64));
         }
-        rows.push(Row { seed, digest, verdict });
+        let violated = match &document["checks"] {
+            Value::Object(checks) => {
+                Some(checks.iter().filter(|(_, verdict)| *verdict == "violation").map(|(name, _)| name.clone()).collect())
+            }
+            Value::Array(checks) => checks
+                .iter()
+                .filter(|check| check["verdict"] == "violation")
+                .map(|check| check["name"].as_str().map(str::to_string))
+                .collect(),
+            _ => None,
+        };
+        rows.push(Row { seed, digest, verdict, violated });
     }
     if rows.is_empty() {
         return Err(CliError::Input(format!("{}: the file contains no runs", path.to_text())));

@@ -34,7 +34,11 @@ pub(crate) fn shell_quoted(word: &str) -> String {
 }
 
 pub(crate) fn set_flags(sets: &[String]) -> Vec<String> {
-    sets.iter().map(|set| format!("--set {}", shell_quoted(set))).collect()
+    let flag = |set: &String| match set.strip_prefix("case=") {
+        Some(case) => format!("--case {}", shell_quoted(case)),
+        None => format!("--set {}", shell_quoted(set)),
+    };
+    sets.iter().map(flag).collect()
 }
 
 pub(crate) const LABEL_WIDTH: usize = 13;

@@ -2,10 +2,11 @@
 
 mod scenario_run;
 
+use crate::experiment::subjects::{Subject, load_subjects};
 use crate::flags::CheckFlags;
 use crate::loading::{Loader, Permission, ScenarioInput, programs};
 use crate::resources::parallel::run_until_error;
-use crate::running::verdicts::{CheckedFile, VerdictCounts, check_file, load_plans, print};
+use crate::running::verdicts::{CheckedFile, VerdictCounts, print};
 use crate::terminal::CliError;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::expect::VerdictStatus;
@@ -90,7 +91,7 @@ impl ScenarioTest {
     #[track_caller]
     pub fn assert_holds(self) {
         let checked = self.check();
-        assert!(checked.verdict == VerdictStatus::Held, "\n{}", describe(checked));
+        assert!(checked.iter().all(|point| point.verdict == VerdictStatus::Held), "\n{}", describe(&checked));
     }
 
     /// Asserts that the named check or expectation fails for at least one seed. Use this to test deliberate bugs.
@@ -100,10 +101,10 @@ impl ScenarioTest {
     #[track_caller]
     pub fn assert_finds(self, check: &str) {
         let checked = self.check();
-        let has_failed = checked.cases.iter().map(|checked| &checked.case).any(|case| {
+        let has_failed = checked.iter().flat_map(|point| &point.cases).map(|checked| &checked.case).any(|case| {
             case.standing == VerdictStatus::Failed && (case.text == check || case.expectation.as_deref() == Some(check))
         });
-        assert!(has_failed, "{check} did not fail\n{}", describe(checked));
+        assert!(has_failed, "{check} did not fail\n{}", describe(&checked));
     }
 
     /// Runs one seed and returns its metrics, whether or not the expectations hold.
@@ -125,8 +126,11 @@ impl ScenarioTest {
     #[must_use = "runs assert nothing by themselves"]
     pub fn runs(self) -> Vec<ScenarioRun> {
         let loader = self.loader();
-        let plans = expect_success(load_plans(&loader, &self.flags));
-        let [(file, plan)] = &plans[..] else { panic!("the folder has {} scenarios; name one file", plans.len()) };
+        let subjects = expect_success(load_subjects(&loader, &self.flags));
+        let [subject] = &subjects[..] else { panic!("the folder has {} scenarios; name one file", subjects.len()) };
+        let Subject::Scenario(file, plan) = subject else {
+            panic!("the scenario has several points; choose one, as with set(\"case=NAME\")")
+        };
         let scenario = ScenarioInput::new(&loader, file, &self.flags.set);
         let run = |index: u64| -> Result<ScenarioRun, CliError> {
             let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
@@ -143,10 +147,10 @@ impl ScenarioTest {
     }
 
     #[track_caller]
-    fn check(&self) -> CheckedFile {
+    fn check(&self) -> Vec<CheckedFile> {
         let loader = self.loader();
-        let plans = expect_success(load_plans(&loader, &self.flags));
-        expect_success(check_file(&loader, &self.flags, &plans[0].0, &plans[0].1)).0
+        let subjects = expect_success(load_subjects(&loader, &self.flags));
+        expect_success(subjects[0].check(&loader, &self.flags)).into_iter().map(|(point, _)| point).collect()
     }
 }
 
@@ -158,7 +162,6 @@ fn expect_success<T>(result: Result<T, CliError>) -> T {
     }
 }
 
-fn describe(checked: CheckedFile) -> String {
-    let checked = [checked];
-    print::text(&checked, &VerdictCounts::of(&checked))
+fn describe(checked: &[CheckedFile]) -> String {
+    print::text(checked, &VerdictCounts::of(checked))
 }

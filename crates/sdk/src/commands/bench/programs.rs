@@ -106,7 +106,13 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
             r#"protocol.program.install=["Python 3, as python3"]"#.to_string(),
         ];
         let generated = Generated { text: &scenario_text(&test, None).0, words: &words };
-        return measure(ScenarioInput { loader, path: Path::new(subject), sets: &sets, generated: Some(&generated) });
+        return measure(ScenarioInput {
+            loader,
+            path: Path::new(subject),
+            sets: &sets,
+            texts: None,
+            generated: Some(&generated),
+        });
     }
     let (path, sets) = match starters::files(subject) {
         Some(files) => {

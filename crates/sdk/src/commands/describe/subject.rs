@@ -4,6 +4,8 @@ use crate::built_in::library;
 use crate::built_in::museum::Entry;
 use crate::loading::tables::{self, TableFile};
 use crate::loading::{Loader, ScenarioInput, python};
+use crate::sweeps::request::SweepRequest;
+use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::hosted::WORKLOAD;
@@ -49,7 +51,8 @@ impl<'a> Subjects<'a> {
         }
         let path = library::resolve(name.into());
         if library::is_built_in(&path) || is_scenario_file(&path) {
-            let plan = ScenarioInput::new(self.loader, &path, &[]).load()?;
+            let points = sets_of_points(&SweepRequest::read(&path, &[], &[], &[])?)?;
+            let plan = ScenarioInput::new(self.loader, &path, &points[0]).load()?;
             return Ok(vec![Subject::Scenario(path, Box::new(plan))]);
         }
         let mut subjects: Vec<Subject> = self.topics.find(name).into_iter().map(Subject::Topic).collect();

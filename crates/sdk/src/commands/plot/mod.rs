@@ -9,6 +9,7 @@ use crate::files::{check_extension, write_file};
 use crate::flags::{PlotFlags, PlotKind, PlotWidth};
 use crate::loading::Loader;
 use crate::loading::subject::{self, Subject};
+use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, Status, print};
 use quorate_lab::figures::Width;
 use std::io::IsTerminal;
@@ -25,8 +26,10 @@ pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
     let (mut chart, digest) = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(loader, flags, &report)?,
         Subject::Table(path) => table::draw_table(loader, flags, &path)?,
-        Subject::Scenario(path) if !wants_sweep_figure(flags) => runs::draw_scenario(loader, flags, &path)?,
-        Subject::Scenario(path) => sweep::draw_scenario(loader, flags, &path)?,
+        Subject::Scenario(path) => match SweepRequest::read(&path, &flags.set, &flags.vary, &flags.y)? {
+            request if wants_sweep_figure(flags, &request) => sweep::draw_scenario(loader, flags, request)?,
+            request => runs::draw_scenario(loader, flags, &request)?,
+        },
         Subject::Sweep(folder) => sweep::draw_folder(loader, flags, &folder)?,
     };
     // The no-break space keeps the digest on the line of its name.
@@ -52,8 +55,8 @@ pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
 }
 
 /// Whether to draw a metric as a function of a varied key.
-fn wants_sweep_figure(flags: &PlotFlags) -> bool {
-    !flags.vary.is_empty() && matches!(flags.kind, None | Some(PlotKind::Sweep))
+fn wants_sweep_figure(flags: &PlotFlags, request: &SweepRequest) -> bool {
+    !request.vary.is_empty() && matches!(flags.kind, None | Some(PlotKind::Sweep))
 }
 
 fn distributed_metric(flags: &PlotFlags) -> Result<&str, CliError> {

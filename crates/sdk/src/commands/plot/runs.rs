@@ -5,6 +5,7 @@ use super::{NAMED_BOUND, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::{Loader, RunResult, ScenarioInput, scenario_file};
 use crate::running::seeds::{RunError, extract_from_seeds};
+use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::RunResults;
@@ -19,9 +20,10 @@ use std::path::Path;
 const LINES_MAX: u64 = 6;
 
 /// Runs a scenario for each value of the varied keys, and draws the runs.
-pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepRequest) -> Result<(Chart, Digest), CliError> {
+    let path = &request.file;
     reject_sweep_flags(flags, "no key is varied (--vary KEY=A,B,C)")?;
-    let axes = grid(&flags.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
+    let axes = grid(&request.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
     let points: u64 = axes.iter().map(|axis| axis.values.len() as u64).fold(1, u64::saturating_mul);
     if points > LINES_MAX {
         return Err(CliError::Input(format!(
@@ -32,7 +34,7 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, path: &Path) -> 
     for point in 0..points {
         let varied: Vec<String> = settings(&axes, point).iter().map(|(key, value)| format!("{key}={value}")).collect();
         let sets = [&flags.set[..], &varied].concat();
-        let plan = ScenarioInput::new(loader, path, &sets).load()?;
+        let plan = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts).load()?;
         groups.push(Group {
             name: describe_point(&axes, point),
             first_seed: flags.seed.unwrap_or(plan.seed),

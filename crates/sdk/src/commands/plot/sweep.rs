@@ -1,13 +1,13 @@
 //! Draws figures of sweeps. Columns are read in blocks, so memory use does not grow with the number of rows.
 
 use super::{NAMED_BOUND, SEEDS_DEFAULT, distributed_metric, reject_flags};
-use crate::flags::{PlotFlags, PlotKind, SweepFlags};
+use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::Loader;
-use crate::resources::parallel::thread_pool;
 use crate::sweeps::judge::{self, judge_points};
 use crate::sweeps::measures::draw_summaries;
 use crate::sweeps::read::Results;
-use crate::sweeps::{plan_sweep, run_parts, with_source};
+use crate::sweeps::request::SweepRequest;
+use crate::sweeps::{plan_sweep, run_whole, with_source};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::Expectation;
@@ -24,34 +24,28 @@ pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> 
     if flags.kind == Some(PlotKind::Cdf) {
         return draw_distribution(flags, &results, source);
     }
-    draw_results(flags, &results, &plan_figure(flags, source)?)
+    let measures = if flags.y.is_empty() { results.written_columns() } else { flags.y.clone() };
+    draw_results(flags, &results, &plan_figure(flags, &measures, source)?)
 }
 
 /// Runs a scenario over a grid and draws the result.
-pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
-    let folder =
-        tempfile::tempdir().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
-    let sweep_flags = SweepFlags {
-        file: path.to_path_buf(),
-        vary: flags.vary.clone(),
-        seeds: flags.seeds.map_or(SEEDS_DEFAULT, u64::from),
-        seed: flags.seed,
-        set: flags.set.clone(),
-        out: folder.path().to_path_buf(),
-        shard: None,
-        missing: None,
-        summary: Default::default(),
-        threads: flags.threads,
-    };
-    let sweep = plan_sweep(loader, &sweep_flags, &[&flags.y[..], flags.x.as_slice()].concat())?;
+pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRequest) -> Result<(Chart, Digest), CliError> {
+    // An experiment in a file has the same seeds in its figure as in its table.
+    let is_written = !request.design.cases.is_empty() || !request.design.vary.is_empty();
+    let seeds = flags.seeds.map(u64::from).or((!is_written).then_some(SEEDS_DEFAULT));
+    let request = SweepRequest { seed: flags.seed, seeds, ..request };
+    let sweep = plan_sweep(loader, &request, &[&request.columns[..], flags.x.as_slice()].concat())?;
     // Validate the figure's flags before running anything.
-    let figure = with_source(&sweep, |source| plan_figure(flags, source))?;
-    run_parts(&sweep, folder.path(), 0..sweep.manifest.partitioning.parts(), &thread_pool(flags.threads)?)?;
-    draw_results(flags, &Results::open(loader, folder.path())?, &figure)
+    let figure = with_source(&sweep, |source| plan_figure(flags, &request.columns, source))?;
+    draw_results(flags, &run_whole(loader, &request, sweep.into(), flags.threads, None)?, &figure)
 }
 
 /// Decides what to draw from the flags, and rejects flags that do not fit the sweep. The expectations determine the default.
-fn plan_figure(flags: &PlotFlags, source: SweepSource<'_>) -> Result<(Vec<Expectation>, SweepChart), CliError> {
+fn plan_figure(
+    flags: &PlotFlags,
+    measures: &[String],
+    source: SweepSource<'_>,
+) -> Result<(Vec<Expectation>, SweepChart), CliError> {
     let SweepSource { manifest, expectations, .. } = source;
     if !matches!(flags.kind, None | Some(PlotKind::Sweep)) {
         let hint = "for other kinds, plot the scenario instead, as in quorate plot FILE --vary KEY=A,B --kind latency";
@@ -59,7 +53,8 @@ fn plan_figure(flags: &PlotFlags, source: SweepSource<'_>) -> Result<(Vec<Expect
     }
     let is_known =
         |text: &String| text.starts_with("expect.") || manifest.columns.iter().any(|column| text.contains(&column.name));
-    let y = (!flags.y.is_empty()).then(|| flags.y.join(",")).or(expected_measure(expectations).filter(is_known));
+    let y = (!measures.is_empty()).then(|| measures.join(",")).or_else(|| source.compared_measures().into_iter().next());
+    let y = y.or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
     let (probes, figure) = sweep_chart(source, &options).map_err(CliError::Input)?;
     Ok((probes, figure.prepare_for(&flags.appearance.appearance(), expectations).map_err(CliError::Input)?))

@@ -12,6 +12,10 @@ use crate::resources::parallel::thread_pool;
 use crate::resources::spill;
 use crate::running::page::{ScenarioSource, page};
 use crate::running::seeds::{Seeds, run_seeds};
+use crate::sweeps::read::Results;
+use crate::sweeps::request::SweepRequest;
+use crate::sweeps::summary::check_columns;
+use crate::sweeps::{plan_sweep, run_whole};
 use crate::terminal::{CliError, Status};
 use quorate_lab::run::RunFailure;
 use std::path::Path;
@@ -22,7 +26,10 @@ pub(crate) fn write_report(loader: &Loader, flags: &ReportFlags) -> Result<Statu
         Subject::Scenario(path) => scenario_page(loader, flags, &path)?,
         Subject::Result(path) => result_page(loader, flags, &path)?,
         Subject::Table(path) => (table::table_page(loader, flags, &path)?, Status::Held),
-        Subject::Sweep(folder) => (sweep::sweep_page(loader, flags, &folder)?, Status::Held),
+        Subject::Sweep(folder) => {
+            reject_run_flags(flags, "this is the result of a sweep")?;
+            (sweep::sweep_page(Results::open(loader, &folder)?, &folder)?.0, Status::Held)
+        }
     };
     write_file(&flags.out, &page)?;
     Ok(status)
@@ -36,7 +43,13 @@ fn reject_run_flags(flags: &ReportFlags, reason: &str) -> Result<(), CliError> {
 
 /// Runs a scenario in the same way as `quorate check`.
 fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(String, Status), CliError> {
-    let scenario = ScenarioInput::new(loader, path, &flags.set);
+    let request = SweepRequest::read(path, &flags.set, &[], &[])?.with_seeds(flags.seed, flags.seeds);
+    if !request.vary.is_empty() {
+        let sweep = plan_sweep(loader, &request, &request.columns)?;
+        check_columns(&request.columns, &sweep)?;
+        return sweep::sweep_page(run_whole(loader, &request, sweep.into(), flags.threads, None)?, Path::new("results"));
+    }
+    let scenario = ScenarioInput::new(loader, path, &flags.set).with_texts(&request.texts);
     let mut plan = scenario.load()?;
     plan.seed = flags.seed.unwrap_or(plan.seed);
     // With --seed alone, only that seed runs.

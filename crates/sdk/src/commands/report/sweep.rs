@@ -1,27 +1,24 @@
 //! Builds the HTML report for a sweep.
 
-use super::reject_run_flags;
-use crate::flags::ReportFlags;
-use crate::loading::Loader;
 use crate::running::page::{TracedRun, figures_html, render_page};
-use crate::sweeps::measures::draw_summaries;
+use crate::sweeps::measures::{draw_summaries, tabulate};
 use crate::sweeps::read::Results;
-use crate::sweeps::{judge, merge, resume_command, scenario_copy};
-use crate::terminal::CliError;
-use quorate_lab::expect::{Expectation, VerdictStatus};
-use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
+use crate::sweeps::{judge, merge, resume_command};
+use crate::terminal::{CliError, Status};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::figures::{Chart, SweepFigureOptions, expected_measure};
+use quorate_lab::internal::{ComparisonVerdict, SweepSource, sweep_chart};
 use quorate_lab::report::html::{Source, escape_markup};
 use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, metrics_html, missing_evidence_note};
 use quorate_lab::sweep::{point_verdicts_html, rows_agree, verdicts_html};
 use std::path::Path;
 
 /// Builds the page of a sweep, with a diagram of the first run that failed.
-pub(super) fn sweep_page(loader: &Loader, flags: &ReportFlags, folder: &Path) -> Result<String, CliError> {
-    reject_run_flags(flags, "this is the result of a sweep")?;
-    let results = Results::open(loader, folder)?;
-    let (digest, points, verdicts, _) = merge::summarise_points(&results)?;
-    let manifest = &results.manifest;
-    let plan = scenario_copy::plan(loader, folder, manifest, 0);
+/// The page's command stores the runs in `folder`.
+pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Status), CliError> {
+    let merge::Merged { results, digest, points, verdicts, comparisons, .. } = merge::summarise_points(results)?;
+    let Results { manifest, loader, .. } = &results;
+    let (plan, columns) = (results.plan(0), results.written_columns());
     let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
     let measure =
         expected_measure(&expectations).filter(|text| manifest.columns.iter().any(|column| text.contains(&column.name)));
@@ -29,7 +26,14 @@ pub(super) fn sweep_page(loader: &Loader, flags: &ReportFlags, folder: &Path) ->
     let last_seed = manifest.first_seed + (manifest.seeds - 1);
     let seeds_text = format!("seeds {} to {last_seed} at each of {} points", manifest.first_seed, manifest.points());
     let mut above = verdicts_section(manifest, &points, &verdicts, &seeds_text);
-    let mut measures = vec![measure.clone()];
+    let table = (!columns.is_empty()).then(|| tabulate(&results, &columns, &verdicts)).transpose()?.map(|table| table.grid());
+    let comparisons = (!comparisons.is_empty()).then(|| ComparisonVerdict::tabulate(&comparisons));
+    for (title, grid) in [("Measures", table), ("Comparisons", comparisons)] {
+        above.extend(grid.map(|grid| format!("<section><h2>{title}</h2>\n{}</section>\n", grid.to_html())));
+    }
+    let source = SweepSource { manifest, expectations: &expectations, plan_at: &|point| results.plan(point) };
+    let chosen = if columns.is_empty() { source.compared_measures() } else { columns };
+    let mut measures = if chosen.is_empty() { vec![measure.clone()] } else { chosen.into_iter().map(Some).collect() };
     // Also draw the first bound that did not hold everywhere, and how often single runs failed.
     let findings = verdicts.iter().flat_map(|point| &point.findings);
     let mut missed =
@@ -40,7 +44,7 @@ pub(super) fn sweep_page(loader: &Loader, flags: &ReportFlags, folder: &Path) ->
     }
     let mut figures = Vec::new();
     for measure in measures {
-        let figure = figure(&results, measure, &expectations, &verdicts)?;
+        let figure = figure(&results, measure, source, &verdicts)?;
         figures.extend(figure.filter(|figure| !figures.contains(figure)));
     }
     above += &figures_html(&figures);
@@ -52,8 +56,7 @@ pub(super) fn sweep_page(loader: &Loader, flags: &ReportFlags, folder: &Path) ->
     );
 
     let first_failure = merge::first_failure(&results, &points, &verdicts);
-    let failing_run =
-        first_failure.as_ref().and_then(|failure| scenario_copy::plan(loader, folder, manifest, failure.point).zip(failure.seed));
+    let failing_run = first_failure.as_ref().and_then(|failure| results.plan(failure.point).zip(failure.seed));
     // If the run cannot be repeated, the page omits the diagram but still shows the replay command.
     let traced_run = failing_run.as_ref().and_then(|(plan, seed)| TracedRun::record(plan, *seed).ok());
     let mut commands = vec![("whole sweep".to_string(), resume_command(loader, manifest, folder))];
@@ -66,12 +69,14 @@ pub(super) fn sweep_page(loader: &Loader, flags: &ReportFlags, folder: &Path) ->
         facts: vec![("plan", manifest.plan.to_string())],
         text: (
             "The scenario, without the sweep's overrides".to_string(),
-            scenario_copy::text(folder, manifest)
+            results
+                .scenario_text()
                 .unwrap_or_else(|| format!("{} has changed since the sweep, or can no longer be read.", manifest.file)),
         ),
     };
     let summary = plan.map_or(String::new(), |plan| plan.summary);
-    Ok(render_page(&manifest.scenario, &summary, &above, &source.to_html(), traced_run.as_ref()))
+    let status = verdicts.iter().map(|point| point.verdict).max().map_or(Status::Undecided, Status::from);
+    Ok((render_page(&manifest.scenario, &summary, &above, &source.to_html(), traced_run.as_ref()), status))
 }
 
 /// Renders the overall verdict and those of the points.
@@ -103,14 +108,15 @@ fn verdicts_section(manifest: &Manifest, points: &[PointSummary], verdicts: &[Po
 fn figure(
     results: &Results,
     measure: Option<String>,
-    expectations: &[Expectation],
+    source: SweepSource<'_>,
     verdicts: &[PointVerdict],
 ) -> Result<Option<Chart>, CliError> {
     let mut options = SweepFigureOptions { y: measure, ..SweepFigureOptions::default() };
     for axis in results.manifest.axes.iter().filter(|axis| axis.values.len() > 1).rev() {
-        if let Ok(figure) = SweepChart::new(&results.manifest, &options, expectations) {
-            let drawn: Vec<PointVerdict> =
+        if let Ok((probes, figure)) = sweep_chart(source, &options) {
+            let mut drawn: Vec<PointVerdict> =
                 figure.points().iter().filter_map(|point| verdicts.get(*point as usize)).cloned().collect();
+            judge::add_probes(results, &probes, &mut drawn)?;
             return draw_summaries(results, &figure, &drawn).map(Some);
         }
         options.at.push(format!("{}={}", axis.key, axis.values[0]));

@@ -11,7 +11,8 @@ pub(crate) const GROUPS: &[Group] = &[
                 "run gossip/push --seeds 20 --set network.loss=0.1"),
             example("Repeat one seed, and print everything that was measured", "run scenario.toml --seed 7 --full"),
             example("Stop at the first seed that fails", "run scenario.toml --seeds 1000 --fail-fast"),
-        ]).with_notes("More: docs/reports.md"),
+            example("Print a table with a row for each number of nodes", "run scenario.toml --vary nodes=3,5,9 --columns messages.per_op"),
+        ]).with_notes("More: docs/reports.md, docs/comparisons.md"),
         page("list", "List scenarios, protocols, metrics, checks and more", &[
             example("List the metrics that mention a word", "list metrics latency"),
             built_in("List the scenarios of one family of protocols", "list scenarios --family consensus"),
@@ -33,6 +34,7 @@ pub(crate) const GROUPS: &[Group] = &[
         page("check", "Test scenarios against their expectations in CI", &[
             built_in("Test one scenario, and write the verdicts as JUnit XML", "check gossip/push --junit report.xml"),
             example("Test a folder, and write an HTML report for each scenario that fails", "check scenarios --report reports"),
+            example("Fail if costs or times are 5 % worse than in a stored result", "check scenario.toml --against before --margin 5%"),
         ]).with_notes("Each scenario runs until every expectation is decided, up to the number of seeds in its [ci] table. In \
             GitHub Actions, the command also writes the job summary and annotations. More: docs/ci.md"),
         page("test", "Test your own program, in any language", &[
@@ -114,7 +116,8 @@ pub(crate) const GROUPS: &[Group] = &[
             example("Fail if a metric got worse by more than 5 %", "diff baselines/push results/push --margin 5%"),
             example("Compare only one metric", "diff baselines/push results/push --metric messages.total"),
         ]).with_notes("A result is a folder that sweep wrote, or run with --seeds and --out. Runs with the same seed are \
-            compared in pairs. The exit status is 1 if a metric got worse by more than the margin."),
+            compared in pairs. The exit status is 1 if a check newly fails, or a metric got worse by more than the margin. \
+            More: docs/comparisons.md"),
         page("advise", "Recommend how to replicate an operation", &[
             built_in("Ask about an operation that needs an order and fresh reads",
                 "advise --commutes no --fresh-reads yes --nodes 9 --network five-regions"),

@@ -37,7 +37,7 @@ pub(crate) fn report(checked: &[CheckedFile], counts: &VerdictCounts) -> Result<
 fn annotation(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let line = checked_case.line.map_or_else(String::new, |line| format!(",line={line}"));
     let path = escape_command_text(&relative_to_repository(&file.file).to_text()).replace(':', "%3A").replace(',', "%2C");
-    format!("::error file={path}{line}::{}\n", escape_command_text(&print::line(file, checked_case)))
+    format!("::error file={path}{line}::{}\n", escape_command_text(&print::at_point(file, &print::line(file, checked_case))))
 }
 
 /// Makes a path relative to the repository root, as annotations require.

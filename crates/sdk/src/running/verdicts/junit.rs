@@ -1,7 +1,7 @@
-//! Writes verdicts as JUnit XML: one test suite per file and one test case per expectation or check. Timings are omitted, so that
+//! Writes verdicts as JUnit XML: one test suite per file or point, and one test case per expectation or check. Timings are omitted, so that
 //! the output is deterministic.
 
-use super::print::{culprit, first_line, seeds};
+use super::print::{at_point, culprit, first_line, seeds};
 use super::{CheckedCase, CheckedFile};
 use crate::terminal::{CliError, PathText};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -13,7 +13,7 @@ use std::path::{Component, Path};
 pub(crate) fn report(checked: &[CheckedFile]) -> Result<String, CliError> {
     let mut report = Report::new("quorate check");
     for file in checked {
-        let mut suite = TestSuite::new(one_line(&file.file.to_text()));
+        let mut suite = TestSuite::new(one_line(&file.title()));
         suite.add_property(("seeds", &*seeds(file)));
         suite.add_property(("first-seed", &*file.first_seed.to_string()));
         suite.add_property(("digest", &*file.digest));
@@ -70,14 +70,14 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
         let text = escape::escape_hidden(&text);
         status.set_message(one_line(&message)).set_type(type_name).set_description(escape::log(&text));
     }
-    let mut case = TestCase::new(one_line(&checked_case.case.text), status);
+    let mut case = TestCase::new(one_line(&at_point(file, &checked_case.case.text)), status);
     case.set_classname(one_line(&class_name(&file.file)));
     case
 }
 
 /// Readers of JUnit files show little but test cases.
 fn skipped_case(file: &CheckedFile, note: &str) -> TestCase {
-    let mut case = TestCase::new(one_line(note), TestCaseStatus::skipped());
+    let mut case = TestCase::new(one_line(&at_point(file, note)), TestCaseStatus::skipped());
     case.set_classname(one_line(&class_name(&file.file)));
     case
 }

@@ -3,29 +3,39 @@
 
 pub(crate) mod github;
 pub(crate) mod junit;
+pub(crate) mod overview;
 pub(crate) mod print;
 
 use super::reproduction::Reproduction;
 use super::seeds::{Seeds, run_seeds};
-use crate::files::{scenario_files, write_file};
+use crate::files::write_file;
 use crate::flags::CheckFlags;
 use crate::loading::programs::confirm_failure;
 use crate::loading::{Loader, ScenarioInput, scenario_file};
 use crate::resources::spill;
-use crate::terminal::{CliError, PathText, SourceTexts, Status, classify_failure};
+use crate::terminal::{CliError, PathText, Status};
+use overview::Overview;
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
 use quorate_lab::expect::{Claim, VerdictStatus};
+use quorate_lab::internal::{RelativeBound, relative_bounds};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
-use quorate_lab::run::{Caveat, CheckSummary, MultiRunReport, RunFailure, check_with_protocol};
+use quorate_lab::run::{Caveat, CheckSummary, MultiRunReport, RunAccumulator, RunFailure};
 use quorate_lab::shrink::expectation_of_one_run;
-use quorate_lab::text::{is_table, line_of};
+use quorate_lab::text::line_of;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-/// The results for one scenario file.
+/// The results for one scenario file, or for one point of its experiment.
 pub(crate) struct CheckedFile {
-    file: PathBuf,
+    pub(crate) file: PathBuf,
+    /// The varied keys at the point, as `KEY=VALUE`.
+    pub(crate) settings: Vec<String>,
+    /// All points of an experiment share it.
+    pub(crate) overview: Option<Arc<Overview>>,
+    /// What was not compared, and why.
+    pub(crate) remarks: Vec<String>,
     /// The name of the planted mistake, or "right" for the correct protocol.
     variant: &'static str,
     pub(crate) verdict: VerdictStatus,
@@ -61,40 +71,6 @@ struct Failure {
     shrink: Option<String>,
 }
 
-/// Reads all scenarios. If any is invalid, nothing runs.
-pub(crate) fn load_plans(loader: &Loader, flags: &CheckFlags) -> Result<Vec<(PathBuf, Plan)>, CliError> {
-    let mut plans = Vec::new();
-    let mut error_text = String::new();
-    for path in &flags.paths {
-        let is_folder = path.is_dir();
-        for file in scenario_files(path).map_err(|error| CliError::io("read", path, &error))? {
-            // Tables in folders are skipped: `quorate table` runs them.
-            if is_folder && is_table(&SourceTexts::read(&file)?.source()) {
-                continue;
-            }
-            match load_plan(ScenarioInput::new(loader, &file, &flags.set)) {
-                Ok(plan) if is_folder && plan.ci.skip => {}
-                Ok(plan) => plans.push((file, plan)),
-                Err(error @ CliError::System(_)) => return Err(error),
-                Err(error) => error_text += &error.text(),
-            }
-        }
-    }
-    match (error_text.is_empty(), plans.is_empty()) {
-        (false, _) => Err(CliError::Rendered(error_text)),
-        (true, true) => Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string())),
-        (true, false) => Ok(plans),
-    }
-}
-
-/// Loads a scenario and lets its protocol validate the options.
-fn load_plan(scenario: ScenarioInput<'_>) -> Result<Plan, CliError> {
-    let plan = scenario.load()?;
-    let Err(failure) = check_with_protocol(&plan) else { return Ok(plan) };
-    let unlocated = || classify_failure(&failure, format!("{}: {failure}", scenario.path.to_text()));
-    Err(scenario.locate_failure(&failure).unwrap_or_else(unlocated))
-}
-
 /// Runs a scenario until its expectations are decided.
 pub(crate) fn check_file<'p>(
     loader: &Loader,
@@ -107,19 +83,39 @@ pub(crate) fn check_file<'p>(
     let scenario = ScenarioInput::new(loader, file, &flags.set);
     let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
     let (report, runs) = run_seeds(plan, seeds, flags.fail_fast, file, &run_error)?;
+    let mut checked = judge_runs(scenario, &report, &runs, seed_budget)?;
+    checked.note_unjudged_comparisons(plan);
+    Ok((checked, report))
+}
+
+/// The name of each comparison, and what to say if its reference has not run.
+pub(crate) fn unjudged_comparisons(plan: &Plan) -> impl Iterator<Item = (&String, String)> {
+    relative_bounds(plan).iter().map(|RelativeBound { name, text, reference_case, .. }| {
+        let need = reference_case.as_ref().map_or("check --against BASE".to_string(), |case| format!("the case {case}"));
+        (name, format!("not compared: {text} (it needs {need})"))
+    })
+}
+
+/// Turns the report on `runs` into test cases.
+pub(crate) fn judge_runs(
+    scenario: ScenarioInput<'_>,
+    report: &MultiRunReport<'_>,
+    runs: &RunAccumulator<'_>,
+    seed_budget: u64,
+) -> Result<CheckedFile, CliError> {
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
-    let mut checked = describe_file(scenario, &report, seed_budget, &digest_of)?;
+    let mut checked = describe_file(scenario, report, seed_budget, &digest_of)?;
     let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
     if let Some(seed) = failed.find_map(|checked| checked.case.seed) {
-        checked.add_doubt(confirm_failure(plan, seed, digest_of(seed)?).as_deref());
+        checked.add_doubt(confirm_failure(report.plan, seed, digest_of(seed)?).as_deref());
     }
-    Ok((checked, report))
+    Ok(checked)
 }
 
 /// Looks up the digest of a seed that has run.
 type DigestOf<'a> = &'a dyn Fn(u64) -> Result<Digest, CliError>;
 
-/// Writes the verdicts of `quorate test` as JUnit XML. `doubt` says that the program does not repeat.
+/// Writes the verdicts of `quorate run` or `quorate test` as JUnit XML. `doubt` says that the program does not repeat.
 pub(crate) fn write_junit(
     path: &Path,
     scenario: ScenarioInput<'_>,
@@ -129,9 +125,11 @@ pub(crate) fn write_junit(
 ) -> Result<(), CliError> {
     let mut checked = describe_file(scenario, report, report.seeds, digest_of)?;
     checked.add_doubt(doubt);
-    // The scenario has no file, and so no lines.
-    checked.file = report.plan.name.clone().into();
-    checked.cases.iter_mut().for_each(|checked| checked.line = None);
+    if scenario.generated.is_some() {
+        // The scenario has no file, and so no lines.
+        checked.file = report.plan.name.clone().into();
+        checked.cases.iter_mut().for_each(|checked| checked.line = None);
+    }
     write_file(path, &junit::report(&[checked])?)
 }
 
@@ -140,7 +138,39 @@ impl CheckedFile {
     fn notes(&self) -> Vec<String> {
         let caveat = self.caveat.map(|caveat| format!("{}: {}", caveat.label(), caveat.explanation()));
         let anomaly = |finding: &Finding| format!("violated, but not promised: {} ({})", finding.check, finding.reason);
-        caveat.into_iter().chain(self.anomalies.iter().map(anomaly)).collect()
+        caveat.into_iter().chain(self.anomalies.iter().map(anomaly)).chain(self.remarks.iter().cloned()).collect()
+    }
+
+    /// The file with the settings of the point.
+    fn title(&self) -> String {
+        [&[self.file.to_text()], &self.settings[..]].concat().join(" ")
+    }
+
+    /// Adds the test case of a comparison. Its run replays with the expectation `bound`, which it misses.
+    pub(crate) fn add_case(
+        &mut self,
+        scenario: ScenarioInput<'_>,
+        runs: &RunAccumulator<'_>,
+        case: Case,
+        bound: Option<&str>,
+    ) -> Result<(), CliError> {
+        let sets: Vec<String> =
+            scenario.sets.iter().cloned().chain(bound.map(|bound| format!("expect.in-this-run={bound}"))).collect();
+        let describe_failure = |seed| {
+            let replay = ScenarioInput { sets: &sets, ..scenario }.command_words("run", seed).join(" ");
+            runs.digest_of(seed).map(|digest| Failure { seed, digest: digest.to_string(), replay, shrink: None })
+        };
+        let failure = case.seed.map(describe_failure).transpose().map_err(spill::error)?;
+        let (source, overrides) = (scenario.read()?, scenario_file::overrides(scenario.sets)?);
+        let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
+        self.verdict = self.verdict.max(case.standing);
+        self.cases.push(CheckedCase { case, failure, missed: None, line });
+        Ok(())
+    }
+
+    pub(crate) fn note_unjudged_comparisons(&mut self, plan: &Plan) {
+        let is_judged = |name: &String| self.cases.iter().any(|checked| checked.case.expectation.as_ref() == Some(name));
+        self.remarks.extend(unjudged_comparisons(plan).filter(|(name, _)| !is_judged(name)).map(|(_, note)| note));
     }
 
     /// Adds a remark to what was observed in each failed case.
@@ -179,6 +209,9 @@ fn describe_file(
     };
     Ok(CheckedFile {
         file: scenario.path.to_path_buf(),
+        settings: Vec::new(),
+        overview: None,
+        remarks: Vec::new(),
         variant: report.plan.variant,
         verdict: report.verdict,
         seeds: report.seeds,

@@ -1,11 +1,14 @@
 //! Formats the verdicts of `quorate check` as terminal text, Markdown or JSON.
 
+use super::overview::Overview;
 use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::Grid;
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
+use std::sync::Arc;
 
 fn status_word(status: VerdictStatus) -> &'static str {
     match status {
@@ -15,26 +18,71 @@ fn status_word(status: VerdictStatus) -> &'static str {
     }
 }
 
-/// Formats the verdicts for a terminal: one line per case, grouped by file, followed by the totals.
-pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
-    let is_coloured = uses_colour(&std::io::stdout());
-    let mut text = String::new();
+fn coloured(word: &str, status: VerdictStatus, is_coloured: bool) -> String {
+    let ansi_colour = match status {
+        VerdictStatus::Held => 32,
+        VerdictStatus::Failed => 31,
+        VerdictStatus::Undecided => 33,
+    };
+    if is_coloured { format!("\x1b[{ansi_colour}m{word}\x1b[0m") } else { word.to_string() }
+}
+
+pub(crate) fn headline(verdict: VerdictStatus) -> String {
+    coloured(&verdict.name().to_uppercase(), verdict, uses_colour(&std::io::stdout()))
+}
+
+/// The points of each experiment, and each other file alone.
+fn groups(checked: &[CheckedFile]) -> impl Iterator<Item = &[CheckedFile]> {
+    checked.chunk_by(|one, other| {
+        one.overview.as_ref().zip(other.overview.as_ref()).is_some_and(|(one, other)| Arc::ptr_eq(one, other))
+    })
+}
+
+pub(crate) fn overviews(checked: &[CheckedFile]) -> impl Iterator<Item = &Overview> {
+    groups(checked).filter_map(|group| group[0].overview.as_deref())
+}
+
+/// Tells the test cases of different points apart.
+pub(super) fn at_point(file: &CheckedFile, text: &str) -> String {
+    if file.settings.is_empty() { text.to_string() } else { format!("[{}] {text}", file.settings.join(" ")) }
+}
+
+/// The tables of an experiment, followed by its findings.
+pub(crate) fn experiment(points: &[CheckedFile], lists_held: bool) -> String {
+    let tables =
+        overviews(points).map(|overview| format!("{}\n\n{}", one_line(&overview.heading()), overview.format(Grid::to_text)));
+    let findings = findings(points, lists_held, uses_colour(&std::io::stdout()));
+    tables.chain(Some(findings).filter(|text| !text.is_empty())).collect::<Vec<_>>().join("\n")
+}
+
+/// One line for each case, below its file or point. A note that all of several points have stands once.
+pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: bool) -> String {
+    let note_line = |note: &String| format!("  NOTE {}\n", one_line(note));
+    let mut shared = checked.get(1).map(CheckedFile::notes).unwrap_or_default();
+    shared.retain(|note| checked.iter().all(|file| file.notes().contains(note)));
+    let mut text: String = shared.iter().map(note_line).collect();
     for file in checked {
-        text += &format!("{}\n", file_heading(file));
-        for checked_case in &file.cases {
+        let mut lines = String::new();
+        for checked_case in file.cases.iter().filter(|checked| lists_held || checked.case.standing != VerdictStatus::Held) {
             let standing = checked_case.case.standing;
-            let ansi_colour = match standing {
-                VerdictStatus::Held => 32,
-                VerdictStatus::Failed => 31,
-                VerdictStatus::Undecided => 33,
-            };
-            let word = status_word(standing);
-            let word = if is_coloured { format!("\x1b[{ansi_colour}m{word}\x1b[0m") } else { word.to_string() };
-            text += &format!("  {word} {}\n", line(file, checked_case));
-            text.extend(evidence_lines(checked_case).iter().map(|line| format!("       {line}\n")));
+            lines += &format!("  {} {}\n", coloured(status_word(standing), standing, is_coloured), line(file, checked_case));
+            lines.extend(evidence_lines(checked_case).iter().map(|line| format!("       {line}\n")));
         }
-        text.extend(file.notes().iter().map(|note| format!("  NOTE {}\n", one_line(note))));
+        lines.extend(file.notes().iter().filter(|note| !shared.contains(note)).map(note_line));
+        if lists_held || !lines.is_empty() {
+            text += &format!("{}\n{lines}", file_heading(file));
+        }
     }
+    text
+}
+
+/// Formats the verdicts for a terminal, grouped by file, followed by the totals.
+pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
+    let group_text = |group: &[CheckedFile]| match group[0].overview {
+        Some(_) => experiment(group, false) + "\n",
+        None => findings(group, true, uses_colour(&std::io::stdout())),
+    };
+    let text: String = groups(checked).map(group_text).collect();
     let mut failures = checked.iter().flat_map(|file| &file.cases).filter_map(|checked_case| checked_case.failure.as_ref());
     let shrink = failures.find_map(|failure| failure.shrink.as_ref());
     let hint = shrink.map_or_else(String::new, |shrink| format!("Reduce the first failure to a small scenario: {shrink}\n"));
@@ -44,7 +92,7 @@ pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
 /// Returns the file name, and the planted mistake (a deliberate bug) if one is enabled, because a pass then says nothing about
 /// the correct protocol.
 fn file_heading(file: &CheckedFile) -> String {
-    let name = file.file.to_text();
+    let name = file.title();
     let name = one_line(&name);
     if file.variant == "right" { name.into_owned() } else { format!("{name}, planted variant {}", file.variant) }
 }
@@ -116,20 +164,29 @@ fn evidence_lines(checked_case: &CheckedCase) -> Vec<String> {
 /// Formats one Markdown table per file, failing files first. Files are omitted once the text would exceed `bytes_max`.
 pub(crate) fn markdown(checked: &[CheckedFile], counts: &VerdictCounts, bytes_max: usize) -> String {
     let mut text = format!("## quorate check: {}\n", counts.describe());
-    let files_by_result = |has_held: bool| checked.iter().filter(move |file| (file.verdict == VerdictStatus::Held) == has_held);
-    let files: Vec<&CheckedFile> = files_by_result(false).chain(files_by_result(true)).collect();
+    let has_held = |group: &&[CheckedFile]| group.iter().all(|file| file.verdict == VerdictStatus::Held);
+    let files: Vec<&[CheckedFile]> =
+        groups(checked).filter(|group| !has_held(group)).chain(groups(checked).filter(has_held)).collect();
     for (index, file) in files.iter().enumerate() {
         let omission_note = format!(
             "\n{} more files are omitted because the summary is too long; `--summary FILE` writes all of them.\n",
             files.len() - index
         );
-        let section = markdown_section(file);
+        let section = markdown_of_group(file);
         if text.len() + section.len() + omission_note.len() > bytes_max {
             return if text.len() + omission_note.len() > bytes_max { String::new() } else { text + &omission_note };
         }
         text += &section;
     }
     text
+}
+
+/// An experiment has its tables, and a section for each point with a finding.
+fn markdown_of_group(group: &[CheckedFile]) -> String {
+    let tables =
+        overviews(group).map(|it| format!("\n### {}\n\n{}", escape::markdown(&it.heading()), it.format(Grid::to_markdown)));
+    let listed = group.iter().filter(|file| group.len() == 1 || file.verdict != VerdictStatus::Held || !file.notes().is_empty());
+    tables.chain(listed.map(markdown_section)).collect()
 }
 
 /// Formats the table of one file, followed by the commands that replay its failures.
@@ -183,6 +240,8 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
     let file = |file: &CheckedFile| {
         json!({
             "file": file.file.to_text(),
+            "vary": file.settings,
+            "not_compared": file.remarks,
             "variant": file.variant,
             "verdict": file.verdict.name(),
             "caveat": file.caveat.map(quorate_lab::run::Caveat::label),
@@ -199,5 +258,6 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
         "failed": counts.failed,
         "undecided": counts.undecided,
         "files": checked.iter().map(file).collect::<Vec<_>>(),
+        "experiments": overviews(checked).map(Overview::to_json).collect::<Value>(),
     }))
 }

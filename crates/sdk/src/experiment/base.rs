@@ -1,0 +1,161 @@
+//! The base of `check --against`: a stored result, or a scenario that runs with the same seeds and varied keys.
+
+use super::Experiment;
+use crate::built_in::library;
+use crate::loading::Loader;
+use crate::sweeps::comparisons::{NewViolation, PairedRuns};
+use crate::sweeps::request::{SweepRequest, key_of};
+use crate::sweeps::stored_result::StoredResult;
+use crate::sweeps::{plan_sweep, run_whole, varied_set_args};
+use crate::terminal::{CliError, PathText};
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::{CASE, named_measures, relative_bounds};
+use quorate_lab::report::cases::Case;
+use quorate_lab::sweep::{Manifest, Sweep};
+use std::borrow::Cow;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+pub(super) const DEFAULT_MARGIN: f64 = 0.1;
+
+pub(super) struct Base {
+    pub(super) path: PathBuf,
+    pub(super) margin: Option<f64>,
+    /// The varied settings of each point.
+    points: Vec<Vec<String>>,
+    source: Source,
+}
+
+enum Source {
+    Stored(StoredResult),
+    Scenario(Box<SweepRequest>, Arc<Sweep>),
+}
+
+/// Whether `--against` names a folder with a base for each file.
+pub(super) fn is_collection(against: &Path) -> bool {
+    against.is_dir() && !StoredResult::is_at(against)
+}
+
+/// Finds the base of a file in a collection: a scenario or a result whose path ends like the file's. `argument` names the file, or
+/// a folder above it.
+pub(super) fn find_in(collection: &Path, argument: &Path, file: &Path) -> Option<PathBuf> {
+    let below = file.strip_prefix(argument).ok().filter(|below| !below.as_os_str().is_empty());
+    let whole = PathBuf::from(library::display_name(file));
+    let is_downwards = whole.is_relative() && whole.components().all(|part| part != std::path::Component::ParentDir);
+    let endings = [is_downwards.then_some(whole.as_path()), below.or(file.file_name().map(Path::new))];
+    endings.into_iter().flatten().find_map(|ending| {
+        let (scenario, result) = (collection.join(ending), collection.join(ending).with_extension(""));
+        if StoredResult::is_at(&result) { Some(result) } else { scenario.is_file().then_some(scenario) }
+    })
+}
+
+fn points_of(manifest: &Manifest) -> Vec<Vec<String>> {
+    (0..manifest.points()).map(|point| varied_set_args(manifest, point)).collect()
+}
+
+impl Experiment {
+    pub(super) fn plan_against(
+        loader: &Loader,
+        mut request: SweepRequest,
+        path: &Path,
+        margin: Option<f64>,
+    ) -> Result<Experiment, CliError> {
+        let stored = StoredResult::is_at(path).then(|| StoredResult::open(loader, path)).transpose()?;
+        if let Some(stored) = &stored {
+            let (first, count) = stored.seeds();
+            request.seed = Some(first);
+            request.seeds_min = count;
+            // A stored sweep brings its grid, unless the scenario has one.
+            if let StoredResult::Sweep(results) = stored {
+                let is_free = |key: &str| key != CASE && request.set.iter().chain(&request.vary).all(|flag| key_of(flag) != key);
+                let axes: Vec<String> =
+                    results.manifest.axes.iter().filter(|axis| is_free(&axis.key)).map(|axis| axis.text()).collect();
+                request.vary.splice(0..0, axes);
+            }
+        }
+        let experiment = Experiment::plan(loader, request)?;
+        let source = match stored {
+            Some(stored) => Source::Stored(stored),
+            None => experiment.plan_base(loader, path)?,
+        };
+        let points = match &source {
+            Source::Stored(StoredResult::Runs { .. }) => vec![Vec::new()],
+            Source::Stored(StoredResult::Sweep(results)) => points_of(&results.manifest),
+            Source::Scenario(_, sweep) => points_of(&sweep.manifest),
+        };
+        let base = Base { path: path.to_path_buf(), margin, points, source };
+        experiment.check_grid_of(&base)?;
+        Ok(Experiment { base: Some(base), ..experiment })
+    }
+
+    /// Other cases can share one base, but five nodes must not be compared with three.
+    fn check_grid_of(&self, base: &Base) -> Result<(), CliError> {
+        let (manifest, first) = (&self.sweep.manifest, &base.points[0]);
+        let refuse = |reason: String| Err(CliError::Input(format!("--against {}: {reason}", base.path.to_text())));
+        if let Some(axis) = manifest.axes.iter().find(|axis| axis.key != CASE && first.iter().all(|set| key_of(set) != axis.key))
+        {
+            return refuse(format!("the base does not vary {}; store it with --vary {}", axis.key, axis.text()));
+        }
+        if points_of(manifest).iter().all(|point| base.counterpart(&[&self.request.set[..], point].concat()).is_none()) {
+            return refuse(format!("{} has none of its points, such as {}", manifest.file, first.join(" ")));
+        }
+        Ok(())
+    }
+
+    /// The base runs as it is written, apart from the grid and the measures that the comparisons name.
+    fn plan_base(&self, loader: &Loader, path: &Path) -> Result<Source, CliError> {
+        let mut request = SweepRequest::read(path, &[], &[], &[])?;
+        let pins_grid = |set: &&String| request.vary.iter().any(|axis| key_of(axis) == key_of(set));
+        request.set = self.request.set.iter().filter(pins_grid).cloned().collect();
+        request.vary.retain(|axis| key_of(axis) == CASE && request.set.iter().all(|set| key_of(set) != CASE));
+        request.vary.splice(0..0, self.request.vary.iter().filter(|axis| key_of(axis) != CASE).cloned());
+        (request.seed, request.seeds) = (Some(self.sweep.manifest.first_seed), Some(self.sweep.manifest.seeds));
+        let mut measures: Vec<String> = Vec::new();
+        for bound in self.sweep.plans().iter().flat_map(relative_bounds).filter(|bound| bound.reference_case.is_none()) {
+            if !measures.contains(&bound.reference_measure) {
+                measures.push(bound.reference_measure.clone());
+            }
+        }
+        // A named measure can use only those above it.
+        let mut texts = measures.join(" ");
+        for (name, text) in named_measures(&self.sweep.plans()[0]).into_iter().rev() {
+            if texts.contains(name) {
+                request.set.insert(0, format!("measures.{name}={text}"));
+                texts += text;
+            }
+        }
+        let sweep = plan_sweep(loader, &request, &measures)?;
+        Ok(Source::Scenario(Box::new(request), Arc::new(sweep)))
+    }
+}
+
+impl Base {
+    pub(super) fn runs(&self, loader: &Loader, threads: Option<u16>) -> Result<Cow<'_, StoredResult>, CliError> {
+        Ok(match &self.source {
+            Source::Stored(stored) => Cow::Borrowed(stored),
+            Source::Scenario(request, sweep) => {
+                Cow::Owned(StoredResult::Sweep(Box::new(run_whole(loader, request, sweep.clone(), threads, None)?)))
+            }
+        })
+    }
+
+    /// The point whose settings are all among `sets`.
+    pub(super) fn counterpart(&self, sets: &[String]) -> Option<String> {
+        self.points.iter().find(|point| point.iter().all(|set| sets.contains(set))).map(|point| point.join(" "))
+    }
+}
+
+/// Fails even if an expectation tolerates some violations.
+pub(super) fn case_of_new_violations(paired: &PairedRuns<'_>) -> Case {
+    let (violations, count) = (paired.new_violations(), paired.pairs.len());
+    let describe =
+        |NewViolation { check, seeds }: &NewViolation| format!("{check} in {} of {count} runs, and in none before", seeds.len());
+    let observed = violations.iter().map(describe).collect::<Vec<_>>().join("; ");
+    Case {
+        text: "no check newly fails".to_string(),
+        expectation: None,
+        standing: if violations.is_empty() { VerdictStatus::Held } else { VerdictStatus::Failed },
+        observed: if violations.is_empty() { "none".to_string() } else { observed },
+        seed: violations.first().map(|violation| violation.seeds[0]),
+    }
+}

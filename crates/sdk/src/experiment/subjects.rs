@@ -1,0 +1,113 @@
+//! Loads what `quorate check` tests: plain scenarios, which stop when they are decided, and experiments.
+
+use super::{Experiment, base};
+use crate::files::scenario_files;
+use crate::flags::{CheckFlags, TableFormat};
+use crate::loading::{Loader, ScenarioInput};
+use crate::running::verdicts::{CheckedFile, check_file};
+use crate::sweeps::request::SweepRequest;
+use crate::terminal::{CliError, PathText, SourceTexts, classify_failure};
+use quorate_lab::plan::Plan;
+use quorate_lab::run::{MultiRunReport, check_with_protocol};
+use quorate_lab::text::is_table;
+use std::path::{Path, PathBuf};
+
+pub(crate) enum Subject {
+    Scenario(PathBuf, Box<Plan>),
+    Experiment(Box<Experiment>),
+}
+
+impl Subject {
+    pub(crate) fn plans(&self) -> &[Plan] {
+        match self {
+            Subject::Scenario(_, plan) => std::slice::from_ref(plan),
+            Subject::Experiment(experiment) => experiment.sweep.plans(),
+        }
+    }
+
+    fn has_base(&self) -> bool {
+        matches!(self, Subject::Experiment(experiment) if experiment.base.is_some())
+    }
+
+    /// Returns one result for each of [`Subject::plans`].
+    pub(crate) fn check(&self, loader: &Loader, flags: &CheckFlags) -> Result<Vec<(CheckedFile, MultiRunReport<'_>)>, CliError> {
+        let mut checked = match self {
+            Subject::Scenario(file, plan) => vec![check_file(loader, flags, file, plan)?],
+            Subject::Experiment(experiment) => experiment.run(loader, flags.threads, None)?,
+        };
+        if let Some(against) = flags.against.as_ref().filter(|_| !self.has_base()) {
+            let remark = format!("not compared: {} has no scenario or result of this name", against.to_text());
+            checked.iter_mut().for_each(|(file, _)| file.remarks.push(remark.clone()));
+        }
+        Ok(checked)
+    }
+}
+
+/// Reads all scenarios. If any is invalid, nothing runs.
+pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<Subject>, CliError> {
+    let mut subjects = Vec::new();
+    let mut error_text = String::new();
+    for path in &flags.paths {
+        let is_folder = path.is_dir();
+        for file in scenario_files(path).map_err(|error| CliError::io("read", path, &error))? {
+            // Tables in folders are skipped: `quorate table` runs them.
+            if is_folder && is_table(&SourceTexts::read(&file)?.source()) {
+                continue;
+            }
+            match load_subject(loader, flags, path, file, is_folder) {
+                Ok(subject) => subjects.extend(subject),
+                Err(error @ CliError::System(_)) => return Err(error),
+                Err(error) => error_text += &error.text(),
+            }
+        }
+    }
+    match &flags.against {
+        _ if !error_text.is_empty() => Err(CliError::Rendered(error_text)),
+        _ if subjects.is_empty() => {
+            Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string()))
+        }
+        Some(against) if !subjects.iter().any(Subject::has_base) => Err(CliError::Input(format!(
+            "--against {}: the folder is no result, and has no scenario or result with the name of a checked file; store one with \
+             quorate run FILE --seeds N --out DIR",
+            against.to_text()
+        ))),
+        _ => Ok(subjects),
+    }
+}
+
+/// Returns `None` for a scenario that is skipped.
+fn load_subject(
+    loader: &Loader,
+    flags: &CheckFlags,
+    argument: &Path,
+    file: PathBuf,
+    may_skip: bool,
+) -> Result<Option<Subject>, CliError> {
+    let request = SweepRequest::read(&file, &flags.set, &flags.vary, &flags.columns)?.with_seeds(None, flags.seeds);
+    let base = match &flags.against {
+        Some(against) if base::is_collection(against) => base::find_in(against, argument, &file),
+        against => against.clone(),
+    };
+    let needs_table = !flags.columns.is_empty() || matches!(flags.format, TableFormat::Csv | TableFormat::Latex);
+    if base.is_none() && request.vary.is_empty() && !needs_table {
+        let plan = load_plan(ScenarioInput::new(loader, &file, &flags.set).with_texts(&request.texts))?;
+        return Ok((!may_skip || !plan.ci.skip).then(|| Subject::Scenario(file, Box::new(plan))));
+    }
+    // Planning a sweep already runs a seed.
+    if may_skip && request.design.is_skipped {
+        return Ok(None);
+    }
+    let experiment = match base {
+        Some(base) => Experiment::plan_against(loader, request, &base, flags.margin)?,
+        None => Experiment::plan(loader, request)?,
+    };
+    Ok(Some(Subject::Experiment(Box::new(experiment))))
+}
+
+/// Loads a scenario and lets its protocol validate the options.
+fn load_plan(scenario: ScenarioInput<'_>) -> Result<Plan, CliError> {
+    let plan = scenario.load()?;
+    let Err(failure) = check_with_protocol(&plan) else { return Ok(plan) };
+    let unlocated = || classify_failure(&failure, format!("{}: {failure}", scenario.path.to_text()));
+    Err(scenario.locate_failure(&failure).unwrap_or_else(unlocated))
+}

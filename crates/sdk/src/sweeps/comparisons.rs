@@ -1,0 +1,130 @@
+//! Compares the runs at two points, which may belong to different results.
+
+use super::read::Results;
+use super::request::key_of;
+use super::stored_result::{Row, StoredResult};
+use super::varied_set_args;
+use crate::loading::Loader;
+use crate::terminal::{CliError, warn_once};
+use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_lab::internal::{CASE, ComparisonVerdict, Pair, RelativeBound, relative_bounds};
+use quorate_lab::plan::Plan;
+use quorate_lab::sweep::PointVerdict;
+use std::cell::OnceCell;
+
+/// The runs before and after, paired by their seeds.
+pub(crate) struct PairedRuns<'a> {
+    loader: &'a Loader,
+    /// Each result with the settings of its point.
+    sides: [(&'a StoredResult, String); 2],
+    pub(crate) rows: [Vec<Row>; 2],
+    pub(crate) pairs: Vec<Pair>,
+    plans: OnceCell<[Option<Plan>; 2]>,
+}
+
+/// A check that no run before violates, and the seeds that violate it after.
+pub(crate) struct NewViolation {
+    pub(crate) check: String,
+    pub(crate) seeds: Vec<u64>,
+}
+
+impl<'a> PairedRuns<'a> {
+    pub(crate) fn new(loader: &'a Loader, sides: [(&'a StoredResult, String); 2]) -> Result<PairedRuns<'a>, CliError> {
+        let [before, after] = sides.each_ref().map(|(result, point)| result.rows(point));
+        let rows = [before?, after?];
+        let index_after: ChunkMap<u64, usize> = rows[1].iter().enumerate().map(|(index, row)| (row.seed, index)).collect();
+        let pairs = rows[0].iter().enumerate().filter_map(|(index, row)| Some((row.seed, [index, *index_after.get(&row.seed)?])));
+        Ok(PairedRuns { loader, sides, pairs: pairs.collect(), rows, plans: OnceCell::new() })
+    }
+
+    /// The scenarios, where they can still be read.
+    pub(crate) fn plans(&self) -> &[Option<Plan>; 2] {
+        self.plans.get_or_init(|| self.sides.each_ref().map(|(result, point)| result.plan(self.loader, point)))
+    }
+
+    pub(crate) fn indices(&self, side: usize) -> Vec<usize> {
+        self.pairs.iter().map(|(_, indices)| indices[side]).collect()
+    }
+
+    pub(crate) fn means(&self, metric: &str) -> [Option<f64>; 2] {
+        self.sides.each_ref().map(|(result, point)| {
+            let values: Vec<f64> = result.column(point, metric).ok()?.into_iter().flatten().collect();
+            (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values))
+        })
+    }
+
+    /// Whether the measure counts rounds, and those of the two scenarios differ in their length.
+    pub(crate) fn counts_unequal_rounds(&self, measure: &str) -> bool {
+        let length = |side: usize| self.plans()[side].as_ref().map(|plan| plan.round_length(self.pairs[0].0));
+        measure.contains("convergence.rounds") && length(0).zip(length(1)).is_some_and(|(before, after)| before != after)
+    }
+
+    pub(crate) fn new_violations(&self) -> Vec<NewViolation> {
+        let rows = |side: usize| self.pairs.iter().map(move |(_, indices)| &self.rows[side][indices[side]]);
+        let checks: ChunkSet<&String> = rows(1).flat_map(|row| row.violated.iter().flatten()).collect();
+        let violation = |check: &String| {
+            let seeds = rows(1).filter(|row| row.may_violate(check)).map(|row| row.seed).collect();
+            (!rows(0).any(|row| row.may_violate(check))).then(|| NewViolation { check: check.clone(), seeds })
+        };
+        checks.into_iter().filter_map(violation).collect()
+    }
+
+    /// A measure that one side lacks leaves the comparison undecided.
+    pub(crate) fn judge(&self, bound: &RelativeBound) -> Result<ComparisonVerdict, CliError> {
+        let measure = |side: usize, text: &str| {
+            let (result, point) = &self.sides[side];
+            result.measure(self.loader, point, self.plans()[side].as_ref(), text)
+        };
+        let (before, after) = match (measure(0, &bound.reference_measure), measure(1, &bound.measure)?) {
+            (Err(CliError::Input(reason)), _) => {
+                return Ok(bound.undecided(format!("no value before: {}", reason.lines().next().unwrap_or_default())));
+            }
+            (before, after) => (before?, after),
+        };
+        let mut verdict = bound.judge([&before, &after], &self.pairs);
+        for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| after.omits_unanswered()) {
+            let (result, point) = &self.sides[side];
+            verdict
+                .remarks
+                .extend(result.unanswered(point, &self.indices(side))?.map(|share| format!("the latency {name} {share}")));
+        }
+        if self.counts_unequal_rounds(&bound.measure) {
+            verdict.remarks.push("the rounds differ in length; compare convergence.time instead".to_string());
+        }
+        Ok(verdict)
+    }
+}
+
+/// Judges the comparisons that bound a point by the other cases with the same settings. Leaves out those whose case did not run.
+pub(crate) fn compare_cases(results: &Results, point: u64) -> Result<Vec<ComparisonVerdict>, CliError> {
+    let Some(cases) = results.manifest.axes.iter().find(|axis| axis.key == CASE) else { return Ok(Vec::new()) };
+    let Some(plan) = results.plan(point) else {
+        let cause = "the scenario of the sweep cannot be loaded here, or needs --allow-programs";
+        warn_once(&[format!("warning: {cause}, so its cases are not compared")]);
+        return Ok(Vec::new());
+    };
+    let (stored, settings) = (StoredResult::Sweep(Box::new(results.clone())), varied_set_args(&results.manifest, point));
+    let mut verdicts = Vec::new();
+    for bound in relative_bounds(&plan) {
+        let Some(case) = bound.reference_case.as_ref().filter(|case| cases.values.contains(case)) else { continue };
+        let in_reference = |set: &String| if key_of(set) == CASE { format!("{CASE}={case}") } else { set.clone() };
+        let reference: Vec<String> = settings.iter().map(in_reference).collect();
+        let runs = PairedRuns::new(&results.loader, [(&stored, reference.join(" ")), (&stored, settings.join(" "))])?;
+        let mut verdict = runs.judge(bound)?;
+        verdict.point.clone_from(&settings);
+        verdicts.push(verdict);
+    }
+    Ok(verdicts)
+}
+
+/// Counts the comparisons among the expectations of each point, and returns them.
+pub(crate) fn add_comparisons(results: &Results, points: &mut [PointVerdict]) -> Result<Vec<ComparisonVerdict>, CliError> {
+    let mut all = Vec::new();
+    for point in points {
+        for comparison in compare_cases(results, point.point)? {
+            comparison.add_to(point);
+            all.push(comparison);
+        }
+    }
+    Ok(all)
+}
