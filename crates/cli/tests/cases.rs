@@ -57,7 +57,7 @@ fn a_table_has_the_means_of_plain_runs_in_every_format() {
     let cell = &table["table"]["rows"][1]["values"]["messages.total"];
     assert_near(&cell["value"], mean(&messages));
     assert_near(&cell["interval"][1], mean(&messages) + reach(&messages));
-    let row = format!("12,held,\n5,{},", mean(&messages));
+    let row = format!("12,held,,\n5,{},", mean(&messages));
     for (format, part) in
         sample(2, [("csv", &*row), ("md", "| nodes | messages"), ("text", "  nodes  messages.total"), ("latex", "\\toprule")])
     {
@@ -191,6 +191,25 @@ fn a_stored_base_gives_the_verdicts_of_its_scenario() {
     assert_contains(&folder.read("out.md"), &["| before | after | change |"]);
     run(&folder, "check plain.toml --against bases/plain --margin 0% --set expect.x=p99(convergence.time)<=base").success();
     check(&run(&folder, "check plain.toml --against bases --vary nodes=3,4"), 2, &["the base does not vary nodes"]);
+}
+
+#[test]
+fn a_check_says_how_it_differs_from_its_base_and_has_a_page() {
+    let folder = folder("");
+    run(&folder, "run plain.toml --seeds 12 --out bases/plain --set protocol.gossip.interval=20ms").success();
+    let output = run(&folder, "check . --against bases --seeds 8 --report pages");
+    assert_eq!(output.status, 1, "{}", output.stderr);
+    assert_contains(&output.stdout, &["Changed from the base: protocol.gossip.interval 20ms -> 50ms.", "NOTE not compared"]);
+    assert_contains(&folder.read("pages/01-small.html"), &["1.1 * base"]);
+    assert_contains(&run(&folder, "check plain.toml --against plain.toml").success(), &["Every run is identical"]);
+    check(&run(&folder, "check plain.toml --against bases --margin 5"), 2, &["write 5%"]);
+}
+
+#[test]
+fn a_search_does_not_pass_comparisons_that_it_cannot_judge() {
+    let output =
+        run(&folder("expect.x = 'bytes.total of quick < slow-4'"), "search cases.toml --case quick --largest nodes=3..5");
+    check(&output, 2, &["which a search does not judge"]);
 }
 
 #[test]

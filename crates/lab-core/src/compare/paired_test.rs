@@ -57,7 +57,10 @@ impl Rule {
             [false, false] if self.comparator != Comparator::Equal || low > 0.0 || high < 0.0 => VerdictStatus::Failed,
             _ => VerdictStatus::Undecided,
         };
-        let for_tail = quantile.filter(|_| !is_exact).map(Quantile::to_f64).map(|it| runs_to_bound(it.max(1.0 - it), self.level));
+        let for_tail = quantile
+            .filter(|_| !is_exact || count == 1)
+            .map(Quantile::to_f64)
+            .map(|it| runs_to_bound(it.max(1.0 - it), self.level));
         let least = Some(pairs_min.max(for_tail.unwrap_or(0))).filter(|least| *least > count);
         let needed = pairs_to_decide(count, estimate, Interval { low, high }).or(least);
         Decision { verdict, contrast, pairs_needed: needed.filter(|_| verdict == VerdictStatus::Undecided) }

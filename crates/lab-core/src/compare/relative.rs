@@ -5,7 +5,7 @@ use super::paired_test::{Decision, are_equal, contrast_of};
 use super::verdict::{Change, ComparisonVerdict, WorstPair};
 use crate::expect::{Aggregate, BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule, Statistic, VerdictStatus};
 use crate::metrics::{self, Direction, LOAD_OPERATIONS_MIN, Unit};
-use crate::numbers::{count_with_noun, format_number};
+use crate::numbers::format_number;
 use crate::statistics::paired::{Contrast, Side};
 use crate::statistics::{Interval, share_interval};
 
@@ -128,8 +128,8 @@ impl<'r> Sample<'r> {
         if before + after == 0 {
             return;
         }
-        let treatment = if self.counts_missing { "they count as infinite" } else { "the values omit their seeds" };
-        result.remarks.push(format!("no value in {} before and {after} after; {treatment}", count_with_noun(before, "run")));
+        let treatment = if self.counts_missing { "they count as infinite" } else { "their seeds are left out" };
+        result.remarks.push(format!("runs without a value: {before} before, {after} after; {treatment}"));
         if self.counts_missing || before == after {
             return;
         }

@@ -70,11 +70,18 @@ impl ComparisonVerdict {
         Some([before, after, if low == high { estimate } else { format!("{estimate} [{low}, {high}]") }])
     }
 
+    /// While the interval is open, only the number of seeds that closes it is known.
+    fn describe_need(&self) -> Option<String> {
+        let (Change::Ratio(Interval { low, high }) | Change::Difference(Interval { low, high })) = self.change?;
+        let qualifier = if low.is_finite() && high.is_finite() { "about" } else { "at least" };
+        Some(format!("needs {qualifier} {} seeds", format_count(self.seeds_needed?)))
+    }
+
     /// Such as `2.6s against 2s of push: +30.0 % [+21.2 %, +39.5 %]`.
     fn observed(&self) -> String {
         let values =
             self.cells().map(|[before, after, change]| format!("{after} against {before} of {}: {change}", self.reference()));
-        let needed = self.seeds_needed.map(|seeds| format!("about {} seeds would decide", format_count(seeds)));
+        let needed = self.describe_need();
         values.into_iter().chain(needed).chain(self.remarks.iter().cloned()).collect::<Vec<_>>().join("; ")
     }
 
@@ -141,7 +148,7 @@ impl ComparisonVerdict {
             if !one.remarks.is_empty() {
                 grid.add_note(format!("{}: {}", format!("{name} {point}").trim_end(), one.remarks.join("; ")));
             }
-            let needed = one.seeds_needed.map_or(String::new(), |seeds| format!(" (about {} seeds)", format_count(seeds)));
+            let needed = one.describe_need().map_or(String::new(), |need| format!(": {need}"));
             grid.rows.push(vec![label.clone(), point, before, after, change, format!("{}{needed}", one.verdict.name())]);
         }
         grid

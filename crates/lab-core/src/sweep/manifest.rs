@@ -163,7 +163,7 @@ impl Manifest {
         };
         let mut differences: Vec<String> = keys.into_iter().filter(|key| here[*key] != there[*key]).map(describe).collect();
         if differences.is_empty() && self.plan != other.plan {
-            differences.push("the content of the scenario, or of a file that it refers to".to_string());
+            differences.push("the content of the scenario, or of a file that it refers to, differs".to_string());
         }
         differences
     }

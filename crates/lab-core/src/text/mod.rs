@@ -171,7 +171,12 @@ fn parse_root(
     cases::require_choice(&root).map_err(|problem| Errors::new(name, vec![*problem]))?;
     let mut problems = Problems::default();
     check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
-    problems.record(experiment::Design::parse(&SpannedValue::root(&root, context)));
+    let design = problems.record(experiment::Design::parse(&SpannedValue::root(&root, context))).unwrap_or_default();
+    for problem in &mut problems.list {
+        if let Some((key, values)) = design.vary.iter().find(|(key, _)| *key == problem.path && problem.origin == Origin::File) {
+            problem.help = Some(format!("[experiment] varies it over {values}; choose one with --set {key}=VALUE"));
+        }
+    }
     if !problems.list.is_empty() {
         return Err(Errors::new(name, problems.list));
     }

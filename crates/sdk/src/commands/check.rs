@@ -91,12 +91,13 @@ fn write_pages(
     reports: &[MultiRunReport<'_>],
 ) -> Result<(), CliError> {
     let Some(folder) = &flags.report else { return Ok(()) };
-    let failed = checked.iter().zip(reports).filter(|(_, report)| report.verdict == VerdictStatus::Failed);
+    let failed = checked.iter().zip(reports).filter(|(checked, _)| checked.verdict == VerdictStatus::Failed);
     for (page_index, (checked, report)) in failed.enumerate() {
         let (plan, sets) = (report.plan, [&flags.set[..], &checked.settings].concat());
         let scenario = ScenarioInput::new(loader, &checked.file, &sets);
         let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
-        let page = page(plan, report, &ScenarioSource::File(scenario), flags.threads, &run_error)?;
+        let comparisons: Vec<_> = checked.cases.iter().skip(report.cases().len()).map(|checked| checked.case.clone()).collect();
+        let page = page(plan, report, &comparisons, &ScenarioSource::File(scenario), flags.threads, &run_error)?;
         write_file(&page_path(folder, page_index, plan), &page)?;
     }
     Ok(())

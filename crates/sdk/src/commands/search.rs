@@ -21,6 +21,7 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
     let load = |setting: &[Override]| {
         let overrides = [&fixed, setting].concat();
         let plan = Parser::new(loader, &flags.file, &overrides).parse_and_check(texts.clone())?;
+        check_comparisons(flags, &plan)?;
         warned.call_once(|| warn_once(&text::warnings(&plan, &texts.source(), &overrides)));
         Ok(plan)
     };
@@ -82,4 +83,16 @@ fn question(flags: &SearchFlags) -> Question {
         (.., Some(measure)) => tuning(Goal::Maximise, measure),
         _ => unreachable!("clap requires one of the four flags"),
     }
+}
+
+/// A search runs one case alone, so it judges no comparison.
+fn check_comparisons(flags: &SearchFlags, plan: &quorate_lab::plan::Plan) -> Result<(), CliError> {
+    let notes: Vec<String> =
+        crate::running::verdicts::unjudged_comparisons(plan).map(|(_, note)| format!("warning: {note}")).collect();
+    if !notes.is_empty() && plan.expectations.is_empty() && matches!(question(flags), Question::Boundary(_)) {
+        let advice = "to see where they fail, use check --vary";
+        return Err(CliError::Input(format!("all expectations are comparisons, which a search does not judge; {advice}")));
+    }
+    warn_once(&notes);
+    Ok(())
 }

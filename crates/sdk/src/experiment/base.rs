@@ -7,7 +7,7 @@ use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::sweeps::request::{SweepRequest, key_of};
 use crate::sweeps::stored_result::StoredResult;
 use crate::sweeps::{plan_sweep, run_whole, varied_set_args};
-use crate::terminal::{CliError, PathText};
+use crate::terminal::CliError;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{CASE, named_measures, relative_bounds};
 use quorate_lab::report::cases::Case;
@@ -22,7 +22,7 @@ pub(super) struct Base {
     pub(super) path: PathBuf,
     pub(super) margin: Option<f64>,
     /// The varied settings of each point.
-    points: Vec<Vec<String>>,
+    pub(super) points: Vec<Vec<String>>,
     source: Source,
 }
 
@@ -40,7 +40,8 @@ pub(super) fn is_collection(against: &Path) -> bool {
 /// a folder above it.
 pub(super) fn find_in(collection: &Path, argument: &Path, file: &Path) -> Option<PathBuf> {
     let below = file.strip_prefix(argument).ok().filter(|below| !below.as_os_str().is_empty());
-    let whole = PathBuf::from(library::display_name(file));
+    let relative = std::env::current_dir().ok().and_then(|working| file.strip_prefix(working).ok());
+    let whole = PathBuf::from(library::display_name(relative.unwrap_or(file)));
     let is_downwards = whole.is_relative() && whole.components().all(|part| part != std::path::Component::ParentDir);
     let endings = [is_downwards.then_some(whole.as_path()), below.or(file.file_name().map(Path::new))];
     endings.into_iter().flatten().find_map(|ending| {
@@ -84,22 +85,22 @@ impl Experiment {
             Source::Scenario(_, sweep) => points_of(&sweep.manifest),
         };
         let base = Base { path: path.to_path_buf(), margin, points, source };
-        experiment.check_grid_of(&base)?;
         Ok(Experiment { base: Some(base), ..experiment })
     }
 
     /// Other cases can share one base, but five nodes must not be compared with three.
-    fn check_grid_of(&self, base: &Base) -> Result<(), CliError> {
+    /// Returns the reason if no point can be compared.
+    pub(super) fn mismatch_of_grids(&self) -> Option<String> {
+        let base = self.base.as_ref()?;
         let (manifest, first) = (&self.sweep.manifest, &base.points[0]);
-        let refuse = |reason: String| Err(CliError::Input(format!("--against {}: {reason}", base.path.to_text())));
         if let Some(axis) = manifest.axes.iter().find(|axis| axis.key != CASE && first.iter().all(|set| key_of(set) != axis.key))
         {
-            return refuse(format!("the base does not vary {}; store it with --vary {}", axis.key, axis.text()));
+            return Some(format!("the base does not vary {}; store it with --vary {}", axis.key, axis.text()));
         }
         if points_of(manifest).iter().all(|point| base.counterpart(&[&self.request.set[..], point].concat()).is_none()) {
-            return refuse(format!("{} has none of its points, such as {}", manifest.file, first.join(" ")));
+            return Some(format!("the base has only other points, such as {}", first.join(" ")));
         }
-        Ok(())
+        None
     }
 
     /// The base runs as it is written, apart from the grid and the measures that the comparisons name.

@@ -2,6 +2,7 @@
 //! like a file, and has its comparisons as further test cases.
 
 mod base;
+mod differences;
 pub(crate) mod subjects;
 
 use crate::loading::{Loader, ScenarioInput};
@@ -106,11 +107,8 @@ impl Experiment {
         } else {
             format!("seed {first}")
         };
-        let settings = match (self.request.set.join(" "), &self.base) {
-            (set, _) if set.is_empty() => set,
-            (set, None) => format!(", with {set}"),
-            (set, Some(_)) => format!(", the former with {set}"),
-        };
+        let is_listed = !self.request.set.is_empty() && self.base.is_none();
+        let settings = if is_listed { format!(", with {}", self.request.set.join(" ")) } else { String::new() };
         points + &seeds + &settings
     }
 }
@@ -126,7 +124,7 @@ fn compare_with_base(
     runs: &RunAccumulator<'_>,
 ) -> Result<Vec<ComparisonVerdict>, CliError> {
     let Some(counterpart) = base.counterpart(scenario.sets) else {
-        point.remarks.push("not compared: the base does not have this point".to_string());
+        point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")));
         return Ok(Vec::new());
     };
     let after = StoredResult::Sweep(Box::new(results.clone()));
@@ -135,6 +133,7 @@ fn compare_with_base(
         let count = paired.pairs.len();
         point.remarks.push(format!("the base has only {count} of the {} seeds; store it with more --seeds", report.seeds));
     }
+    point.difference = Some(differences::describe_difference(&paired));
     point.add_case(scenario, runs, base::case_of_new_violations(&paired), None)?;
     let mut bounds: Vec<_> =
         relative_bounds(report.plan).iter().filter(|bound| bound.reference_case.is_none()).cloned().collect();

@@ -6,7 +6,7 @@ use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::verdicts::{CheckedFile, check_file};
 use crate::sweeps::request::SweepRequest;
-use crate::terminal::{CliError, PathText, SourceTexts, classify_failure};
+use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, print_to_stderr};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{MultiRunReport, check_with_protocol};
 use quorate_lab::text::is_table;
@@ -36,7 +36,7 @@ impl Subject {
             Subject::Experiment(experiment) => experiment.run(loader, flags.threads, None)?,
         };
         if let Some(against) = flags.against.as_ref().filter(|_| !self.has_base()) {
-            let remark = format!("not compared: {} has no scenario or result of this name", against.to_text());
+            let remark = format!("not compared: {} has no scenario or result with this name and these points", against.to_text());
             checked.iter_mut().for_each(|(file, _)| file.remarks.push(remark.clone()));
         }
         Ok(checked)
@@ -67,7 +67,7 @@ pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<S
             Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string()))
         }
         Some(against) if !subjects.iter().any(Subject::has_base) => Err(CliError::Input(format!(
-            "--against {}: the folder is no result, and has no scenario or result with the name of a checked file; store one with \
+            "--against {}: the folder is no result, and has no scenario or result with the path and the points of a checked file; store one with \
              quorate run FILE --seeds N --out DIR",
             against.to_text()
         ))),
@@ -97,10 +97,19 @@ fn load_subject(
     if may_skip && request.design.is_skipped {
         return Ok(None);
     }
-    let experiment = match base {
+    let mut experiment = match base {
         Some(base) => Experiment::plan_against(loader, request, &base, flags.margin)?,
         None => Experiment::plan(loader, request)?,
     };
+    if let Some((reason, against)) = experiment.mismatch_of_grids().zip(flags.against.as_ref()) {
+        let message = format!("{} cannot be compared with {}: {reason}", file.to_text(), against.to_text());
+        // One changed file must not keep the others from their verdicts.
+        if !base::is_collection(against) {
+            return Err(CliError::Input(message));
+        }
+        print_to_stderr(&format!("warning: {message}\n"));
+        experiment.base = None;
+    }
     Ok(Some(Subject::Experiment(Box::new(experiment))))
 }
 

@@ -94,10 +94,25 @@ pub(crate) fn scenario_files(path: &Path) -> io::Result<Vec<PathBuf>> {
         let may_be_ours =
             (name.ends_with(".toml") || name.ends_with(".json")) && !name.ends_with(".schema.json") && !is_dependency;
         let is_foreign = |bytes: Vec<u8>| belongs_to_other_tool(&Source { name, bytes: &bytes });
-        may_be_ours && !file.ends_with("Cargo.toml") && !(file.is_file() && fs::read(file).is_ok_and(is_foreign))
+        // A sweep keeps a copy of its scenario.
+        let is_of_result = match file.file_name().and_then(|name| name.to_str()) {
+            Some("report.json") => fs::read(file).is_ok_and(|bytes| is_report(&bytes)),
+            Some("scenario.toml" | "scenario.json" | "sweep.json") => {
+                file.parent() != Some(path)
+                    && file.with_file_name("sweep.json").exists()
+                    && file.with_file_name("summary.md").exists()
+            }
+            _ => false,
+        };
+        may_be_ours && !is_of_result && !file.ends_with("Cargo.toml") && !(file.is_file() && fs::read(file).is_ok_and(is_foreign))
     })?;
     if files.is_empty() {
         return Err(io::Error::new(ErrorKind::NotFound, "the folder has no .toml or .json file with a scenario"));
     }
     Ok(files)
+}
+
+/// Whether this is the JSON report of one run or of many.
+pub(crate) fn is_report(bytes: &[u8]) -> bool {
+    serde_json::from_slice::<serde_json::Value>(bytes).is_ok_and(|document| document.get("digest").is_some())
 }

@@ -107,7 +107,7 @@ pub(crate) struct CheckFlags {
     #[arg(long, value_name = "BASE", value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
     pub(crate) against: Option<PathBuf>,
     /// By how much the main costs and times may exceed those of the base. Default: 10%, unless an expectation refers to the base.
-    #[arg(long, value_name = "PART", value_parser = margin, requires = "against")]
+    #[arg(long, value_name = "PART", value_parser = unambiguous_margin, requires = "against")]
     pub(crate) margin: Option<f64>,
     /// Also write the verdicts to this file, as JUnit XML.
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -501,4 +501,12 @@ fn margin(text: &str) -> Result<f64, String> {
     margin
         .filter(|margin| (0.0..=10.0).contains(margin))
         .ok_or_else(|| "write a fraction of the old value, such as 5% or 0.05".to_string())
+}
+
+/// Refuses `5`, which would mean 500 %.
+fn unambiguous_margin(text: &str) -> Result<f64, String> {
+    match text.trim().parse::<f64>() {
+        Ok(1.0..) => Err(format!("write {text}% for a percentage")),
+        _ => margin(text),
+    }
 }

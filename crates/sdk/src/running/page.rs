@@ -10,6 +10,7 @@ use quorate_lab::expect::VerdictStatus;
 use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind, draw};
 use quorate_lab::internal::cases_for_page;
 use quorate_lab::plan::Plan;
+use quorate_lab::report::cases::Case;
 use quorate_lab::report::html::{self, Source, verdicts};
 use quorate_lab::report::section::Section;
 use quorate_lab::report::text::describe_setting;
@@ -52,11 +53,12 @@ const DRAWN_RUNS_MAX: u64 = 1_000;
 pub(crate) fn page(
     plan: &Plan,
     report: &MultiRunReport<'_>,
+    comparisons: &[Case],
     origin: &ScenarioSource<'_>,
     threads: Option<u16>,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<String, CliError> {
-    let cases = cases_for_page(report);
+    let cases = [&cases_for_page(report), comparisons].concat();
     let failed_cases = cases.iter().filter(|case| case.standing == VerdictStatus::Failed);
     let failing_run = failed_cases.map(|case| Reproduction::of_case(report, case)).find(|runs| runs.seeds == 1);
     let failing_seed = failing_run.as_ref().map(|run| run.seed);
@@ -85,7 +87,7 @@ pub(crate) fn page(
         }
     }
 
-    let mut above = verdicts(report.verdict, &seeds_text, &cases);
+    let mut above = verdicts(comparisons.iter().map(|case| case.standing).fold(report.verdict, Ord::max), &seeds_text, &cases);
     above += &figures_html(&figures);
     let mut below = String::new();
     if report.seeds > 1 {

@@ -47,10 +47,7 @@ impl Row {
 impl StoredResult {
     /// Tells a result from a scenario, and from any other folder.
     pub(crate) fn is_at(path: &Path) -> bool {
-        let is_report = || {
-            let document = std::fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Value>(&bytes).ok());
-            document.is_some_and(|document| document.get("digest").is_some())
-        };
+        let is_report = || std::fs::read(path).is_ok_and(|bytes| crate::files::is_report(&bytes));
         ["runs.jsonl", "report.json", "sweep.json"].iter().any(|name| path.join(name).exists())
             || path.is_file() && (path.extension().is_some_and(|extension| extension == "jsonl") || is_report())
     }

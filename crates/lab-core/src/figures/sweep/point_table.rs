@@ -54,13 +54,16 @@ impl PointTable {
         remarks
     }
 
+    /// The expectations and checks that keep a point from holding.
+    fn culprits(&self, point: usize) -> String {
+        let judged = self.verdicts.get(point).filter(|judged| judged.verdict != VerdictStatus::Held);
+        judged.into_iter().flat_map(culprits).map(|finding| finding.expectation.name.as_str()).collect::<Vec<_>>().join(", ")
+    }
+
     fn describe_verdict(&self, point: usize) -> String {
-        let verdict = self.verdicts.get(point).map(|judged| {
-            let names: Vec<&str> = culprits(judged).map(|finding| finding.expectation.name.as_str()).collect();
-            match judged.verdict {
-                VerdictStatus::Held => judged.verdict.name().to_string(),
-                other => format!("{}: {}", other.name(), names.join(", ")),
-            }
+        let verdict = self.verdicts.get(point).map(|judged| match self.culprits(point) {
+            names if names.is_empty() => judged.verdict.name().to_string(),
+            names => format!("{}: {names}", judged.verdict.name()),
         });
         verdict.into_iter().chain(self.remarks(point)).collect::<Vec<_>>().join("; ")
     }
@@ -128,7 +131,8 @@ impl PointTable {
     /// Times are in seconds, and sizes in bytes.
     pub fn to_csv(&self) -> String {
         let names = self.measures.iter().flat_map(|(shown, _)| ["", " low", " high", " runs"].map(|end| shown.heading() + end));
-        let mut lines = vec![self.keys().chain(names).map(|name| csv(&name)).chain(["verdict,remarks".to_string()]).collect()];
+        let mut lines =
+            vec![self.keys().chain(names).map(|name| csv(&name)).chain(["verdict,because,remarks".to_string()]).collect()];
         for point in self.points() {
             let mut cells: Vec<String> = self.settings(point).map(|value| csv(&value)).collect();
             for (_, values) in &self.measures {
@@ -138,6 +142,7 @@ impl PointTable {
                 cells.push(self.runs_with_value(values, point).to_string());
             }
             cells.push(self.verdicts.get(point).map_or("", |judged| judged.verdict.name()).to_string());
+            cells.push(csv(&self.culprits(point)));
             cells.push(csv(&self.remarks(point).join("; ")));
             lines.push(cells);
         }

@@ -5,7 +5,7 @@ use super::measure::{SweepMeasure, without_spaces};
 use super::shown::{Shown, find_expectation, subject_text};
 use crate::arithmetic::list::split_list;
 use crate::escape::one_line;
-use crate::expect::{Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, Statistic, Subject};
+use crate::expect::{Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, RelativeBound, Statistic, Subject};
 use crate::measure::Refusal;
 use crate::sweep::Manifest;
 use crate::text::cases::CASE;
@@ -26,15 +26,17 @@ impl<'a> SweepSource<'a> {
         SweepSource { manifest, expectations, plan_at: &|_| None }
     }
 
+    fn relative_bounds(&self) -> Vec<RelativeBound> {
+        let case_count = self.manifest.axes.last().filter(|axis| axis.key == CASE).map_or(0, |axis| axis.values.len());
+        (0..case_count as u64).filter_map(self.plan_at).flat_map(|plan| plan.additions().relative_bounds.clone()).collect()
+    }
+
     /// The measures by which the cases are compared.
     pub fn compared_measures(&self) -> Vec<String> {
         let mut measures = Vec::new();
-        let case_count = self.manifest.axes.last().filter(|axis| axis.key == CASE).map_or(0, |axis| axis.values.len());
-        for plan in (0..case_count as u64).filter_map(self.plan_at) {
-            for bound in &plan.additions().relative_bounds {
-                if !measures.contains(&bound.measure) && self.resolve(&bound.measure).is_ok() {
-                    measures.push(bound.measure.clone());
-                }
+        for bound in self.relative_bounds() {
+            if !measures.contains(&bound.measure) && self.resolve(&bound.measure).is_ok() {
+                measures.push(bound.measure);
             }
         }
         measures
@@ -50,7 +52,10 @@ impl<'a> SweepSource<'a> {
 
     /// Parses a measure, or one of the expectations: its name, `expect.NAME`, or what it bounds.
     pub(super) fn parse(&self, flag: &str, text: &str) -> Result<Shown, String> {
-        self.resolve(text).map_err(|Refusal { reason, .. }| {
+        // The name of a comparison stands for its measure.
+        let compared = || self.relative_bounds().into_iter().find(|bound| bound.name == text.trim_start_matches("expect."));
+        let shown = self.resolve(text).or_else(|refusal| self.resolve(&compared().ok_or(refusal)?.measure));
+        shown.map_err(|Refusal { reason, .. }| {
             let names: Vec<_> = self.expectations.iter().map(|expectation| one_line(&expectation.name)).collect();
             let hint = format!("\n{flag} also takes the name of an expectation: {}", names.join(", "));
             format!("{flag} {text}: {reason}{}", if names.is_empty() { "" } else { &hint })

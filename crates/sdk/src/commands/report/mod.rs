@@ -56,7 +56,7 @@ fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(S
     let seeds = Seeds::UntilDecided(flags.seeds.or(flags.seed.map(|_| 1)).unwrap_or(plan.ci.seeds).into());
     let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);
     let (report, _) = thread_pool(flags.threads)?.install(|| run_seeds(&plan, seeds, false, path, &run_error))?;
-    Ok((page(&plan, &report, &ScenarioSource::File(scenario), flags.threads, &run_error)?, report.verdict.into()))
+    Ok((page(&plan, &report, &[], &ScenarioSource::File(scenario), flags.threads, &run_error)?, report.verdict.into()))
 }
 
 /// Repeats the runs of a result, because the page shows more than the result contains.
@@ -69,5 +69,5 @@ fn result_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(Str
     let (report, runs) = thread_pool(flags.threads)?.install(|| run_seeds(&result.plan, seeds, false, path, &run_error))?;
     let digest = if result.seeds.is_some() { report.digest } else { runs.digest_of(report.first_seed).map_err(spill::error)? };
     result.check_digest(digest)?;
-    Ok((page(&result.plan, &report, &ScenarioSource::Page(loader), flags.threads, &run_error)?, report.verdict.into()))
+    Ok((page(&result.plan, &report, &[], &ScenarioSource::Page(loader), flags.threads, &run_error)?, report.verdict.into()))
 }

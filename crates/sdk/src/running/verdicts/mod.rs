@@ -34,6 +34,8 @@ pub(crate) struct CheckedFile {
     pub(crate) settings: Vec<String>,
     /// All points of an experiment share it.
     pub(crate) overview: Option<Arc<Overview>>,
+    /// How the runs differ from those of the base.
+    pub(crate) difference: Option<String>,
     /// What was not compared, and why.
     pub(crate) remarks: Vec<String>,
     /// The name of the planted mistake, or "right" for the correct protocol.
@@ -211,6 +213,7 @@ fn describe_file(
         file: scenario.path.to_path_buf(),
         settings: Vec::new(),
         overview: None,
+        difference: None,
         remarks: Vec::new(),
         variant: report.plan.variant,
         verdict: report.verdict,

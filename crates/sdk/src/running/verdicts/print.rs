@@ -47,12 +47,21 @@ pub(super) fn at_point(file: &CheckedFile, text: &str) -> String {
     if file.settings.is_empty() { text.to_string() } else { format!("[{}] {text}", file.settings.join(" ")) }
 }
 
+/// How the points differ from the base: one line for all, or one for each.
+fn differences(points: &[CheckedFile]) -> Vec<String> {
+    match points.iter().all(|point| point.difference == points[0].difference) {
+        true => Vec::from_iter(points[0].difference.clone()),
+        false => points.iter().filter_map(|point| Some(at_point(point, point.difference.as_ref()?))).collect(),
+    }
+}
+
 /// The tables of an experiment, followed by its findings.
 pub(crate) fn experiment(points: &[CheckedFile], lists_held: bool) -> String {
     let tables =
         overviews(points).map(|overview| format!("{}\n\n{}", one_line(&overview.heading()), overview.format(Grid::to_text)));
     let findings = findings(points, lists_held, uses_colour(&std::io::stdout()));
-    tables.chain(Some(findings).filter(|text| !text.is_empty())).collect::<Vec<_>>().join("\n")
+    let differences = differences(points).iter().map(|line| format!("  {}\n", one_line(line))).collect();
+    tables.chain([differences, findings].into_iter().filter(|text: &String| !text.is_empty())).collect::<Vec<_>>().join("\n")
 }
 
 /// One line for each case, below its file or point. A note that all of several points have stands once.
@@ -186,7 +195,8 @@ fn markdown_of_group(group: &[CheckedFile]) -> String {
     let tables =
         overviews(group).map(|it| format!("\n### {}\n\n{}", escape::markdown(&it.heading()), it.format(Grid::to_markdown)));
     let listed = group.iter().filter(|file| group.len() == 1 || file.verdict != VerdictStatus::Held || !file.notes().is_empty());
-    tables.chain(listed.map(markdown_section)).collect()
+    let differences = differences(group).into_iter().map(|line| format!("\n{}\n", escape::markdown(&line)));
+    tables.chain(differences).chain(listed.map(markdown_section)).collect()
 }
 
 /// Formats the table of one file, followed by the commands that replay its failures.
@@ -241,6 +251,7 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
         json!({
             "file": file.file.to_text(),
             "vary": file.settings,
+            "difference": file.difference,
             "not_compared": file.remarks,
             "variant": file.variant,
             "verdict": file.verdict.name(),

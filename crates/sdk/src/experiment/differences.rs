@@ -1,0 +1,48 @@
+//! Says what sets the two sides of a comparison apart, so that a wrong base does not go unnoticed.
+
+use crate::sweeps::comparisons::PairedRuns;
+use quorate_harness::hosted::FOLDER;
+use serde_json::Value;
+
+/// These keys change no run. The folder of a program or a class is relative to its file.
+const IGNORED_KEYS: [&str; 8] = ["name", "summary", "teaches", "seed", "expect", "measures", "ci", FOLDER];
+const LISTED_KEYS_MAX: usize = 5;
+const VALUE_CHARS_MAX: usize = 24;
+
+pub(super) fn describe_difference(paired: &PairedRuns<'_>) -> String {
+    if paired.pairs.iter().all(|(_, [before, after])| paired.rows[0][*before].digest == paired.rows[1][*after].digest) {
+        return "Every run is identical to that of the base.".to_string();
+    }
+    let [Some(before), Some(after)] = paired.plans() else { return "The settings of the base cannot be loaded.".to_string() };
+    let mut changes = Vec::new();
+    collect_changes("", &before.to_json(), &after.to_json(), &mut changes);
+    if changes.len() > LISTED_KEYS_MAX {
+        let rest = format!("and {} more", changes.len() - LISTED_KEYS_MAX);
+        changes.splice(LISTED_KEYS_MAX.., [rest]);
+    }
+    match changes.is_empty() {
+        true => "The settings are those of the base, so the code has changed.".to_string(),
+        false => format!("Changed from the base: {}.", changes.join(", ")),
+    }
+}
+
+fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Vec<String>) {
+    let brief = |value: &Value| {
+        let text =
+            value.as_str().map_or_else(|| if value.is_null() { "unset".to_string() } else { value.to_string() }, str::to_string);
+        if text.chars().count() > VALUE_CHARS_MAX { "…".to_string() } else { text }
+    };
+    match (before, after) {
+        _ if before == after => {}
+        (Value::Object(old), Value::Object(new)) => {
+            let keys = old.keys().chain(new.keys().filter(|key| !old.contains_key(*key)));
+            for key in keys.filter(|key| !IGNORED_KEYS.contains(&key.as_str()) || !path.is_empty() && *key != FOLDER) {
+                collect_changes(format!("{path}.{key}").trim_start_matches('.'), &before[key], &after[key], changes);
+            }
+        }
+        (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
+            (0..old.len()).for_each(|index| collect_changes(&format!("{path}[{index}]"), &old[index], &new[index], changes));
+        }
+        _ => changes.push(format!("{path} {} -> {}", brief(before), brief(after))),
+    }
+}
