@@ -3,6 +3,7 @@
 pub use crate::arithmetic::list::split_list;
 pub use crate::compare::measured_runs::MeasuredRuns;
 pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+pub use crate::expect::proviso::NotApplied;
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
 pub use crate::measure::stored::may_be_derived;
@@ -13,6 +14,8 @@ use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTa
 use crate::plan::Plan;
 use crate::report::cases::Case;
 use crate::run::{MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
+use crate::table::TablePlan;
+use crate::text::{Errors, Source};
 use quorate_harness::internal::Entry;
 
 /// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
@@ -26,6 +29,37 @@ pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: Repo
 /// The entry of the plan's protocol.
 pub fn entry_of(plan: &Plan) -> &Entry {
     plan.entry()
+}
+
+/// The expectations whose provisos are false. They are not among those of the plan.
+pub fn not_applied(plan: &Plan) -> Vec<NotApplied> {
+    plan.not_applied()
+}
+
+/// Those of [`not_applied`] that a search applies nevertheless.
+pub fn applied_by_search(plan: &Plan) -> Vec<NotApplied> {
+    plan.additions().set_aside.iter().filter(|entry| entry.binds_search()).map(|entry| entry.listed.clone()).collect()
+}
+
+/// The expectations whose values a figure or a table can show, whether they apply or not.
+pub fn measured_expectations(plan: &Plan) -> Vec<Expectation> {
+    plan.measured_expectations()
+}
+
+/// The resolved copy of one of [`TablePlan::scenarios`], which was read from `file`.
+///
+/// # Errors
+/// Fails if the syntax or an override is invalid.
+pub fn scenario_of_cell(table: &TablePlan, scenario: usize, file: &Source<'_>) -> Result<String, Errors> {
+    table.scenario_text(scenario, file)
+}
+
+/// Makes the chart fit a law to each line.
+///
+/// # Errors
+/// Fails unless the chart shows one count or size by the number of nodes.
+pub fn with_fitted_laws(chart: SweepChart) -> Result<SweepChart, String> {
+    chart.with_fitted_laws()
 }
 
 /// Like [`SweepChart::new`]. Also returns the expectations whose findings the verdicts must have, beyond those of the scenario.

@@ -67,7 +67,7 @@ impl Number {
         !matches!(self, Number::Float(value) if value.is_infinite())
     }
 
-    pub(super) fn is_zero(self) -> bool {
+    pub(crate) fn is_zero(self) -> bool {
         self == Number::Exact(Rational::ZERO) || self == Number::Float(0.0)
     }
 

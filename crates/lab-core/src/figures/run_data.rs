@@ -135,7 +135,7 @@ pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
         let shows_convergence = has_gradual_spread && (answered_max < 20 || run.faults.is_empty());
         return if shows_convergence { FigureKind::Convergence } else { FigureKind::Availability };
     }
-    let mut metrics = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
+    let mut metrics = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
     let expected_kind = metrics.find_map(|metric| match &*metric.name {
         name if name.starts_with("convergence.") && has_gradual_spread => Some(FigureKind::Convergence),
         name if name.starts_with("op.latency") && answered_max > 0 => Some(FigureKind::Latency),

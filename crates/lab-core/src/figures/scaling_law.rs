@@ -3,11 +3,12 @@
 use crate::table::GrowthOrder;
 use quorate_figure::Point;
 
-/// How a cost grows with the number of nodes n: `factor * formula(n)`.
+/// How a cost grows with the number of nodes n: `factor * formula(n) + constant`.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) struct ScalingLaw {
     factor: f64,
     formula: Formula,
+    constant: f64,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -51,7 +52,7 @@ impl ScalingLaw {
     /// Fits only the constant factor of a given order. The points must have positive values.
     pub(super) fn of_order(order: GrowthOrder, points: &[Point]) -> ScalingLaw {
         let log_ratios: Vec<f64> = points.iter().map(|point| libm::log(point.y / order.value_at(point.x))).collect();
-        ScalingLaw { factor: libm::exp(crate::statistics::mean(&log_ratios)), formula: Formula::Order(order) }
+        ScalingLaw { factor: libm::exp(crate::statistics::mean(&log_ratios)), formula: Formula::Order(order), constant: 0.0 }
     }
 
     /// Fits the best typical formula, or a power of n if none fits well. Returns `None` for fewer than three points, or if a
@@ -65,7 +66,7 @@ impl ScalingLaw {
             let log_ratios: Vec<f64> = points.iter().map(|point| libm::log(point.y / formula.value_at(point.x))).collect();
             let mean = log_ratios.iter().sum::<f64>() / count;
             let error = libm::sqrt(log_ratios.iter().map(|ratio| (ratio - mean) * (ratio - mean)).sum::<f64>() / count);
-            (error, ScalingLaw { factor: libm::exp(mean), formula })
+            (error, ScalingLaw { factor: libm::exp(mean), formula, constant: 0.0 })
         };
         let typical =
             (0..TYPICAL_FORMULAS.len()).map(Formula::Typical).map(fit_formula).filter(|(error, _)| *error <= RMS_ERROR_MAX);
@@ -81,8 +82,38 @@ impl ScalingLaw {
         (sum_xx > 0.0).then(|| fit_formula(Formula::Power(sum_xy / sum_xx)).1)
     }
 
-    pub(super) fn is_typical(self) -> bool {
-        matches!(self.formula, Formula::Typical(_))
+    /// Fits a typical formula plus a constant. Without the constant, the factor of a slowly growing formula would absorb it.
+    pub(super) fn fit_with_constant(points: &[Point]) -> Option<ScalingLaw> {
+        let plain = ScalingLaw::fit(points)?;
+        let is_exact = matches!(plain.formula, Formula::Typical(_)) && plain.rms_error(points) < 1e-9;
+        if is_exact || plain.formula == Formula::Typical(0) {
+            return Some(plain);
+        }
+        // With a constant, n − 1 is the same law as n.
+        let formulas = (1..TYPICAL_FORMULAS.len()).filter(|index| TYPICAL_FORMULAS[*index].0 != "(n − 1)");
+        let laws = formulas.map(|index| ScalingLaw::regression(Formula::Typical(index), points));
+        let close = laws.filter(|law| law.factor > 0.0 && law.rms_error(points) <= RMS_ERROR_MAX);
+        close.min_by(|one, other| one.rms_error(points).total_cmp(&other.rms_error(points)))
+    }
+
+    /// Least squares of the relative errors.
+    fn regression(formula: Formula, points: &[Point]) -> ScalingLaw {
+        let sum = |term: &dyn Fn(f64, f64) -> f64| {
+            points.iter().map(|point| term(formula.value_at(point.x), point.y) / (point.y * point.y)).sum::<f64>()
+        };
+        let weight = sum(&|_, _| 1.0);
+        let (mean_x, mean_y) = (sum(&|x, _| x) / weight, sum(&|_, y| y) / weight);
+        let factor = sum(&|x, y| (x - mean_x) * (y - mean_y)) / sum(&|x, _| (x - mean_x) * (x - mean_x));
+        ScalingLaw { factor, formula, constant: mean_y - factor * mean_x }
+    }
+
+    fn value_at(self, n: f64) -> f64 {
+        self.factor * self.formula.value_at(n) + self.constant
+    }
+
+    fn rms_error(self, points: &[Point]) -> f64 {
+        let errors = points.iter().map(|point| self.value_at(point.x) / point.y - 1.0);
+        libm::sqrt(errors.map(|error| error * error).sum::<f64>() / points.len() as f64)
     }
 
     /// The law as text, such as `2 (n − 1)` or `1.13 n^1.57`.
@@ -94,7 +125,12 @@ impl ScalingLaw {
             Formula::Typical(index) => TYPICAL_FORMULAS[index].0.to_string(),
             Formula::Power(exponent) => format!("n^{}", libm::round(exponent * 100.0) / 100.0),
         };
-        if factor == "1" { formula } else { format!("{factor} {formula}") }
+        let term = if factor == "1" { formula } else { format!("{factor} {formula}") };
+        if self.constant == 0.0 {
+            return term;
+        }
+        let sign = if self.constant < 0.0 { '−' } else { '+' };
+        format!("{term} {sign} {}", quorate_figure::format_value(self.constant.abs(), quorate_figure::Unit::Count))
     }
 
     /// Samples the law from the smallest to the largest number of nodes in `points`.
@@ -102,7 +138,7 @@ impl ScalingLaw {
         let (Some(first), Some(last)) = (points.first(), points.last()) else { return Vec::new() };
         // Space the points evenly on a logarithmic axis.
         let position = |step: f64| first.x * libm::pow(last.x / first.x, step / 40.0);
-        let point = |x: f64| Point { x, y: self.factor * self.formula.value_at(x), interval: None };
+        let point = |x: f64| Point { x, y: self.value_at(x), interval: None };
         (0..=40).map(|step| point(position(f64::from(step)))).collect()
     }
 }

@@ -94,7 +94,7 @@ impl SweepFigure {
 
 /// Returns the default for `--y`: the first metric for which the scenario has an expectation.
 pub fn default_measure(plan: &Plan) -> Option<String> {
-    expected_measure(&plan.expectations)
+    expected_measure(&plan.measured_expectations())
 }
 
 /// Like [`default_measure`], for a sweep whose scenario is not at hand.

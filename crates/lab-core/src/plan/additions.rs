@@ -1,6 +1,7 @@
 //! What a plan has gained since its release. A setting that the engine reads belongs in its `Settings` instead.
 
-use crate::expect::{DerivedMetric, NamedMeasure};
+use super::SetAside;
+use crate::expect::{DerivedMetric, NamedMeasure, Proviso};
 use quorate_harness::internal::Schema;
 
 /// The further fields of a [`Plan`](super::Plan). The default describes a plan that a program has built itself.
@@ -8,6 +9,10 @@ use quorate_harness::internal::Schema;
 pub(crate) struct Additions {
     /// The entries of `[measures]`.
     pub(crate) measures: Vec<NamedMeasure>,
+    /// By the name of the expectation, whether it applies or not.
+    pub(crate) provisos: Vec<(String, Proviso)>,
+    /// The entries of `[expect]` that do not apply, in file order.
+    pub(crate) set_aside: Vec<SetAside>,
     /// The entries of `slices` that each run computes from its other metrics.
     pub(crate) derived_metrics: Vec<DerivedMetric>,
     pub(crate) schema: Schema,

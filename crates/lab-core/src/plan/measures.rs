@@ -36,7 +36,8 @@ impl Plan {
     /// Whether an expectation or a named measure needs the latencies of all operations.
     pub(crate) fn pools_latencies(&self) -> bool {
         let mut aggregates = self.additions().measures.iter().filter_map(|measure| measure.formula.over_runs());
-        self.expectations.iter().any(|expectation| expectation.claim.pools_latencies())
+        let set_aside = self.additions().set_aside.iter().filter_map(|entry| entry.expectation.as_ref());
+        self.expectations.iter().chain(set_aside).any(|expectation| expectation.claim.pools_latencies())
             || aggregates.any(|(aggregate, _)| matches!(aggregate, Aggregate::Pooled(..)))
     }
 

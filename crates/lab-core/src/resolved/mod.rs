@@ -119,7 +119,7 @@ impl Plan {
             *entry = option_value(name, value);
         }
         let expect: Map<String, Value> =
-            self.expectations.iter().map(|expectation| (expectation.name.clone(), expectation.text.as_str().into())).collect();
+            self.written_expectations().into_iter().map(|(name, text)| (name, text.into())).collect();
         let schema = self.additions().schema;
         let mut scenario = JsonTable::default()
             .with("schema", schema.number())

@@ -33,10 +33,11 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
 pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
     let is_pending = |finding: &&Finding| finding.status == Status::TooShort && finding.has_time_left;
     let pending: Vec<Finding> = report.outcome.findings().iter().filter(is_pending).cloned().collect();
+    let has_expectations = !plan.expectations.is_empty() || !plan.additions().set_aside.is_empty();
     for mut finding in pending {
         finding.additions_mut().needs_quiet_clients = reruns::has_busy_clients(plan);
         finding.reason.extend(reruns::settings_that_stop_clients(plan).map(|setting| format!(", with {setting}")));
-        if !plan.expectations.is_empty() && !has_expectation_on(plan, finding.check) {
+        if has_expectations && !has_expectation_on(plan, finding.check) {
             let reason = format!("{}; {}", finding.evidence, finding.reason);
             finding = finding.because(Status::NotJudged, reason);
         }

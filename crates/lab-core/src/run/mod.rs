@@ -41,6 +41,7 @@ pub(crate) use check_tally::summarise_checks;
 pub use columns::SpillFile;
 pub use marks::MarkTally;
 pub(crate) use measure::{answered_operations, summarise_latencies};
+pub(crate) use multi_run::overall_verdict;
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations};
 pub(crate) use overload::OverloadSign;

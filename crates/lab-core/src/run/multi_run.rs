@@ -88,7 +88,7 @@ pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) ->
 }
 
 /// Returns the overall verdict, and the lowest seed that contributes to a failure.
-pub(super) fn overall_verdict(
+pub(crate) fn overall_verdict(
     expected: &[Expectation],
     seed_of_run: impl Fn(usize) -> u64,
     expectations: &[ExpectationVerdict],

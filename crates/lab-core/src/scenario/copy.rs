@@ -1,10 +1,13 @@
 //! Writes a copy of a scenario that behaves like the original, also under overrides. [`Plan::to_json`] cannot do that, because it
 //! has a value wherever the original has an expression, a set such as `"all"`, or a default that follows another key.
 
+use crate::expect::{Proviso, Unchanged};
 use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
+use crate::text::changes::is_neutral;
 use crate::text::error::Errors;
 use crate::text::protocol::CHOICE_KEY;
+use crate::text::proviso::split_proviso;
 use crate::text::request_trace::{is_inline, is_trace_key};
 use crate::text::schema::help::{child_keys, meaning_and_default};
 use crate::text::schema::improved::improved_default;
@@ -21,13 +24,39 @@ use serde_json::{Map, Value};
 /// # Errors
 /// Fails if the syntax or an override is invalid.
 pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Result<String, Errors> {
-    let (root, mut resolved) = (parse_tree(source, overrides)?, plan.to_json());
+    Ok(format_scenario(&copy_scenario(plan, &parse_tree(source, overrides)?)))
+}
+
+/// Like [`with_defaults`], for a cell whose table does not judge the file's expectations. If the cell changes the file, they do
+/// not apply, except for the checks that `plan` still expects.
+pub(crate) fn copy_for_cell(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Result<String, Errors> {
+    let root = parse_tree(source, overrides)?;
+    let mut scenario = copy_scenario(plan, &root);
+    let keys = overrides.iter().map(|change| change.key.trim().to_string());
+    let changed: Vec<String> = keys.filter(|key| !is_neutral(key) || key == "variant").collect();
+    let entries = root.get("expect").filter(|_| !changed.is_empty()).map_or(&[][..], SyntaxNode::entries);
+    let proviso = Proviso { conditions: Vec::new(), unchanged: Some(Unchanged { except: Vec::new(), changed }) };
+    for entry in entries {
+        let is_judged = plan.expectations.iter().any(|kept| kept.name == entry.key && kept.claim.check().is_some());
+        if let (Position::File(_), Content::Text(text), false) = (&entry.node.position, &entry.node.content, is_judged) {
+            scenario["expect"][&entry.key] = proviso.after(split_proviso(text).map_or(text, |(claim, _)| claim)).into();
+        }
+    }
+    Ok(format_scenario(&scenario))
+}
+
+fn copy_scenario(plan: &Plan, root: &SyntaxNode) -> Map<String, Value> {
+    let mut resolved = plan.to_json();
     // The resolved scenario has an entry of clients in place of the requests under `workload.trace`.
     if plan.trace.is_none() && root.get("workload").is_some_and(|workload| workload.get("trace").is_some()) {
         let entry = resolved["workload"]["clients"].as_array_mut().and_then(Vec::pop);
         resolved["workload"]["trace"] = entry.map_or(Value::Null, |mut entry| entry["trace"].take());
     }
-    let mut scenario = copy_table(&root, &resolved, SCENARIO);
+    let mut scenario = copy_table(root, &resolved, SCENARIO);
+    // Only the resolved text says which keys have changed.
+    for entry in &plan.additions().set_aside {
+        scenario["expect"][&entry.listed.name] = resolved["expect"][&entry.listed.name].clone();
+    }
     // The copy writes every option and every override, which would change what `draw = true` stands for.
     if let Some(draws) = resolved.get("draw") {
         scenario.insert("draw".to_string(), draws.clone());
@@ -51,7 +80,7 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
     if let Some(tail) = written_matrix.filter(|matrix| matrix.get("file").is_some()).and_then(|matrix| matrix.get("tail")) {
         restore_tail(&mut scenario["network"]["matrix"], copy(tail, &Value::Null, &[]));
     }
-    Ok(format_scenario(&scenario))
+    scenario
 }
 
 /// Returns the text of the scenario, with each path of an included file replaced by the result of `relocate`.

@@ -5,6 +5,7 @@ mod idle_options;
 pub(crate) mod schemas;
 mod unused;
 
+pub(crate) use copy::copy_for_cell;
 pub use copy::{with_defaults, with_paths};
 pub use idle_options::{BUILT_IN_PREFIX, idle_options, risky_options};
 pub use unused::unused_settings;

@@ -185,7 +185,7 @@ impl Cause {
         let is_judged = match self.failure.symptom_in(&report) {
             Symptom::Holds => true,
             // The correct protocol may refuse the very step that violates the check, which then sees no case.
-            Symptom::Undecided if !self.failure.depends_on_end => false,
+            Symptom::Undecided if !self.failure.depends_on_end && changed.not_applied() == plan.not_applied() => false,
             _ => return None,
         };
         let verdict = report.verdict;

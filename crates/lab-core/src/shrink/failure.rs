@@ -255,6 +255,12 @@ fn nothing_fails(report: &RunReport<'_>, property: Option<&str>) -> RunFailure {
     let Some(property) = property else {
         return RunFailure::new("--seed", "no check and no expectation fails in this run; choose a failing seed");
     };
+    if let Some(entry) = plan.not_applied().iter().find(|entry| entry.name == property) {
+        return RunFailure::new(
+            "--property",
+            format!("\"{property}\" is not applied: {entry}; set the bound with --set expect.{property}=…"),
+        );
+    }
     let message = match plan.expectations.iter().find(|expectation| expectation.name == property) {
         Some(expectation) if expectation_of_one_run(expectation).is_none() => {
             format!("\"{property}\" can fail only over several runs; state a bound that one run can miss")

@@ -39,6 +39,11 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
         plan.expectations =
             vec![Expectation { name: property.to_string(), text: check.name.to_string(), claim: Claim::Check(check.name) }];
     }
+    // A smaller run must meet the conditions of the bound. It is a scenario of its own, whose cures are overrides.
+    let additions = plan.additions_mut();
+    additions.set_aside.clear();
+    additions.provisos.retain(|(name, proviso)| name == property && check.is_none() && !proviso.conditions.is_empty());
+    additions.provisos.iter_mut().for_each(|(_, proviso)| proviso.unchanged = None);
     keep_only_expected_measures(plan);
     if plan.monitoring().is_some()
         && plan.slices.iter().all(|slice| !slice.name.starts_with("alerts.") && !plan.is_sampled(slice))

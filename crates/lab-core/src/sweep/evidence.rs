@@ -3,7 +3,7 @@
 //! `[window]`, the latencies of each run.
 
 use super::checks::{Checks, Kind};
-use crate::expect::{Expectation, Intern};
+use crate::expect::{Expectation, Intern, NotApplied};
 use crate::plan::Plan;
 use crate::run::SeedResult;
 use crate::statistics::{Latencies, LatencyScope};
@@ -26,7 +26,9 @@ pub struct Evidence {
 pub(super) struct PointEvidence {
     point: u64,
     pub(super) first_row: u64,
+    /// Includes the bounds that do not apply, whose values figures show.
     pub(super) expectations: Vec<Expectation>,
+    pub(super) not_applied: Vec<NotApplied>,
     /// The names that the scenario gives the nodes of a program. `None` in the parts of earlier releases, whose outcomes do not
     /// distinguish the kinds of violation.
     pub(super) node_names: Option<Vec<String>>,
@@ -43,10 +45,8 @@ pub(super) struct PointEvidence {
 impl Evidence {
     /// Adds the run of the next row.
     pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, mut run: SeedResult) {
-        let expectations = &plan.expectations;
         if self.points.last().is_none_or(|last| last.point != point) {
             let (outcomes, outcome_indices, runs, latencies) = Default::default();
-            let expectations = expectations.clone();
             let node_names = match plan.options.get("node-names") {
                 Some(OptionValue::Words(names)) => Some(names),
                 _ => Some(Vec::new()),
@@ -55,7 +55,8 @@ impl Evidence {
             self.points.push(PointEvidence {
                 point,
                 first_row,
-                expectations,
+                expectations: plan.measured_expectations(),
+                not_applied: plan.not_applied(),
                 node_names,
                 outcomes,
                 outcome_indices,
@@ -96,7 +97,8 @@ impl Evidence {
         evidence.latencies.get(row.checked_sub(evidence.first_row)? as usize)
     }
 
-    /// The expectations at a point, or `None` if none of the rows belongs to the point.
+    /// The expectations at a point, or `None` if none of the rows belongs to the point. A [`PointJudge`](super::PointJudge)
+    /// leaves out those that do not apply.
     pub fn expectations(&self, point: u64) -> Option<&[Expectation]> {
         self.of_point(point).map(|evidence| &evidence.expectations[..])
     }
@@ -136,7 +138,7 @@ impl PointEvidence {
 
     fn to_json(&self) -> Value {
         let repetitions = self.runs.chunk_by(usize::eq).map(|same| (same[0] as u64, same.len() as u64));
-        json!({
+        let mut stored = json!({
             "point": self.point,
             "first_row": self.first_row,
             "expectations": self.expectations.iter().map(Expectation::to_stored).collect::<Value>(),
@@ -144,7 +146,9 @@ impl PointEvidence {
             "outcomes": self.outcomes.iter().map(Checks::to_json).collect::<Value>(),
             "runs": format_pairs(repetitions),
             "latencies": self.latencies.iter().map(latencies_json).collect::<Value>(),
-        })
+        });
+        NotApplied::add_to_json(&self.not_applied, &mut stored);
+        stored
     }
 
     fn from_json(stored: &Value, rows_left: &mut usize, intern: Intern) -> Option<PointEvidence> {
@@ -158,6 +162,7 @@ impl PointEvidence {
             point: stored["point"].as_u64()?,
             first_row: stored["first_row"].as_u64()?,
             expectations: parse_list(&stored["expectations"], |expectation| Expectation::from_stored(expectation, intern))?,
+            not_applied: stored.get("not_applied").map_or(Some(Vec::new()), |list| parse_list(list, NotApplied::from_json))?,
             node_names: parse_list(&stored["node_names"], |name| name.as_str().map(str::to_string)),
             outcomes,
             outcome_indices: ChunkMap::new(),

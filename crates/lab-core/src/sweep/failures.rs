@@ -66,6 +66,7 @@ impl FailureGroups {
             let is_new =
                 |claim: &Claim| claim.binds_each_run() && of_checks.iter().all(|other| Some(other.check) != claim.check());
             let expected = evidence.expectations.iter().filter(|expectation| is_new(&expectation.claim));
+            let expected = expected.filter(|expectation| evidence.not_applied.iter().all(|entry| entry.name != expectation.name));
             let expected: Vec<(&Expectation, _)> = expected.map(|one| (one, one.claim.judge_run(&run))).collect();
             let verdicts = of_checks.iter().map(|problem| problem.verdict).chain(expected.iter().map(|(_, verdict)| *verdict));
             let Some(worst) = verdicts.max().filter(|worst| *worst != VerdictStatus::Held) else { continue };

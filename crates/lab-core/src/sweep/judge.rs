@@ -1,8 +1,10 @@
 //! Judges a point of a sweep from its stored rows and evidence, as `quorate run --seeds` judges the same runs.
 
 use super::{Cells, Evidence, Manifest, PointSummary, Rows};
-use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, Subject, VerdictStatus};
-use crate::run::{Caveat, CheckSummary, OperationLatencies, Overloaded, SeedResult, SpillFile, StoredRuns, Unanswered};
+use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, NotApplied, Subject, VerdictStatus};
+use crate::run::{
+    Caveat, CheckSummary, OperationLatencies, Overloaded, SeedResult, SpillFile, StoredRuns, Unanswered, overall_verdict,
+};
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
@@ -32,6 +34,9 @@ pub struct PointVerdict {
     pub caveat: Option<Caveat>,
     /// The checks that some run violated, although they count as held, because the protocol did not promise them there.
     pub anomalies: Vec<&'static str>,
+    pub(crate) not_applied: Vec<NotApplied>,
+    /// The values of the bounds that do not apply. Their verdicts mean nothing.
+    pub(crate) only_measured: Vec<Finding>,
     has_judged_check: bool,
 }
 
@@ -56,6 +61,7 @@ pub struct PointJudge<'e> {
     columns: Vec<usize>,
     /// The current row. Reusing it avoids allocations.
     run: SeedResult,
+    not_applied: Vec<NotApplied>,
     lacks_evidence: bool,
 }
 
@@ -85,7 +91,16 @@ impl<'e> PointJudge<'e> {
             latencies: Latencies::default(),
         };
         let runs = StoredRuns::new(expectations, memory_bytes, Box::new(file));
-        PointJudge { point, first_seed: manifest.first_seed, expectations, runs, columns, run, lacks_evidence: false }
+        PointJudge {
+            point,
+            first_seed: manifest.first_seed,
+            expectations,
+            runs,
+            columns,
+            run,
+            not_applied: Vec::new(),
+            lacks_evidence: false,
+        }
     }
 
     /// The indices of the columns that the expectations need.
@@ -107,6 +122,7 @@ impl<'e> PointJudge<'e> {
         if evidence.is_some_and(|evidence| !evidence.latencies.is_empty()) {
             self.runs.pool_latencies();
         }
+        evidence.iter().for_each(|evidence| self.not_applied.clone_from(&evidence.not_applied));
         let mut current_outcome = None;
         for (index, verdict) in rows.verdicts.iter().enumerate() {
             self.run.slices.iter_mut().zip(&cells).for_each(|((_, value), cells)| *value = cells.value(index));
@@ -162,14 +178,20 @@ impl<'e> PointJudge<'e> {
             let verdict = if self.lacks_evidence && self.needs_evidence(&expectation.claim) { unknown() } else { verdict };
             Finding { expectation: expectation.clone(), is_declared: true, verdict }
         });
+        let (mut findings, only_measured): (Vec<Finding>, Vec<Finding>) =
+            declared.partition(|finding| self.not_applied.iter().all(|entry| entry.name != finding.expectation.name));
+        let (applied, verdicts): (Vec<Expectation>, Vec<ExpectationVerdict>) =
+            findings.iter().map(|finding| (finding.expectation.clone(), finding.verdict.clone())).unzip();
+        let (verdict, first_failed_seed) =
+            overall_verdict(&applied, |index| self.first_seed + index as u64, &verdicts, &judgement.checks);
         let is_declared = |name| self.expectations.iter().any(|expectation| expectation.claim == Claim::Check(name));
         let checks = judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held && !is_declared(check.name));
-        let findings: Vec<Finding> = declared.chain(checks.map(|check| self.finding_of_check(check))).collect();
+        findings.extend(checks.map(|check| self.finding_of_check(check)));
         let verdict = match self.lacks_evidence {
             true => findings.iter().map(|finding| finding.verdict.standing).max().unwrap_or(VerdictStatus::Held),
-            false => judgement.verdict,
+            false => verdict,
         };
-        let first_failed_seed = judgement.first_failed_seed.filter(|_| verdict == VerdictStatus::Failed);
+        let first_failed_seed = first_failed_seed.filter(|_| verdict == VerdictStatus::Failed);
         Ok(PointVerdict {
             point: self.point,
             verdict,
@@ -181,6 +203,8 @@ impl<'e> PointJudge<'e> {
             overloaded: None,
             caveat: None,
             anomalies: judgement.anomalies,
+            not_applied: self.not_applied,
+            only_measured,
             has_judged_check: judgement.checks.iter().any(|check| check.not_judged < self.run.seed.wrapping_sub(self.first_seed)),
         })
     }

@@ -38,6 +38,7 @@ pub use print::{metrics_html, point_verdicts_html, to_csv, to_markdown, to_markd
 pub use quantities::QuantityColumn;
 pub use rows::{RowDigest, Rows};
 pub use summary::{MetricSummary, PointSummariser, PointSummary};
+pub(crate) use verdicts::not_applied_note;
 pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdicts_to_text};
 
 use crate::expect::Expectation;

@@ -5,6 +5,7 @@ use super::quantities::CsvQuantities;
 use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use crate::escape;
+use crate::expect::NotApplied;
 use crate::metrics::unit_name;
 use crate::numbers::{format_count, format_value};
 use crate::report::html;
@@ -102,7 +103,9 @@ impl<'m> Table<'m> {
                 [expectation.name.as_str(), expectation.text.trim(), verdict.standing.name(), &verdict.observed]
             });
             let verdict = point.qualified_verdict();
-            for cells in findings.chain(point.findings.is_empty().then_some([""; 4])) {
+            let not_applied = point.not_applied.iter().map(|entry| [&entry.name, &entry.text, NotApplied::LABEL, &entry.reason]);
+            let is_empty = point.findings.is_empty() && point.not_applied.is_empty();
+            for cells in findings.chain(not_applied).chain(is_empty.then_some([""; 4])) {
                 table.rows.push(settings.clone().chain([verdict.as_str()]).chain(cells).map(str::to_string).collect());
             }
         }

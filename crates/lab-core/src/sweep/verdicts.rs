@@ -3,7 +3,7 @@
 use super::quantities::{CsvQuantities, quantities_json};
 use super::{Finding, Manifest, PointVerdict};
 use crate::escape::{self, one_line};
-use crate::expect::VerdictStatus;
+use crate::expect::{NotApplied, VerdictStatus};
 use crate::numbers::count_with_noun;
 use crate::report::json::{interval_json, number_json, pooled_latencies_json};
 use crate::report::text::window::{describe_pooled, omission};
@@ -32,6 +32,19 @@ pub fn missing_evidence_note(verdicts: &[PointVerdict]) -> Option<&'static str> 
     )
 }
 
+/// Names the expectations that do not apply at all points, in a sentence.
+pub(crate) fn not_applied_note(verdicts: &[PointVerdict]) -> Option<String> {
+    let mut counts: Vec<(&str, u64)> = Vec::new();
+    for entry in verdicts.iter().flat_map(|point| &point.not_applied) {
+        match counts.iter_mut().find(|(name, _)| *name == entry.name) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((&entry.name, 1)),
+        }
+    }
+    let describe = |(name, count): &(&str, u64)| format!("{} at {}", one_line(name), count_with_noun(*count, "point"));
+    (!counts.is_empty()).then(|| format!("Not applied: {}.", counts.iter().map(describe).collect::<Vec<_>>().join(", ")))
+}
+
 /// Lists each point with the verdicts on its expectations.
 pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
     let is_listed = |point: &&PointVerdict| {
@@ -54,9 +67,13 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
             text +=
                 &format!("  {:9}  {}: {}\n", verdict.standing.name(), one_line(&expectation.name), one_line(&verdict.observed));
         }
+        text.extend(
+            point.not_applied.iter().map(|entry| format!("  {}  {}: {entry}\n", NotApplied::LABEL, one_line(&entry.name))),
+        );
     }
     if listed.len() < verdicts.len() {
         text += &format!("verdicts.csv has {} more\n", count_with_noun((verdicts.len() - listed.len()) as u64, "point"));
+        text.extend(not_applied_note(verdicts).map(|note| note + "\n"));
     }
     text
 }
@@ -69,7 +86,7 @@ pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String
     for point in verdicts {
         let settings: String = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value) + ",").collect();
         let (line_start, line_end) = (settings + point.verdict.name(), quantities.cells(point.point));
-        if point.findings.is_empty() {
+        if point.findings.is_empty() && point.not_applied.is_empty() {
             text += &format!("{line_start},,,,,,,{line_end}\n");
         }
         for Finding { expectation, is_declared, verdict } in &point.findings {
@@ -80,6 +97,10 @@ pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String
             let [name, claim, observed] = [name, &expectation.text, &verdict.observed].map(escape::csv);
             text +=
                 &format!("{line_start},{name},{claim},{},{},{observed}{line_end}\n", verdict.standing.name(), numbers.join(","));
+        }
+        for entry in &point.not_applied {
+            let [name, claim, reason] = [entry.name.as_str(), &entry.text, &entry.reason].map(escape::csv);
+            text += &format!("{line_start},{name},{claim},{},,,,{reason}{line_end}\n", NotApplied::LABEL);
         }
     }
     text
@@ -104,7 +125,7 @@ impl PointVerdict {
         let findings = |is_declared: bool| {
             self.findings.iter().filter(|finding| finding.is_declared == is_declared).map(finding_json).collect::<Value>()
         };
-        json!({
+        let mut point = json!({
             "vary": manifest.settings(self.point).iter().map(|(key, value)| format!("{key}={value}")).collect::<Value>(),
             "quantities": quantities_json(manifest, self.point),
             "verdict": self.verdict.name(),
@@ -115,6 +136,8 @@ impl PointVerdict {
             "caveat": self.caveat.map(crate::run::Caveat::label),
             "overloaded": self.overloaded.is_some(),
             "window": self.window_latencies.as_ref().map(pooled_latencies_json),
-        })
+        });
+        NotApplied::add_to_json(&self.not_applied, &mut point);
+        point
     }
 }

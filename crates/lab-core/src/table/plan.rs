@@ -10,7 +10,8 @@ use crate::expect::checks::ANSWERED;
 use crate::measure::Measure;
 use crate::plan::{Plan, PlanScope};
 use crate::run::{Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
-use crate::text::{Errors, Problem};
+use crate::scenario::{copy_for_cell, with_defaults};
+use crate::text::{Errors, Problem, Source};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 
@@ -68,6 +69,13 @@ pub struct Job {
     pub seed: u64,
 }
 
+impl Table {
+    /// Only museums and comparisons rely on the expectations of their scenarios.
+    fn judges_expectations(&self) -> bool {
+        !self.bugs.is_empty() || self.comparison.is_some()
+    }
+}
+
 impl TableScenarios {
     /// Parses every cell against its scenario. `plans` holds the plan for each element of [`TableScenarios::as_slice`], in order.
     ///
@@ -79,9 +87,8 @@ impl TableScenarios {
         let mut problems: Vec<Problem> = Vec::new();
         let mut planned_scenarios = Vec::new();
         for (source, mut plan) in scenarios.into_iter().zip(plans) {
-            // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it. Museums and
-            // comparisons rely on their expectations.
-            if table.bugs.is_empty() && table.comparison.is_none() {
+            // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it.
+            if !table.judges_expectations() {
                 let runs_only_on_request = |check: &str| [DIGESTS_MATCH_STATES.name, ANSWERED.name].contains(&check);
                 plan.expectations.retain(|expectation| expectation.claim.check().is_none_or(runs_only_on_request));
             }
@@ -188,6 +195,12 @@ impl TablePlan {
 
     pub fn scenarios(&self) -> impl Iterator<Item = (&TableScenario, &Plan)> {
         self.scenarios.iter().map(|scenario| (&scenario.source, &scenario.plan))
+    }
+
+    pub(crate) fn scenario_text(&self, index: usize, file: &Source<'_>) -> Result<String, Errors> {
+        let PlannedScenario { source, plan, .. } = &self.scenarios[index];
+        let copy = if self.table.judges_expectations() { with_defaults } else { copy_for_cell };
+        copy(plan, file, &source.overrides)
     }
 
     /// All runs, ordered by scenario and seed.

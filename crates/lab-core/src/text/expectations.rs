@@ -1,14 +1,17 @@
 //! Parses `[measures]`, which names expressions, and `[expect]`, the conditions that runs must meet.
 
+use super::conditions::Settings;
 use super::error::{ParseResult, Problems};
 use super::parameters::check_name;
+use super::proviso::{check_exception, split_proviso};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::arithmetic::NameResolver;
-use crate::expect::{ClaimBuilder, DerivedMetric, Expectation, NamedMeasure, Names, Place, Scope};
+use crate::expect::{Claim, ClaimBuilder, DerivedMetric, Expectation, NamedMeasure, Names, NotApplied, Place, Proviso, Scope};
 use crate::monitoring::check_inputs;
-use crate::plan::Plan;
+use crate::plan::{Plan, SetAside};
 use crate::units::quoted;
+use serde_json::Value;
 
 const MEASURES_MAX: usize = 200;
 
@@ -19,21 +22,28 @@ const RESERVED_NAMES: [&str; 7] = ["and", "or", "not", "seed", "digest", "verdic
 #[derive(Default)]
 pub(super) struct Questions {
     measures: Vec<NamedMeasure>,
-    expectations: Vec<(Expectation, Option<DerivedMetric>)>,
+    expectations: Vec<Entry>,
 }
 
 impl Questions {
-    pub(super) fn parse(root: &SpannedValue<'_>, scope: Scope<'_>, problems: &mut Problems) -> Questions {
+    pub(super) fn parse(
+        root: &SpannedValue<'_>,
+        scope: Scope<'_>,
+        changed: Option<&[String]>,
+        problems: &mut Problems,
+    ) -> Questions {
         // After an invalid measure, each use of its name would be a further error.
         let Some(measures) = problems.record(parse_measures(root, scope)) else { return Questions::default() };
+        let Some(changed) = changed else { return Questions { measures, ..Questions::default() } };
         let (section, names) = (root.get("expect"), Names::new(Place::Scenario, Some(scope), &measures));
         let entries = section.iter().flat_map(SpannedValue::entries);
-        let expectations = entries.filter_map(|(name, value)| problems.record(parse_expectation(name, &value, names))).collect();
+        let expectations =
+            entries.filter_map(|(name, value)| problems.record(parse_expectation(name, &value, names, changed))).collect();
         Questions { measures, expectations }
     }
 
     /// Adds the entries to the plan, and makes its runs measure what they need.
-    pub(super) fn add_to(self, plan: &mut Plan, root: &SpannedValue<'_>) -> ParseResult<()> {
+    pub(super) fn add_to(self, plan: &mut Plan, root: &SpannedValue<'_>, scope: Scope<'_>) -> ParseResult<()> {
         for measure in self.measures {
             let section = root.require("measures")?;
             check_inputs(plan, &measure.formula.inputs()).map_err(|message| section.problem_at(&measure.name, message))?;
@@ -43,16 +53,73 @@ impl Questions {
             }
             plan.additions_mut().measures.push(measure);
         }
-        for (expectation, derived) in self.expectations {
+        let has_conditions = self.expectations.iter().any(|entry| !entry.proviso.conditions.is_empty());
+        let resolved = if has_conditions { plan.to_json() } else { Value::Null };
+        for (index, entry) in self.expectations.into_iter().enumerate() {
             let section = root.require("expect")?;
-            check_inputs(plan, &expectation.claim.inputs()).map_err(|message| section.problem_at(&expectation.name, message))?;
-            match derived {
-                Some(derived) => plan.add_derived_metric(derived),
-                None => expectation.reading().into_iter().for_each(|metric| plan.add_message_count(metric)),
+            let false_clause =
+                entry.false_clause(&section.require(&entry.name)?, &Settings { plan, scope, resolved: &resolved })?;
+            let Entry { name, text, proviso, parsed } = entry;
+            let expectation = parsed.and_then(|(claim, derived)| {
+                check_inputs(plan, &claim.inputs()).map_err(|message| section.problem_at(&name, message))?;
+                let expectation = Expectation { name: name.clone(), text: text.clone(), claim };
+                match derived {
+                    Some(derived) => plan.add_derived_metric(derived),
+                    None => expectation.reading().into_iter().for_each(|metric| plan.add_message_count(metric)),
+                }
+                Ok(expectation)
+            });
+            plan.additions_mut().provisos.extend((proviso != Proviso::default()).then(|| (name.clone(), proviso)));
+            match false_clause {
+                None => plan.expectations.push(expectation?),
+                Some(FalseClause { reason, meets_conditions }) => {
+                    let (listed, expectation) = (NotApplied { name, text, reason }, expectation.ok());
+                    plan.additions_mut().set_aside.push(SetAside { listed, index, expectation, meets_conditions });
+                }
             }
-            plan.expectations.push(expectation);
         }
         Ok(())
+    }
+}
+
+/// An entry of `[expect]`.
+struct Entry {
+    name: String,
+    /// Without the proviso.
+    text: String,
+    proviso: Proviso,
+    /// An error counts only if the expectation applies.
+    parsed: ParseResult<(Claim, Option<DerivedMetric>)>,
+}
+
+struct FalseClause {
+    reason: String,
+    meets_conditions: bool,
+}
+
+impl Entry {
+    /// Returns `None` if the expectation applies. One false clause excuses unknown names in the others, which may be the options
+    /// of another protocol.
+    fn false_clause(&self, value: &SpannedValue<'_>, settings: &Settings<'_>) -> ParseResult<Option<FalseClause>> {
+        let mut problem = None;
+        for condition in &self.proviso.conditions {
+            match settings.meet(condition) {
+                Ok(true) => {}
+                Ok(false) => return Ok(Some(FalseClause { reason: format!("needs {condition}"), meets_conditions: false })),
+                Err(error) => {
+                    let offset = value.text()?.rfind(condition).unwrap_or_default();
+                    problem.get_or_insert_with(|| value.expression_problem(condition, offset, error));
+                }
+            }
+        }
+        if let Some(unchanged) = &self.proviso.unchanged {
+            if let Some(reason) = unchanged.reason() {
+                return Ok(Some(FalseClause { reason, meets_conditions: problem.is_none() }));
+            }
+            let check = |key: &String| check_exception(key, settings.plan).map_err(|message| value.problem(message));
+            unchanged.except.iter().try_for_each(check)?;
+        }
+        problem.map_or(Ok(None), Err)
     }
 }
 
@@ -84,11 +151,7 @@ fn parse_measures(root: &SpannedValue<'_>, scope: Scope<'_>) -> ParseResult<Vec<
     Ok(measures)
 }
 
-fn parse_expectation(
-    name: &str,
-    value: &SpannedValue<'_>,
-    names: Names<'_>,
-) -> ParseResult<(Expectation, Option<DerivedMetric>)> {
+fn parse_expectation(name: &str, value: &SpannedValue<'_>, names: Names<'_>, changed: &[String]) -> ParseResult<Entry> {
     if name.is_empty() {
         return Err(value.problem("the name is empty; give the expectation a name"));
     }
@@ -97,7 +160,17 @@ fn parse_expectation(
         return Err(value.problem(format!("expected text, found {}; write {example}", value.describe())));
     }
     let text = value.text()?;
-    let mut builder = ClaimBuilder::new(names);
-    let claim = builder.parse(text).map_err(|error| value.expression_problem(text, 0, error))?;
-    Ok((Expectation { name: name.to_string(), text: text.to_string(), claim }, builder.derived))
+    let parse_claim = |claim: &str| {
+        let mut builder = ClaimBuilder::new(names);
+        let claim = builder.parse(claim).map_err(|error| value.expression_problem(claim, 0, error))?;
+        Ok((claim, builder.derived))
+    };
+    // A parameter or a check may itself have "if" in its name.
+    let (text, mut proviso, parsed) = match (parse_claim(text), split_proviso(text)) {
+        (Err(_), Some((claim, proviso))) => (claim, proviso.map_err(|message| value.problem(message))?, parse_claim(claim)),
+        (Err(problem), None) => return Err(problem),
+        (parsed, _) => (text, Proviso::default(), parsed),
+    };
+    proviso.unchanged.iter_mut().for_each(|unchanged| unchanged.add_changes(changed));
+    Ok(Entry { name: name.to_string(), text: text.to_string(), proviso, parsed })
 }

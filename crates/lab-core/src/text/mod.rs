@@ -13,9 +13,11 @@
 
 mod branches;
 pub(crate) mod cells;
+pub(crate) mod changes;
 pub(crate) mod check_keys;
 mod clients;
 pub(crate) mod clocks;
+mod conditions;
 pub(crate) mod data;
 mod disks;
 mod editing_session;
@@ -41,6 +43,7 @@ mod overrides;
 pub(crate) mod own_requests;
 mod parameters;
 pub(crate) mod protocol;
+pub(crate) mod proviso;
 mod python;
 pub(crate) mod regions;
 pub(crate) mod request_trace;
@@ -141,20 +144,27 @@ pub(crate) fn parse_scenario(
     files: &Files,
     finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
-    parse_root(registry, &source.name, parse_tree(source, overrides)?, files, finish)
+    let root = parse_tree(source, overrides)?;
+    let changed = changes::changed_keys(&root, overrides, &|overrides| {
+        let root = parse_tree(source, overrides).ok()?;
+        Some(parse_root(registry, &source.name, root, files, None, finish).ok()?.0)
+    });
+    parse_root(registry, &source.name, root, files, Some(&changed), finish)
 }
 
 /// Parses a scenario that has no text. The places of its problems mean nothing.
 pub(crate) fn parse_value(registry: &Registry, name: &str, document: serde_json::Value, files: &Files) -> Result<Plan, Errors> {
     let root = json::tree_of(document, &mut 0).map_err(|problem| Errors::new(name, vec![*problem]))?;
-    parse_root(registry, name, root, files, &|_, plan| Ok(plan)).map(|(plan, _)| plan)
+    parse_root(registry, name, root, files, Some(&[]), &|_, plan| Ok(plan)).map(|(plan, _)| plan)
 }
 
+/// `changed` has the keys that overrides have changed. While they are unknown, `[expect]` is left out.
 fn parse_root(
     registry: &Registry,
     name: &str,
     root: SyntaxNode,
     files: &Files,
+    changed: Option<&[String]>,
     finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
     let context = ValueContext {
@@ -172,9 +182,9 @@ fn parse_root(
     }
     let parameters = parameters::parse_parameters(&SpannedValue::root(&root, context), &mut problems);
     let root = SpannedValue::root(&root, ValueContext { parameters: &parameters, ..context });
-    let plan = if problems.list.is_empty() { scenario::parse_plan(&root, &mut problems) } else { None };
+    let plan = if problems.list.is_empty() { scenario::parse_plan(&root, changed, &mut problems) } else { None };
     let plan = plan.and_then(|plan| problems.record(finish(&root, plan)));
-    if plan.is_some() {
+    if plan.is_some() && changed.is_some() {
         problems.list.extend(parameters::unused_overrides(&root, &parameters));
     }
     match plan {

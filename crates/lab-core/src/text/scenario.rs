@@ -32,7 +32,7 @@ use quorate_harness::registry::Footprint;
 pub(crate) const MEMORY_MAX: u64 = 16 << 30;
 
 /// Parses the whole scenario. Returns `None` if there are problems.
-pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Option<Plan> {
+pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, problems: &mut Problems) -> Option<Plan> {
     let schema = problems.record(parse_schema(root)).unwrap_or_default();
     let root = &SpannedValue::root(root.node, ValueContext { schema, ..root.context });
     let name = problems.record(parse_name(root, "a scenario"));
@@ -103,7 +103,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     let engine_network = engine_network(&network, &regions, nodes);
     let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
     settings.monitoring = parse_monitoring(root, scope, duration, problems);
-    let questions = Questions::parse(root, scope, problems);
+    let questions = Questions::parse(root, scope, changed, problems);
     let variant = variant?;
     if !problems.list.is_empty() {
         return None;
@@ -147,7 +147,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, problems: &mut Problems) -> Op
     plan.additions_mut().schema = schema;
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     plan.slices = alert_metric_refs(&plan);
-    problems.record(questions.add_to(&mut plan, root))?;
+    problems.record(questions.add_to(&mut plan, root, scope))?;
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
     super::own_requests::expect_own_checks(&mut plan);
     Some(plan)

@@ -6,6 +6,7 @@ use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::running::seeds::PoolSimulator;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
+use quorate_lab::internal::{NotApplied, applied_by_search, not_applied};
 use quorate_lab::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchError, TuningQuestion, find_boundary, tune};
 use quorate_lab::text::{self, Override};
 use std::sync::Once;
@@ -22,6 +23,11 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
         let overrides = [&fixed, setting].concat();
         let plan = Parser::new(loader, &flags.file, &overrides).parse_and_check(texts.clone())?;
         warned.call_once(|| warn_once(&text::warnings(&plan, &texts.source(), &overrides)));
+        let applied = applied_by_search(&plan);
+        let left_out = not_applied(&plan).into_iter().filter(|entry| !applied.contains(entry));
+        warn_once(
+            &left_out.map(|entry| format!("warning: not applied at some of the searched values: {entry}")).collect::<Vec<_>>(),
+        );
         Ok(plan)
     };
     let sets_with = |setting: &[Override]| -> Vec<String> {
@@ -37,7 +43,14 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
         _ => CliError::Input(error.to_string()),
     };
     let replay = |setting: &[Override], first_seed: u64, seeds: u64, column: Option<usize>| {
-        let mut words = ScenarioInput::new(loader, &flags.file, &sets_with(setting)).command_words("run", first_seed);
+        let mut sets = sets_with(setting);
+        // The run must be judged by the same bounds as in the search.
+        for NotApplied { name, text, .. } in load(setting).iter().flat_map(applied_by_search) {
+            let start = format!("expect.{name}=");
+            sets.retain(|set| !set.starts_with(&start));
+            sets.push(start + &text);
+        }
+        let mut words = ScenarioInput::new(loader, &flags.file, &sets).command_words("run", first_seed);
         words.insert(2, format!("--seeds {seeds}"));
         column.map_or_else(|| words.join(" "), |column| wrap_command(&words, column))
     };

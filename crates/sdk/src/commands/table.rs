@@ -14,7 +14,7 @@ use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print,
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
 use quorate_lab::figures::{Figure, Width};
-use quorate_lab::text::with_defaults;
+use quorate_lab::internal::scenario_of_cell;
 use std::path::{Path, PathBuf};
 
 const CELL_HINT: &str = "To print the scenario of a cell, add --cell 'ROW | COLUMN' (names or numbers).\n\
@@ -58,9 +58,9 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
 /// Prints the scenario of a cell, below comments that say how the cell uses it.
 fn print_cell(table: &LoadedTable, text: &str) -> Result<Status, CliError> {
     let cell = select_cell(table, text)?;
-    let (scenario, plan) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
+    let (scenario, _) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
     let texts = SourceTexts::read(&library::join(&table.folder, &scenario.path))?;
-    let copy = with_defaults(plan, &texts.source(), &scenario.overrides);
+    let copy = scenario_of_cell(table, cell.scenario, &texts.source());
     let copy = copy.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let runs = (cell.seeds > 0).then(|| format!("To repeat its runs: {} run FILE --seeds {}", program(), cell.seeds));
     let comments =

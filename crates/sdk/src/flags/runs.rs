@@ -359,6 +359,9 @@ pub(crate) struct PlotFlags {
     /// For a sweep: use only the points with this value of a key, such as --at network.loss=0.01. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) at: Vec<String>,
+    /// For a count or size by the number of nodes: fit a common law with a constant term, such as 1.69 log2 n + 1.18.
+    #[arg(long)]
+    pub(crate) fit: bool,
     /// For a scenario: run with each of these values of a key, such as nodes=3,5,7, 'network.loss=0..0.4 step 0.1' or
     /// 'network.latency=1ms..1s log 7'. Can be repeated.
     #[arg(long = "vary", value_name = "KEY=VALUES")]

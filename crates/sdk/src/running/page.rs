@@ -8,7 +8,7 @@ use quorate_engine::trace::Trace;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind, draw};
-use quorate_lab::internal::cases_for_page;
+use quorate_lab::internal::{cases_for_page, not_applied};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::html::{self, Source, verdicts};
 use quorate_lab::report::section::Section;
@@ -86,6 +86,9 @@ pub(crate) fn page(
     }
 
     let mut above = verdicts(report.verdict, &seeds_text, &cases);
+    above.extend(
+        not_applied(plan).iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
+    );
     above += &figures_html(&figures);
     let mut below = String::new();
     if report.seeds > 1 {

@@ -69,7 +69,8 @@ pub(crate) fn plan_sweep(loader: &Loader, flags: &SweepFlags, measures: &[String
 /// Lends what the measures of a sweep can refer to. The expectations are those of the first point.
 pub(crate) fn with_source<T>(sweep: &Sweep, action: impl FnOnce(SweepSource<'_>) -> T) -> T {
     let plan_at = &|point: u64| sweep.plans().get(point as usize).cloned();
-    action(SweepSource { manifest: &sweep.manifest, expectations: &sweep.plans()[0].expectations, plan_at })
+    let expectations = &quorate_lab::internal::measured_expectations(&sweep.plans()[0]);
+    action(SweepSource { manifest: &sweep.manifest, expectations, plan_at })
 }
 
 fn plan_grid(

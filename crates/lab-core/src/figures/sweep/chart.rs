@@ -11,6 +11,7 @@ use super::{MEASURE_DEFAULT, SweepFigureOptions};
 use crate::escape::one_line;
 use crate::expect::{Expectation, Subject};
 use crate::figures::{Appearance, format_seed_count, labels, latency};
+use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count};
 use crate::suggest::did_you_mean;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
@@ -32,6 +33,7 @@ pub struct SweepChart {
     pub(super) bounds: Vec<(String, usize)>,
     /// See [`SweepSource::probes`].
     pub(crate) probes: Vec<Expectation>,
+    pub(super) fits_laws: bool,
     must_x_be_numeric: bool,
 }
 
@@ -76,7 +78,30 @@ impl SweepChart {
     }
 
     pub(super) fn of(manifest: Manifest, layout: Layout, y: Vec<Shown>) -> SweepChart {
-        SweepChart { manifest, layout, x: None, y, bounds: Vec::new(), probes: Vec::new(), must_x_be_numeric: false }
+        SweepChart {
+            manifest,
+            layout,
+            x: None,
+            y,
+            bounds: Vec::new(),
+            probes: Vec::new(),
+            fits_laws: false,
+            must_x_be_numeric: false,
+        }
+    }
+
+    pub(crate) fn with_fitted_laws(self) -> Result<SweepChart, String> {
+        let is_size = |key: &str| key == "nodes" || key.starts_with("parameters.");
+        let has_sizes = self.layout.along.as_ref().is_some_and(|along| {
+            is_size(&along.key) && along.values.len() >= 3 && along.values.iter().all(|value| value.parse::<f64>().is_ok())
+        });
+        if self.x.is_some() || !has_sizes {
+            return Err("--fit needs at least three numbers of nodes, or of a parameter, on the horizontal axis; write --vary nodes=4,16,64,256".to_string());
+        }
+        if !matches!(&self.y[..], [only] if matches!(only.unit(), Unit::Count | Unit::Bytes)) {
+            return Err("--fit needs a single count or size; write one such as --y messages.total".to_string());
+        }
+        Ok(SweepChart { fits_laws: true, must_x_be_numeric: true, ..self })
     }
 
     /// Adds the bounds of the expectations that `appearance` names. Also applies it to a figure without values, so that its errors
@@ -85,7 +110,7 @@ impl SweepChart {
     /// # Errors
     /// Fails if an expectation does not exist or bounds nothing that is drawn, and like [`Appearance::restyle`].
     pub fn prepare_for(mut self, appearance: &Appearance, expectations: &[Expectation]) -> Result<SweepChart, String> {
-        self.must_x_be_numeric = appearance.x.is_logarithmic.is_some() || !appearance.x.ranges.is_empty();
+        self.must_x_be_numeric |= appearance.x.is_logarithmic.is_some() || !appearance.x.ranges.is_empty();
         for name in appearance.expectation_bounds() {
             let bounded = || expectations.iter().filter(|expectation| comparison(expectation).is_some());
             let Some(expectation) = find_expectation(expectations, name).filter(|found| comparison(found).is_some()) else {

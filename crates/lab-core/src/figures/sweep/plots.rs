@@ -155,14 +155,8 @@ impl Drawing<'_> {
         if measures[group[0]].unit() == Unit::Seconds && (self.x.is_some() || self.overloaded.contains(&true)) {
             plot.y.axis.scale = scale_near_saturation(&plot);
         }
-        let is_by_nodes = self.x.is_none() && layout.along.as_ref().is_some_and(|along| along.key == "nodes");
-        // Large systems are the likeliest to run out of time, so a fit to the remaining runs would be too flat.
-        let is_complete = self.y.iter().all(|values| values.runs_without_value == 0);
-        if is_by_nodes
-            && is_complete
-            && matches!(&measures[..], [Shown::Measure(only)] if matches!(only.unit(), Unit::Count | Unit::Bytes))
-        {
-            fit_laws(&mut plot, has_lines);
+        if self.chart.fits_laws {
+            fit_laws(&mut plot, has_lines, self.y.iter().all(|values| values.runs_without_value == 0));
         }
         plot
     }
@@ -174,7 +168,8 @@ impl Drawing<'_> {
         let bounds: Vec<Option<f64>> = self.verdicts.iter().map(bound_at).collect();
         let name = if self.chart.bounds.len() == 1 { "bound".to_string() } else { format!("bound of {}", one_line(expectation)) };
         let Some(&first) = bounds.iter().flatten().next() else { return };
-        if bounds.iter().all(|bound| *bound == Some(first)) {
+        // A curve through a single point would be invisible.
+        if bounds.iter().all(|bound| *bound == Some(first)) || bounds.iter().flatten().count() == 1 {
             return plot.bounds.push(Bound::new(name, first, false));
         }
         let length = layout.line_length();
@@ -234,21 +229,25 @@ fn split_labels(measures: &[&Shown]) -> (String, Vec<String>) {
 
 /// Replaces each line of a cost by the number of nodes with the common law that fits it closely, if there is one. A free exponent
 /// would also fit a logarithm or a bounded cost.
-fn fit_laws(plot: &mut Plot, has_lines: bool) {
+fn fit_laws(plot: &mut Plot, has_lines: bool, is_complete: bool) {
     let mut laws = Vec::new();
     for curve in &mut plot.curves {
         let points: Vec<Point> = curve.samples.iter().map(|sample| sample.point).collect();
-        let Some(law) = ScalingLaw::fit(&points).filter(|law| law.is_typical()) else { continue };
         if !has_lines {
             (curve.name, curve.legend) = ("measured".to_string(), Some("measured".to_string()));
         }
+        // Large systems are the likeliest to run out of time, so a fit to the remaining runs would be too flat.
+        let Some(law) = ScalingLaw::fit_with_constant(&points).filter(|_| is_complete) else {
+            let reason = if is_complete { ": no common law fits" } else { ": no fit, as runs lack a value" };
+            curve.legend.iter_mut().chain([&mut curve.name]).for_each(|name| *name += reason);
+            continue;
+        };
         let samples = law.curve(&points).into_iter().map(Sample::from).collect();
         laws.push(Curve::new(format!("{}, fitted law", curve.name), curve.style, Mark::Formula, samples).with_legend(None));
         curve.mark = Mark::Dots;
         curve.legend.iter_mut().chain([&mut curve.name]).for_each(|name| *name += &format!(": {}", law.text()));
     }
     if !laws.is_empty() {
-        plot.y.axis.scale = Scale::Log;
         plot.curves.push(legend_entry("fitted law", Mark::Formula).into());
         plot.curves.extend(laws);
     }

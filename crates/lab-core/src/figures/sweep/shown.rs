@@ -56,7 +56,11 @@ impl Shown {
                 summaries.iter().map(|summary| measure.estimate(summary)).collect()
             }
             Shown::Expectation(expectation) => {
-                verdicts.iter().map(|point| judged_value(finding(point, &expectation.name)?, manifest.seeds)).collect()
+                let value_at = |point: &PointVerdict| {
+                    let only_measured = point.only_measured.iter().find(|finding| finding.expectation.name == expectation.name);
+                    judged_value(finding(point, &expectation.name).or(only_measured)?, manifest.seeds)
+                };
+                verdicts.iter().map(value_at).collect()
             }
         };
         estimates.resize(count, None);

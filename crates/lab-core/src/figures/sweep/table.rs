@@ -91,7 +91,8 @@ impl SweepTable {
         let mut notes = self.describe_measures(&measures);
         notes.extend(marks.iter().map(|mark| format!("{} {}", mark.sign, mark.meaning)));
         let has_held = |point: &PointVerdict| point.verdict == VerdictStatus::Held && !point.findings.is_empty();
-        notes.extend((!verdicts.is_empty() && verdicts.iter().all(has_held)).then(|| "All expectations held.".to_string()));
+        let all_held = (!verdicts.is_empty() && verdicts.iter().all(has_held)).then(|| "All expectations held.".to_string());
+        notes.extend(crate::sweep::not_applied_note(verdicts).or(all_held));
         notes.extend(missing_evidence_note(verdicts).map(str::to_string));
         let settings: Vec<&str> = manifest.set.iter().map(String::as_str).filter(|set| !set.starts_with(ADDED_MEASURE)).collect();
         notes.extend((!settings.is_empty()).then(|| format!("With {}.", settings.join(", "))));

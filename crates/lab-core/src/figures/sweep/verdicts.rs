@@ -2,7 +2,7 @@
 
 use crate::escape::one_line;
 use crate::expect::VerdictStatus;
-use crate::sweep::{Finding, PointVerdict};
+use crate::sweep::{Finding, PointVerdict, not_applied_note};
 use quorate_figure::{Curve, Mark, NEUTRAL, Point, Sample};
 
 /// With more kinds of marks than this, the legend does not name the expectations.
@@ -47,13 +47,14 @@ pub(super) fn verdict_marks(points: &[(&PointVerdict, usize, Sample)], first_fre
 
 /// Returns a sentence to append to the note. It is empty if the scenario expects nothing and no check failed.
 pub(super) fn describe_verdicts(verdicts: &[PointVerdict]) -> String {
+    let not_applied = not_applied_note(verdicts).map_or_else(String::new, |note| format!(" {note}"));
     if verdicts.iter().all(|point| point.findings.is_empty()) {
-        return String::new();
+        return not_applied;
     }
     let describe = |status: VerdictStatus| {
         let count = verdicts.iter().filter(|point| point.verdict == status).count();
         (count > 0).then(|| format!("{count} {}", status.name()))
     };
     let counts = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided].into_iter().filter_map(describe);
-    format!(" Points: {}.", counts.collect::<Vec<_>>().join(", "))
+    format!(" Points: {}.{not_applied}", counts.collect::<Vec<_>>().join(", "))
 }

@@ -4,7 +4,7 @@
 mod monitoring;
 mod single_run;
 
-use crate::expect::{Expectation, ExpectationVerdict};
+use crate::expect::{Expectation, ExpectationVerdict, NotApplied};
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
 use crate::run::{Caveat, CheckSummary, MultiRunReport, OperationLatencies, Overloaded, SeedResult};
@@ -63,6 +63,7 @@ impl MultiRunReport<'_> {
             "window": self.window_latencies().as_ref().map(pooled_latencies_json),
             "overloaded": self.overloaded().is_some_and(Overloaded::is_typical),
         });
+        NotApplied::add_to_json(&plan.not_applied(), &mut report);
         self.part_tables().add_to_json(&mut report);
         report
     }

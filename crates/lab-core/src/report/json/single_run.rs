@@ -3,6 +3,7 @@
 use super::monitoring::monitoring_json;
 use super::{SCHEMA, expectations_json, into_map, metrics_json};
 use crate::draw::DrawnValue;
+use crate::expect::NotApplied;
 use crate::plan::Plan;
 use crate::report::access::{self, OperationCounts};
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
@@ -69,6 +70,7 @@ impl RunReport<'_> {
         if let Some(monitoring) = monitoring_json(self.sampled()) {
             report["monitoring"] = monitoring;
         }
+        NotApplied::add_to_json(&plan.not_applied(), &mut report);
         self.part_tables().add_to_json(&mut report);
         report
     }

@@ -59,12 +59,9 @@ pub(super) fn key_metrics(
     let informative_metric = |name: &str, unit| {
         informative_metric(name, unit).filter(|_| !plan.entry().capabilities.starts_programs || name != "messages.per_op")
     };
-    let referenced: Vec<&MetricRef> = plan
-        .expectations
-        .iter()
-        .filter_map(|expectation| expectation.claim.metric())
-        .filter(|metric| !metric.is_derived())
-        .collect();
+    let expectations = plan.measured_expectations();
+    let referenced: Vec<&MetricRef> =
+        expectations.iter().filter_map(|expectation| expectation.claim.metric()).filter(|metric| !metric.is_derived()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
     let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.entry().capabilities.starts_programs);

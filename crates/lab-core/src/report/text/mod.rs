@@ -23,7 +23,7 @@ pub use summary::Overview;
 pub(crate) use summary::{describe_protocol, paragraph_with_label};
 
 use crate::escape::{escape_hidden, one_line};
-use crate::expect::{ExpectationVerdict, VerdictStatus, describe_unjudged};
+use crate::expect::{ExpectationVerdict, NotApplied, VerdictStatus, describe_unjudged};
 use crate::numbers::count_with_noun;
 use crate::plan::Plan;
 use crate::run::Caveat;
@@ -197,6 +197,11 @@ pub(crate) fn expectation_line(style: Style, status: VerdictStatus, text: &str) 
 
 fn unjudged_line(finding: &Finding, text: &str) -> String {
     marked_line("  -     ".to_string(), finding.check, &describe_unjudged(finding, text))
+}
+
+fn not_applied_lines(plan: &Plan) -> impl Iterator<Item = String> {
+    let line = |entry: NotApplied| marked_line("  -     ".to_string(), &entry.name, &format!("{}: {entry}", NotApplied::LABEL));
+    plan.not_applied().into_iter().map(line)
 }
 
 /// Formats a [`verdict_mark`], a name and the evidence on one line. Evidence that does not fit is indented below.

@@ -3,8 +3,8 @@
 use super::key_metrics::is_unused_feature;
 use super::layout::{Style, paragraph};
 use super::{
-    CheckResult, describe_causes, describe_held, describe_held_counts, qualified_headline, replay_line, scenario_lines,
-    unjudged_line, verdict_line, verdict_section, window,
+    CheckResult, describe_causes, describe_held, describe_held_counts, not_applied_lines, qualified_headline, replay_line,
+    scenario_lines, unjudged_line, verdict_line, verdict_section, window,
 };
 use crate::escape::one_line;
 use crate::expect::VerdictStatus;
@@ -79,7 +79,8 @@ impl MultiRunReport<'_> {
                 verdict_line(style, check.standing, check.name, &self.describe_check(check))
             }
         });
-        verdict_section(style, "Expectations", expectations) + &verdict_section(style, "Checks", checks)
+        verdict_section(style, "Expectations", expectations.chain(not_applied_lines(self.plan)))
+            + &verdict_section(style, "Checks", checks)
     }
 
     /// Describes how often a check failed, with the evidence of the first failure.

@@ -4,7 +4,7 @@ use super::key_metrics::is_unused_feature;
 use super::layout::{Style, heading, paragraph};
 use super::{
     CheckResult, availability, cost, curve, describe_causes, describe_held, describe_held_counts, faults, monitoring,
-    qualified_headline, replay_line, scenario_lines, unjudged_line, verdict_line, verdict_section, window,
+    not_applied_lines, qualified_headline, replay_line, scenario_lines, unjudged_line, verdict_line, verdict_section, window,
 };
 use crate::escape::one_line;
 use crate::expect::checks::has_status;
@@ -215,7 +215,8 @@ impl RunReport<'_> {
             }
             verdict => verdict_line(style, status_of_check(verdict), check.name, verdict.evidence()),
         });
-        verdict_section(style, "Expectations", expectations) + &verdict_section(style, "Checks", checks)
+        verdict_section(style, "Expectations", expectations.chain(not_applied_lines(self.plan)))
+            + &verdict_section(style, "Checks", checks)
     }
 
     fn metrics(&self) -> Section {

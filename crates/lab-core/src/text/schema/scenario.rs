@@ -59,7 +59,7 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
     key("measures", types::table("[measures]"),
         "Metrics of your own, each as NAME = \"expression\", such as \"bytes.total / nodes\".").with_shape(ValueShape::Names),
     key("expect", types::table("[expect]"),
-        "Conditions that every run must satisfy, each as NAME = \"check or bound\".").with_shape(ValueShape::Names),
+        "Conditions that every run must satisfy, each as NAME = \"check or bound\". An ending such as \"if nodes <= 256\" or \"if unchanged\" says when one applies.").with_shape(ValueShape::Names),
     key("ci", types::table("[ci]"), "How `quorate check` runs the scenario.").table(CI.keys),
 ];
 

@@ -82,6 +82,7 @@ fn reject_flags(flags: &PlotFlags, reason: &str, rejected: &[&str]) -> Result<()
         ("--x", flags.x.is_some()),
         ("--y", !flags.y.is_empty()),
         ("--by", !flags.by.is_empty()),
+        ("--fit", flags.fit),
         ("--at", !flags.at.is_empty()),
         (NAMED_BOUND, flags.appearance.appearance().expectation_bounds().next().is_some()),
     ];

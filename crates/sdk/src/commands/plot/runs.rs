@@ -67,11 +67,13 @@ pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Re
 fn reject_sweep_flags(flags: &PlotFlags, reason: &str) -> Result<(), CliError> {
     match flags.kind {
         Some(PlotKind::Metrics) => {
-            reject_flags(flags, "the figure shows metrics over time", &["--x", "--by", "--at", NAMED_BOUND])
+            reject_flags(flags, "the figure shows metrics over time", &["--x", "--by", "--at", "--fit", NAMED_BOUND])
         }
-        Some(PlotKind::Cdf) => reject_flags(flags, "the figure shows a distribution", &["--x", "--by", "--at", NAMED_BOUND]),
+        Some(PlotKind::Cdf) => {
+            reject_flags(flags, "the figure shows a distribution", &["--x", "--by", "--at", "--fit", NAMED_BOUND])
+        }
         Some(_) if !flags.y.is_empty() => reject_flags(flags, "only --kind cdf, metrics and sweep draw any metric", &["--y"]),
-        _ => reject_flags(flags, reason, &["--x", "--y", "--by", "--at", NAMED_BOUND]),
+        _ => reject_flags(flags, reason, &["--x", "--y", "--by", "--at", "--fit", NAMED_BOUND]),
     }
 }
 

@@ -12,7 +12,7 @@ use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::Expectation;
 use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
-use quorate_lab::internal::{SweepDistribution, SweepSource, sweep_chart};
+use quorate_lab::internal::{SweepDistribution, SweepSource, sweep_chart, with_fitted_laws};
 use quorate_lab::sweep::RowDigest;
 use std::path::Path;
 
@@ -62,6 +62,7 @@ fn plan_figure(flags: &PlotFlags, source: SweepSource<'_>) -> Result<(Vec<Expect
     let y = (!flags.y.is_empty()).then(|| flags.y.join(",")).or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
     let (probes, figure) = sweep_chart(source, &options).map_err(CliError::Input)?;
+    let figure = if flags.fit { with_fitted_laws(figure).map_err(CliError::Input)? } else { figure };
     Ok((probes, figure.prepare_for(&flags.appearance.appearance(), expectations).map_err(CliError::Input)?))
 }
 
@@ -77,7 +78,7 @@ fn draw_results(
 
 /// Unlike the other figures, a distribution keeps one value of each of its runs in memory.
 fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'_>) -> Result<(Chart, Digest), CliError> {
-    reject_flags(flags, "the figure shows a distribution", &["--x", "--by", NAMED_BOUND])?;
+    reject_flags(flags, "the figure shows a distribution", &["--x", "--by", "--fit", NAMED_BOUND])?;
     let figure = SweepDistribution::new(source, distributed_metric(flags)?, &flags.at).map_err(CliError::Input)?;
     let (mut reader, mut groups) = (results.reader(figure.measure.source_columns()), Vec::new());
     for &point in &figure.points {

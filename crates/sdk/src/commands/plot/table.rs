@@ -12,7 +12,7 @@ use std::path::Path;
 
 /// Runs a table and draws its claims or costs.
 pub(super) fn draw_table(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
-    let rejected = ["--seed", "--vary", "--x", "--by", "--at", NAMED_BOUND];
+    let rejected = ["--seed", "--vary", "--x", "--by", "--at", "--fit", NAMED_BOUND];
     reject_flags(flags, "this is a table, which defines its own parameters", &rejected)?;
     let name_filter = match &flags.y[..] {
         [] => "",

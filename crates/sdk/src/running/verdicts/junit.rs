@@ -18,6 +18,11 @@ pub(crate) fn report(checked: &[CheckedFile]) -> Result<String, CliError> {
         suite.add_property(("first-seed", &*file.first_seed.to_string()));
         suite.add_property(("digest", &*file.digest));
         suite.add_test_cases(file.cases.iter().map(|checked_case| test_case(file, checked_case)));
+        for entry in &file.not_applied {
+            let mut case = skipped_case(file, &entry.text);
+            case.status.set_message(one_line(&format!("not applied: {}", entry.reason)));
+            suite.add_test_case(case);
+        }
         suite.add_test_cases(file.notes().iter().map(|note| skipped_case(file, note)));
         report.add_test_suite(suite);
     }

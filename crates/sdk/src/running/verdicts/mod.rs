@@ -16,6 +16,7 @@ use crate::terminal::{CliError, PathText, SourceTexts, Status, classify_failure}
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
 use quorate_lab::expect::{Claim, VerdictStatus};
+use quorate_lab::internal::{NotApplied, not_applied};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use quorate_lab::run::{Caveat, CheckSummary, MultiRunReport, RunFailure, check_with_protocol};
@@ -36,6 +37,7 @@ pub(crate) struct CheckedFile {
     first_seed: u64,
     digest: String,
     pub(crate) cases: Vec<CheckedCase>,
+    not_applied: Vec<NotApplied>,
     caveat: Option<Caveat>,
     /// The checks that have no case, because the protocol promised them in no run, and that a run violated.
     anomalies: Vec<Finding>,
@@ -185,6 +187,7 @@ fn describe_file(
         seed_budget,
         first_seed: report.first_seed,
         digest: report.digest.to_string(),
+        not_applied: not_applied(report.plan),
         caveat: report.caveat(),
         anomalies: report
             .checks
@@ -212,6 +215,7 @@ pub(crate) struct VerdictCounts {
     passed: usize,
     failed: usize,
     undecided: usize,
+    not_applied: usize,
 }
 
 impl VerdictCounts {
@@ -219,7 +223,7 @@ impl VerdictCounts {
         let all_cases = || checked.iter().flat_map(|file| &file.cases);
         let count = |status: VerdictStatus| all_cases().filter(|checked| checked.case.standing == status).count();
         let [passed, failed, undecided] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided].map(count);
-        VerdictCounts { passed, failed, undecided }
+        VerdictCounts { passed, failed, undecided, not_applied: checked.iter().map(|file| file.not_applied.len()).sum() }
     }
 
     pub(crate) fn status(self) -> Status {
@@ -230,10 +234,11 @@ impl VerdictCounts {
         }
     }
 
-    /// The counts as text, such as `12 passed, 1 failed`. Undecided cases are mentioned only if there are any.
+    /// The counts as text, such as `12 passed, 1 failed`. The others are mentioned only if there are any.
     fn describe(self) -> String {
-        let VerdictCounts { passed, failed, undecided } = self;
+        let VerdictCounts { passed, failed, undecided, not_applied } = self;
         let undecided = if undecided > 0 { format!(", {undecided} undecided") } else { String::new() };
-        format!("{passed} passed, {failed} failed{undecided}")
+        let not_applied = if not_applied > 0 { format!(", {not_applied} not applied") } else { String::new() };
+        format!("{passed} passed, {failed} failed{undecided}{not_applied}")
     }
 }

@@ -4,6 +4,7 @@ use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::NotApplied;
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
 
@@ -33,6 +34,7 @@ pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
             text += &format!("  {word} {}\n", line(file, checked_case));
             text.extend(evidence_lines(checked_case).iter().map(|line| format!("       {line}\n")));
         }
+        text.extend(file.not_applied.iter().map(|entry| format!("  SKIP not applied: {entry}\n")));
         text.extend(file.notes().iter().map(|note| format!("  NOTE {}\n", one_line(note))));
     }
     let mut failures = checked.iter().flat_map(|file| &file.cases).filter_map(|checked_case| checked_case.failure.as_ref());
@@ -143,6 +145,9 @@ fn markdown_section(file: &CheckedFile) -> String {
         let expectation = escape::markdown_code(&checked_case.case.text);
         text += &format!("| {} | {expectation} | {observed} | {seed} |\n", status_word(checked_case.case.standing));
     }
+    for NotApplied { text: claim, reason, .. } in &file.not_applied {
+        text += &format!("| SKIP | {} | not applied: {} | |\n", escape::markdown_code(claim), escape::markdown(reason));
+    }
     text.extend(file.notes().iter().map(|note| format!("| NOTE | | {} | |\n", escape::markdown(note))));
     for lines in file.cases.iter().map(evidence_lines).filter(|lines| !lines.is_empty()) {
         // An indented block needs no escapes, because no text can end it.
@@ -181,7 +186,7 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
         })
     };
     let file = |file: &CheckedFile| {
-        json!({
+        let mut entry = json!({
             "file": file.file.to_text(),
             "variant": file.variant,
             "verdict": file.verdict.name(),
@@ -191,7 +196,9 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
             "first_seed": file.first_seed,
             "digest": file.digest,
             "cases": file.cases.iter().map(case).collect::<Vec<_>>(),
-        })
+        });
+        NotApplied::add_to_json(&file.not_applied, &mut entry);
+        entry
     };
     with_commit(json!({
         "quorate": env!("CARGO_PKG_VERSION"),

@@ -90,6 +90,7 @@ impl MultiRunReport<'_> {
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
         facts.extend(self.draws_fact());
         facts.extend(self.describe_bounds_on_failures().map(|content| ("Checks", content)));
+        facts.extend(super::not_applied_fact(self.plan));
         facts.extend(unpromised_fact(self.checks.iter().filter_map(CheckSummary::unpromised_violation)));
         facts.extend(self.describe_operations().map(|content| ("Operations", content)));
         let is_still_spreading =

@@ -72,6 +72,17 @@ fn unpromised_fact(findings: impl Iterator<Item = judge::Finding>) -> Option<(&'
     Some(("Anomalies", format!("violated, but not promised: {names} ({subject}{})", first.reason)))
 }
 
+/// Names the expectations that do not apply. Neighbours with the same reason share it.
+fn not_applied_fact(plan: &Plan) -> Option<(&'static str, String)> {
+    let entries = plan.not_applied();
+    let groups = entries.chunk_by(|one, other| one.reason == other.reason).map(|group| {
+        let names: Vec<&str> = group.iter().map(|entry| entry.name.as_str()).collect();
+        format!("{} ({})", names.join(", "), group[0].reason)
+    });
+    let list = groups.collect::<Vec<_>>().join("; ");
+    (!list.is_empty()).then(|| ("Expected", format!("not applied: {}", crate::escape::one_line(&list))))
+}
+
 /// Tables lose rows beyond this length. The suggested commands need the rest of a screen of 32 lines.
 fn lines_max(verdict: VerdictStatus) -> usize {
     if verdict == VerdictStatus::Failed { 24 } else { 27 }
@@ -79,7 +90,7 @@ fn lines_max(verdict: VerdictStatus) -> usize {
 
 /// Warns of the first expectation that judges only one of several parts, although it names none.
 fn default_part_fact(plan: &Plan, parts: &PartTables<'_>) -> Option<(&'static str, String)> {
-    let mut referenced = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
+    let mut referenced = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
     Some(("Note", referenced.find_map(|metric| parts.describe_default(&metric.name))?))
 }
 

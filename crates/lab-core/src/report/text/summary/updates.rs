@@ -19,7 +19,11 @@ impl RunReport<'_> {
     /// `None` unless an expectation bounds `convergence.after_heal`, and this run makes that differ from the time to catch up.
     pub(super) fn describe_limits_of_after_heal(&self) -> Option<String> {
         const METRIC: &str = "convergence.after_heal";
-        self.plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs()).find(|input| &*input.name == METRIC)?;
+        self.plan
+            .measured_expectations()
+            .into_iter()
+            .flat_map(|expectation| expectation.claim.inputs())
+            .find(|input| &*input.name == METRIC)?;
         let (last_heal, last_update) = (self.outcome.convergence.last_heal?, self.outcome.convergence.last_update?);
         let has_earlier_repair = self.outcome.strikes.iter().any(|record| {
             matches!(
