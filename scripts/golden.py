@@ -86,6 +86,8 @@ def check_digest(quorate: Quorate, scenario: str, digest: str) -> None:
     report = quorate.report("run", scenario)
     if unmet := unmet_properties(report):
         raise Failure(f"the run does not hold: {', '.join(unmet)}")
+    if skipped := [entry["name"] for entry in report.get("not_applied", [])]:
+        raise Failure(f"not applied to the scenario as written: {', '.join(skipped)}")
     if report["digest"] != digest:
         raise Failure(f"the digest is {report['digest']} instead of {digest}")
 

@@ -48,12 +48,21 @@ def parse_corrections(text: str, released: dict[str, str]) -> dict[str, str]:
     return corrected
 
 
+def content_as_run(file: Path) -> bytes:
+    """The content without the provisos `if unchanged`, which are true in a run without overrides."""
+    content = file.read_bytes()
+    if file.suffix != ".toml":
+        return content
+    # The comment after a longer line has moved.
+    return re.sub(rb'(?: if unchanged(?: except [\w.-]+(?:, [\w.-]+)*)?)?"(?: +(?=#))?', b'"', content)
+
+
 def changed_scenarios(release: Path, current: Path) -> set[str]:
     """The released scenarios for which the current golden digests prove nothing."""
 
     def differs(file: Path) -> bool:
         successor = current / file.relative_to(release)
-        return not successor.is_file() or successor.read_bytes() != file.read_bytes()
+        return not successor.is_file() or content_as_run(successor) != content_as_run(file)
 
     files = (file for file in (release / "scenarios").rglob("*") if file.is_file())
     changed_files = set(filter(differs, files))

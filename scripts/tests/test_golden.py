@@ -73,9 +73,10 @@ class Golden(unittest.TestCase):
             self.check(expected, released.parse_corrections, text, {"a": "1"})
 
     def test_a_changed_file_digest_or_data_selects_the_scenario(self) -> None:
+        bound = '#:schema scenario.schema.json\nfew = "messages.total <= 9"'
         release = {
             DIGESTS: "a.toml 1\nb.toml 2\n",
-            "scenarios/a.toml": "#:schema scenario.schema.json",
+            "scenarios/a.toml": bound,
             "scenarios/b.toml": 'file = "data/links.csv"',
             "scenarios/data/links.csv": "1",
             "scenarios/scenario.schema.json": "{}",
@@ -86,6 +87,8 @@ class Golden(unittest.TestCase):
             ("scenarios/scenario.schema.json", "new", []),
             ("scenarios/a.toml", "new", ["a.toml"]),
             ("scenarios/a.toml", "", ["a.toml"]),
+            ("scenarios/a.toml", bound.replace("9", "9 if unchanged except n, network.loss"), []),
+            ("scenarios/a.toml", bound.replace("9", "10 if unchanged"), ["a.toml"]),
             ("scenarios/data/links.csv", "2", ["b.toml"]),
             ("scenarios/data/links.csv", "", ["b.toml"]),
             (DIGESTS, "a.toml 1\nb.toml 3\n", ["b.toml"]),

@@ -38,6 +38,7 @@ mod pictures;
 mod playground;
 mod plot;
 mod printed_commands;
+mod provisos;
 mod ranges;
 mod rates;
 mod readings;

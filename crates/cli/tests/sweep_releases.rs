@@ -62,6 +62,18 @@ fn sweeps_of_releases_resume_with_their_own_columns() {
 }
 
 #[test]
+fn a_sweep_keeps_the_expectations_that_a_built_in_scenario_had() {
+    let earlier = fs::read_to_string(root().join("scenarios/course/dinner.toml")).unwrap().replace("2 * (nodes - 1)", "9");
+    let folder = TestFolder::with("s.toml", earlier);
+    let sweep = |file: &str| folder.run(&["sweep", file, "--vary", "nodes=4,7", "--seeds", "2", "--out", "old"]);
+    folder.run(&words("sweep s.toml --vary nodes=4,7 --seeds 2 --out old --shard 1/2")).success();
+    let mut manifest: serde_json::Value = serde_json::from_str(&folder.read("old/sweep.json")).unwrap();
+    (manifest["file"], manifest["commit"]) = ("built-in:course/dinner.toml".into(), "0".repeat(40).into());
+    folder.write("old/sweep.json", manifest.to_string());
+    check(&sweep("course/dinner"), 0, &["nodes=4: held", "nodes=7: failed"]);
+}
+
+#[test]
 fn other_runs_are_not_added_to_the_sweep_of_a_release() {
     let cases = [
         (FIRST, "s.toml", "p99 = \"40ms\"", "p99 = \"41ms\"", "network.loss=0.1) now has another digest"),

@@ -41,6 +41,11 @@ pub fn applied_by_search(plan: &Plan) -> Vec<NotApplied> {
     plan.additions().set_aside.iter().filter(|entry| entry.binds_search()).map(|entry| entry.listed.clone()).collect()
 }
 
+/// The plan that the scenario would have without its clauses `unchanged`.
+pub fn ignoring_changes(plan: Plan) -> Plan {
+    plan.ignoring_changes()
+}
+
 /// The expectations whose values a figure or a table can show, whether they apply or not.
 pub fn measured_expectations(plan: &Plan) -> Vec<Expectation> {
     plan.measured_expectations()

@@ -1,12 +1,14 @@
 //! Loads the files in `scenarios/` with the protocols of one family.
 
 use quorate_harness::registry::{Family, Registry};
+use quorate_lab::internal::ignoring_changes;
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Files, Override, Source, parse_with, required_files};
 use std::fs;
 use std::path::Path;
 
-/// `name` is relative to `scenarios/`. Each of `changes` is a `KEY=VALUE`, as for `--set`.
+/// `name` is relative to `scenarios/`. Each of `changes` is a `KEY=VALUE`, as for `--set`, but a bound with `if unchanged`
+/// still applies.
 pub(crate) fn load(family: &Family, name: &str, changes: &[String]) -> Plan {
     try_load(family, name, changes).unwrap_or_else(|errors| panic!("{errors}"))
 }
@@ -23,5 +25,5 @@ pub(crate) fn try_load(family: &Family, name: &str, changes: &[String]) -> Resul
         files.add(file, included.display().to_string(), fs::read(&included).map_err(|error| error.to_string()));
     }
     let registry = Registry::new().and_family(family);
-    parse_with(&registry, &source, &overrides, &files).map_err(|errors| errors.plain(&source, &files))
+    parse_with(&registry, &source, &overrides, &files).map(ignoring_changes).map_err(|errors| errors.plain(&source, &files))
 }

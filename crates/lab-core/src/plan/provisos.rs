@@ -45,7 +45,7 @@ impl Plan {
     }
 
     /// The plan that the scenario would have without its clauses `unchanged`.
-    pub(crate) fn for_search(mut self) -> Plan {
+    pub(crate) fn ignoring_changes(mut self) -> Plan {
         let applied = std::mem::take(&mut self.expectations);
         self.expectations = self.in_file_order(applied, |entry| entry.expectation.clone().filter(|_| entry.binds_search()));
         let additions = self.additions_mut();

@@ -25,7 +25,6 @@ pub(crate) struct StoredRuns<'e> {
 
 pub(crate) struct Judgement {
     pub(crate) verdict: VerdictStatus,
-    pub(crate) first_failed_seed: Option<u64>,
     pub(crate) expectations: Vec<ExpectationVerdict>,
     /// The checks that must hold in every run.
     pub(crate) checks: Vec<CheckSummary>,
@@ -81,10 +80,10 @@ impl<'e> StoredRuns<'e> {
         let verdicts: Vec<ExpectationVerdict> = store.read(|| self.tallies.iter().map(judge).collect())?;
         let window_latencies = store.read(|| OperationLatencies::of(latencies.map(|run| LatencyScope::Window.select(run))))?;
         let mut checks = if self.is_sample { self.checks.summaries() } else { self.checks.final_summaries() };
-        let (verdict, first_failed_seed) = overall_verdict(expectations, |index| first_seed + index as u64, &verdicts, &checks);
+        let (verdict, _) = overall_verdict(expectations, |index| first_seed + index as u64, &verdicts, &checks);
         checks.retain(|check| !has_only_rate_expectations(expectations, check.name));
         let held = checks.iter().filter(|check| check.standing == VerdictStatus::Held);
         let anomalies = held.map(|check| check.name).filter(|check| self.checks.is_unpromised(check)).collect();
-        Ok(Judgement { verdict, first_failed_seed, expectations: verdicts, checks, anomalies, window_latencies })
+        Ok(Judgement { verdict, expectations: verdicts, checks, anomalies, window_latencies })
     }
 }

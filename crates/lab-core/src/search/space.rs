@@ -35,7 +35,7 @@ impl Space {
         for attempt in 0..INVALID_SETTINGS_MAX {
             let mut coordinate = || [0.5, 0.0, 1.0].get(attempt).copied().unwrap_or_else(|| random.uniform());
             let setting: Vec<Override> = ranges.iter().map(|range| range.setting_at(coordinate())).collect();
-            match simulator.load(&setting).map(Plan::for_search) {
+            match simulator.load(&setting).map(Plan::ignoring_changes) {
                 Ok(plan) => return Ok(Space { ranges, plan }),
                 Err(reason) => _ = first_error.get_or_insert(SearchError::AlwaysInvalid(setting, reason)),
             }

@@ -35,7 +35,7 @@ pub(super) struct TrialReport {
 
 impl Trial {
     pub(super) fn new(setting: Vec<Override>, first_seed: u64, simulator: &dyn Simulator) -> Trial {
-        Trial { plan: simulator.load(&setting).map(Plan::for_search), setting, measure: None, first_seed, runs: Vec::new() }
+        Trial { plan: simulator.load(&setting).map(Plan::ignoring_changes), setting, measure: None, first_seed, runs: Vec::new() }
     }
 
     /// Lets the point estimates decide the expectations. A search accounts for chance itself.

@@ -87,8 +87,11 @@ impl TableScenarios {
         let mut problems: Vec<Problem> = Vec::new();
         let mut planned_scenarios = Vec::new();
         for (source, mut plan) in scenarios.into_iter().zip(plans) {
-            // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it.
-            if !table.judges_expectations() {
+            if table.judges_expectations() {
+                // Without its symptom, a bug would count as not found.
+                plan = plan.ignoring_changes();
+            } else {
+                // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it.
                 let runs_only_on_request = |check: &str| [DIGESTS_MATCH_STATES.name, ANSWERED.name].contains(&check);
                 plan.expectations.retain(|expectation| expectation.claim.check().is_none_or(runs_only_on_request));
             }

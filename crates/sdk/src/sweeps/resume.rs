@@ -5,13 +5,16 @@
 use super::folder::Folder;
 use super::part::Part;
 use super::scenario_copy;
+use crate::built_in::library;
 use crate::loading::Loader;
 use crate::loading::programs::code_of;
 use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab::internal::entry_of;
+use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Manifest, Rows, Sweep};
 use rayon::prelude::*;
+use std::path::Path;
 
 /// The most stored runs that are repeated. They are spread evenly over the stored rows.
 const REPEATED_RUNS_MAX: u64 = 16;
@@ -24,6 +27,8 @@ pub(crate) struct Earlier<'f> {
     build: String,
     /// The name of the user's code, if the sweep runs any.
     outside_code: Option<&'static str>,
+    /// The plans of the folder's copy, if a built-in scenario had other expectations in that build. They judge all rows.
+    plans: Option<Vec<Plan>>,
 }
 
 impl<'f> Earlier<'f> {
@@ -35,11 +40,18 @@ impl<'f> Earlier<'f> {
         let outside_code = sweep.plans().iter().find(|plan| entry_of(plan).capabilities.has_outside_code).map(code_of);
         let build = folder.other_build().or_else(|| outside_code.map(|_| crate::built_in::version::version_text().to_string()));
         let Some((manifest, build)) = folder.manifest()?.zip(build) else { return Ok(None) };
+        let mut plans = None;
         if manifest.plan != sweep.manifest.plan {
             let comparable = Manifest { columns: manifest.columns.clone(), plan: manifest.plan, ..sweep.manifest.clone() };
             let mut differences = comparable.differences(&manifest);
-            if differences.is_empty() && !has_same_plans(loader, folder, &manifest, sweep) {
-                differences.push("the content of the scenario".to_string());
+            // The first release kept no copy; there only the repeated runs can show a difference.
+            if differences.is_empty() && scenario_copy::exists(&folder.path) {
+                let is_built_in = manifest.file == sweep.manifest.file && library::is_built_in(Path::new(&manifest.file));
+                match plans_of_copy(loader, folder, &manifest, sweep) {
+                    Some(copies) if are_equal(&copies, sweep.plans(), &[]) => {}
+                    Some(copies) if is_built_in && are_equal(&copies, sweep.plans(), &["expect"]) => plans = Some(copies),
+                    _ => differences.push("the content of the scenario".to_string()),
+                }
             }
             // An edit that changes one run in a hundred would pass the comparison of a few stored runs.
             if differences.is_empty() && sweep.plans().iter().any(|plan| plan.checksum_of_class().is_some()) {
@@ -49,7 +61,7 @@ impl<'f> Earlier<'f> {
                 return Err(folder.another_sweep(&differences));
             }
         }
-        Ok(Some(Earlier { folder, manifest, build, outside_code }))
+        Ok(Some(Earlier { folder, manifest, build, outside_code, plans }))
     }
 
     /// Returns the sweep with the columns and parts of the folder. `adds_runs` says whether any part is left to run.
@@ -60,6 +72,12 @@ impl<'f> Earlier<'f> {
         if adds_runs && self.manifest.quorate != sweep.manifest.quorate {
             return Err(self.refusal(&format!("this is version {}, whose results may differ", sweep.manifest.quorate)));
         }
+        let sweep = match (&self.plans, &sweep.manifest) {
+            (Some(plans), Manifest { file, set, axes, seeds, first_seed, .. }) => {
+                Sweep::new(file, set, axes.clone(), plans.clone(), *seeds, *first_seed).map_err(|reason| self.refusal(&reason))?
+            }
+            (None, _) => sweep,
+        };
         let has_same_hash = self.manifest.plan == sweep.manifest.plan;
         if has_same_hash && !adds_runs && self.outside_code.is_none() {
             return sweep.continuing(&self.manifest, |_| true).map_err(|reason| self.refusal(&reason));
@@ -172,17 +190,19 @@ impl<'f> Earlier<'f> {
     }
 }
 
-/// Whether the folder's copy of the scenario gives the plans of `sweep`, apart from their descriptions. The first release kept no
-/// copy; there only the repeated runs can show a difference.
-fn has_same_plans(loader: &Loader, folder: &Folder, stored: &Manifest, sweep: &Sweep) -> bool {
-    if !scenario_copy::exists(&folder.path) {
-        return true;
-    }
+/// The plan of each point, from the folder's copy of the scenario.
+fn plans_of_copy(loader: &Loader, folder: &Folder, stored: &Manifest, sweep: &Sweep) -> Option<Vec<Plan>> {
     // The stored path may no longer lead to the files that the scenario refers to.
     let stored = Manifest { file: sweep.manifest.file.clone(), ..stored.clone() };
-    sweep.plans().iter().zip(0..).all(|(plan, point)| {
-        let Some(mut copy) = scenario_copy::plan(loader, &folder.path, &stored, point) else { return false };
-        (copy.seed, copy.summary) = (plan.seed, plan.summary.clone());
-        copy.to_json() == plan.to_json()
-    })
+    (0..stored.points()).map(|point| scenario_copy::plan(loader, &folder.path, &stored, point)).collect()
+}
+
+/// Whether the plans are equal apart from their seeds, their summaries and the `ignored` keys.
+fn are_equal(copies: &[Plan], plans: &[Plan], ignored: &[&str]) -> bool {
+    let content = |plan: &Plan| {
+        let mut scenario = plan.to_json();
+        ["seed", "summary"].iter().chain(ignored).for_each(|key| scenario[*key] = serde_json::Value::Null);
+        scenario
+    };
+    copies.iter().map(content).eq(plans.iter().map(content))
 }
