@@ -38,8 +38,9 @@ fn only_an_override_that_changes_the_runs_is_a_change() {
         ("unchanged", "seed=7 schema=2 variant=wall-clock ci.seeds=3 parameters.limit=2", None),
         ("unchanged", "nodes=4 network.loss=0 duration=2000ms", None),
         ("unchanged", "nodes=5 expect.few=messages.total<2", None),
-        ("unchanged", "nodes=5 parameters.n=5 network.loss=0", Some("parameters.n changed")),
+        ("unchanged", "nodes=n parameters.n=5 network.loss=0", Some("parameters.n changed")),
         ("unchanged except n, fanout, network", "parameters.n=5 protocol.gossip.fanout=2 network.loss=0.01", None),
+        ("unchanged except mode, protocol", "protocol=flooding-broadcast", None),
         ("unchanged except n", "parameters.n=5 duration=3s", Some("duration changed")),
     ]);
 }
@@ -92,8 +93,9 @@ fn the_points_of_a_sweep_differ_in_what_applies() {
 
 #[test]
 fn a_search_and_its_replay_keep_the_bound() {
-    let output = with_proviso("unchanged").run(&words("search s.toml --largest nodes=5..6 --runs 40 --format json"));
-    check(&output, 1, &["expect.few=messages.total <= limit"]);
+    let output = with_proviso("unchanged").run(&words("search s.toml --largest nodes=5..6 --runs 100 --format json"));
+    check(&output, 1, &[]);
+    assert_contains(&output.stdout, &["expect.few=messages.total <= limit"]);
 }
 
 #[test]
@@ -144,7 +146,7 @@ fn each_built_in_bound_says_when_it_applies_unless_it_states_safety() {
 
 #[test]
 fn a_formula_follows_the_size_and_a_lesson_still_fails() {
-    let report = json(&words("run gossip/flooding --set nodes=12"));
+    let report = json(&words("run gossip/flooding --set nodes=12 --format json"));
     assert_eq!((report["verdict"].as_str(), &report["not_applied"]), (Some("held"), &Value::Null));
     check(&run(&words("run course/dinner --set nodes=10 --set protocol.coordination-pattern.pattern=mesh")), 1, &[]);
 }
@@ -152,14 +154,17 @@ fn a_formula_follows_the_size_and_a_lesson_still_fails() {
 #[test]
 fn the_scenario_of_a_cell_that_agrees_holds() {
     let cell = run(&["table", "log-forces", "--cell", "presumed abort, only reads, messages | N = 5"]).success();
-    check(&TestFolder::with("cell.toml", cell).run(&words("run cell.toml --seeds 1")), 0, &["not applied: messages"]);
+    assert_contains(
+        &TestFolder::with("cell.toml", cell).run(&words("run cell.toml --seeds 1")).success(),
+        &["not applied: messages"],
+    );
 }
 
 #[test]
 fn a_law_is_fitted_on_request_and_has_a_constant_term() {
     let plot =
         |flags: &str| run(&words(&format!("plot commit/cost --vary parameters.n=2,3,5,8 --seeds 1 --width double {flags}")));
-    check(&plot("--y commit.messages --fit"), 0, &["3 n − 1"]);
+    assert_contains(&plot("--y commit.messages --fit").success(), &["3 n − 1"]);
     check(&plot("--y commit.latency --fit"), 2, &["--fit needs a single count or size"]);
     let push = "plot gossip/rounds --vary nodes=16,32,64 --set protocol.gossip.mode=push --seeds 3 --y convergence.rounds";
     let figure = run(&words(push)).success();

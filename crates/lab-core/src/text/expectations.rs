@@ -117,7 +117,10 @@ impl Entry {
                 return Ok(Some(FalseClause { reason, meets_conditions: problem.is_none() }));
             }
             let check = |key: &String| check_exception(key, settings.plan).map_err(|message| value.problem(message));
-            unchanged.except.iter().try_for_each(check)?;
+            // If the protocol may change, the options of the written one may be unknown.
+            if !unchanged.allows("protocol") {
+                unchanged.except.iter().try_for_each(check)?;
+            }
         }
         problem.map_or(Ok(None), Err)
     }
@@ -171,6 +174,10 @@ fn parse_expectation(name: &str, value: &SpannedValue<'_>, names: Names<'_>, cha
         (Err(problem), None) => return Err(problem),
         (parsed, _) => (text, Proviso::default(), parsed),
     };
-    proviso.unchanged.iter_mut().for_each(|unchanged| unchanged.add_changes(changed));
+    if let Some(unchanged) = &mut proviso.unchanged {
+        unchanged.add_changes(changed);
+        // Marks these parameters as used, so that overriding one is never an error.
+        unchanged.except.iter().for_each(|key| _ = value.context.parameters.get(key));
+    }
     Ok(Entry { name: name.to_string(), text: text.to_string(), proviso, parsed })
 }
