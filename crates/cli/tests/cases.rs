@@ -135,6 +135,19 @@ fn a_comparison_holds_fails_or_is_undecided() {
 }
 
 #[test]
+fn provisos_apply_to_comparisons_and_cases() {
+    let folder = folder(
+        "expect.x = 'bytes.total of slow-4 > 9 * quick if nodes > 3'\nexpect.y = 'bytes.total > 1B if unchanged except nodes'",
+    );
+    let report = document(&folder, "run cases.toml --vary nodes=3,4");
+    let describe = |point: &Value| json!([point["verdict"], point["not_applied"].as_array().map_or(0, Vec::len)]);
+    assert_eq!(
+        items(&report["points"]).iter().map(describe).collect::<Value>(),
+        json!([["held", 0], ["held", 2], ["held", 0], ["failed", 1]])
+    );
+}
+
+#[test]
 fn runs_that_never_converge_do_not_flatter_their_case() {
     for (duration, statistic, expected) in
         [("20ms", "mean", "failed"), ("20ms", "median", "failed"), ("250ms", "mean", "undecided")]

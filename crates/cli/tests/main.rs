@@ -39,6 +39,7 @@ mod pictures;
 mod playground;
 mod plot;
 mod printed_commands;
+mod provisos;
 mod ranges;
 mod rates;
 mod readings;

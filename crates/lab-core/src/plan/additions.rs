@@ -1,6 +1,7 @@
 //! What a plan has gained since its release. A setting that the engine reads belongs in its `Settings` instead.
 
-use crate::expect::{DerivedMetric, NamedMeasure, RelativeBound};
+use super::SetAside;
+use crate::expect::{DerivedMetric, NamedMeasure, Proviso, RelativeBound};
 use quorate_harness::internal::Schema;
 
 /// The further fields of a [`Plan`](super::Plan). The default describes a plan that a program has built itself.
@@ -14,6 +15,10 @@ pub(crate) struct Additions {
     pub(crate) compares_latencies: bool,
     /// The entries of `[measures]`.
     pub(crate) measures: Vec<NamedMeasure>,
+    /// By the name of the expectation, whether it applies or not.
+    pub(crate) provisos: Vec<(String, Proviso)>,
+    /// The entries of `[expect]` that do not apply, in file order.
+    pub(crate) set_aside: Vec<SetAside>,
     /// The entries of `slices` that each run computes from its other metrics.
     pub(crate) derived_metrics: Vec<DerivedMetric>,
     pub(crate) schema: Schema,

@@ -42,7 +42,7 @@ pub use columns::SpillFile;
 pub use marks::MarkTally;
 pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
-pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations};
+pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations, overall_verdict};
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
 pub(crate) use reruns::longest_timer;

@@ -108,6 +108,7 @@ impl PointTable {
             ));
         }
         let notes = self.measures.iter().flat_map(|(shown, values)| self.notes_on(shown, values));
+        let notes = notes.chain(crate::sweep::not_applied_note(&self.verdicts));
         notes.chain(missing_evidence_note(&self.verdicts).map(str::to_string)).for_each(|note| grid.add_note(note));
         grid
     }

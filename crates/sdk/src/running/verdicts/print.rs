@@ -5,7 +5,7 @@ use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::Grid;
+use quorate_lab::internal::{Grid, NotApplied};
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -66,10 +66,13 @@ pub(crate) fn experiment(points: &[CheckedFile], lists_held: bool) -> String {
 
 /// One line for each case, below its file or point. A note that all of several points have stands once.
 pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: bool) -> String {
-    let note_line = |note: &String| format!("  NOTE {}\n", one_line(note));
-    let mut shared = checked.get(1).map(CheckedFile::notes).unwrap_or_default();
-    shared.retain(|note| checked.iter().all(|file| file.notes().contains(note)));
-    let mut text: String = shared.iter().map(note_line).collect();
+    let notes_of = |file: &CheckedFile| {
+        let skipped = file.not_applied.iter().map(|entry| format!("  SKIP not applied: {entry}\n"));
+        skipped.chain(file.notes().iter().map(|note| format!("  NOTE {}\n", one_line(note)))).collect::<Vec<_>>()
+    };
+    let mut shared = checked.get(1).map(notes_of).unwrap_or_default();
+    shared.retain(|note| checked.iter().all(|file| notes_of(file).contains(note)));
+    let mut text = shared.concat();
     for file in checked {
         let mut lines = String::new();
         for checked_case in file.cases.iter().filter(|checked| lists_held || checked.case.standing != VerdictStatus::Held) {
@@ -77,7 +80,7 @@ pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: b
             lines += &format!("  {} {}\n", coloured(status_word(standing), standing, is_coloured), line(file, checked_case));
             lines.extend(evidence_lines(checked_case).iter().map(|line| format!("       {line}\n")));
         }
-        lines.extend(file.notes().iter().filter(|note| !shared.contains(note)).map(note_line));
+        lines.extend(notes_of(file).into_iter().filter(|note| !shared.contains(note)));
         if lists_held || !lines.is_empty() {
             text += &format!("{}\n{lines}", file_heading(file));
         }
@@ -210,6 +213,9 @@ fn markdown_section(file: &CheckedFile) -> String {
         let expectation = escape::markdown_code(&checked_case.case.text);
         text += &format!("| {} | {expectation} | {observed} | {seed} |\n", status_word(checked_case.case.standing));
     }
+    for NotApplied { text: claim, reason, .. } in &file.not_applied {
+        text += &format!("| SKIP | {} | not applied: {} | |\n", escape::markdown_code(claim), escape::markdown(reason));
+    }
     text.extend(file.notes().iter().map(|note| format!("| NOTE | | {} | |\n", escape::markdown(note))));
     for lines in file.cases.iter().map(evidence_lines).filter(|lines| !lines.is_empty()) {
         // An indented block needs no escapes, because no text can end it.
@@ -248,7 +254,7 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
         })
     };
     let file = |file: &CheckedFile| {
-        json!({
+        let mut entry = json!({
             "file": file.file.to_text(),
             "vary": file.settings,
             "difference": file.difference,
@@ -261,7 +267,9 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
             "first_seed": file.first_seed,
             "digest": file.digest,
             "cases": file.cases.iter().map(case).collect::<Vec<_>>(),
-        })
+        });
+        NotApplied::add_to_json(&file.not_applied, &mut entry);
+        entry
     };
     with_commit(json!({
         "quorate": env!("CARGO_PKG_VERSION"),
