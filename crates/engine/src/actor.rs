@@ -7,6 +7,7 @@
 use crate::actions::{ActionCheck, Checkers};
 use crate::context::Context;
 use crate::convergence::UpdateGuarantee;
+use crate::disk::Retention;
 use crate::event_log::Datum;
 use crate::id::{NodeId, OpId};
 use crate::monitor::Monitor;
@@ -62,6 +63,12 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     /// Called when a forced write completes: the first `upto` records are now durable. `upto` counts from the start of the log,
     /// so it includes the records passed to the last [`Actor::recover`].
     fn synced(&mut self, _ctx: &mut Context<'_, Self>, _upto: u64) {}
+
+    /// Tells a disk with a capacity which records are snapshots, and which records they replace. A durable snapshot frees their
+    /// space. [`Actor::recover`] still gets all records.
+    fn retention(_options: &Self::Options, _record: &Self::Record) -> Retention {
+        Retention::Forever
+    }
 
     /// Called when the disk has no room for the record with index `from` (counted from 0). The record is not in the log, and the
     /// remaining effects of the handler that appended it were discarded, so no message claims that it was written. The next

@@ -1,6 +1,7 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
 pub use crate::additions::{FindingAdditions, HasAdditions, OutcomeAdditions};
+pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::event_log::{
     Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact, request_event_log,
 };

@@ -1,5 +1,6 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+pub use crate::candidate_backoff::{CANDIDATE_BACKOFF, CandidateBackoff, declare_candidate_backoff};
 pub use crate::compat::hosted::{is_machine_error, machine_error};
 pub use crate::compat::inquiry::entry_outside_registry;
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
@@ -7,3 +8,4 @@ pub use crate::compat::verdict_text::finding_behind;
 pub use crate::entry::{Entry, find_entry, registered_entry};
 pub use crate::judge::verdict::{WORDING, Wording};
 pub use crate::options::schemas::{Schema, improve_default, mark_added, mark_added_choice};
+pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};

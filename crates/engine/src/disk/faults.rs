@@ -1,6 +1,6 @@
 //! Disk faults (full disks, bit flips, wipes and replacements) and the recovery that detects the damage.
 
-use super::{Damage, Disk, frame, frame_bytes};
+use super::{Damage, Disk, Reclaimed, frame, frame_bytes};
 use crate::collections::ChunkMap;
 use crate::wire::Wire;
 
@@ -99,6 +99,7 @@ impl<R: Wire> Disk<R> {
         faults.corrupted.clear();
         (faults.out_of_space, faults.exempt_bytes, faults.damage) = (false, 0, None);
         self.records.clear();
+        self.reclaimed = None;
         (self.durable_count, self.bytes) = (0, 0);
         (slots > 0).then_some(untorn_count)
     }
@@ -137,6 +138,7 @@ impl<R: Wire> Disk<R> {
         let was_out_of_space = std::mem::take(&mut faults.out_of_space);
         if was_out_of_space {
             faults.exempt_bytes = self.bytes;
+            self.reclaimed.iter_mut().for_each(|reclaimed| **reclaimed = Reclaimed::starting_at(self.records.len()));
         }
         std::mem::take(&mut faults.full) || was_out_of_space
     }

@@ -12,6 +12,7 @@
 mod faults;
 mod frame;
 mod queue;
+pub(crate) mod reclaim;
 #[cfg(test)]
 mod tests;
 
@@ -21,6 +22,8 @@ use faults::{CorruptedSlot, DiskFaults};
 pub use frame::FRAME_BYTES;
 pub(crate) use frame::frame_bytes;
 pub(crate) use queue::{PendingSync, SyncQueue};
+use reclaim::Reclaimed;
+pub use reclaim::Retention;
 use std::hash::{Hash, Hasher};
 
 /// The unreadable records that recovery found in a log.
@@ -54,6 +57,8 @@ pub(crate) struct Disk<R> {
     queue: Option<Box<SyncQueue>>,
     /// Allocated on first use, so that fault-free disks stay small.
     faults: Option<Box<DiskFaults>>,
+    /// Only disks with a capacity need this.
+    reclaimed: Option<Box<Reclaimed>>,
 }
 
 impl<R: Wire> Disk<R> {
@@ -70,6 +75,7 @@ impl<R: Wire> Disk<R> {
             bytes: 0,
             queue: None,
             faults: None,
+            reclaimed: None,
         }
     }
 
@@ -86,7 +92,8 @@ impl<R: Wire> Disk<R> {
     pub(crate) fn append(&mut self, record: R, bytes: u64, capacity: Option<u64>) -> bool {
         let (is_full, exempt_bytes) = self.faults.as_ref().map_or((false, 0), |faults| (faults.full, faults.exempt_bytes));
         let bytes_after = self.bytes + bytes;
-        let exceeds_capacity = capacity.is_some_and(|capacity| bytes_after > capacity.saturating_add(exempt_bytes));
+        let used_bytes = || bytes_after - self.reclaimed.as_ref().map_or(0, |reclaimed| reclaimed.bytes);
+        let exceeds_capacity = capacity.is_some_and(|capacity| used_bytes() > capacity.saturating_add(exempt_bytes));
         if exceeds_capacity {
             self.faults.get_or_insert_default().out_of_space = true;
         }
@@ -188,6 +195,7 @@ impl<R: Wire> Disk<R> {
     fn truncate_to(&mut self, count: usize) {
         self.bytes -= self.records[count..].iter().map(|record| frame_bytes(record, self.value_size)).sum::<u64>();
         self.records.truncate(count);
+        self.reclaimed.iter_mut().for_each(|reclaimed| reclaimed.truncate_to(count));
         self.durable_count = count as u32;
     }
 

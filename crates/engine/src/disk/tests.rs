@@ -326,3 +326,26 @@ fn random_histories_match_a_simple_model() {
         "too little coverage: {recovery_count} recoveries, {damage_count} with damage, {wipe_count} wipes"
     );
 }
+
+#[test]
+fn only_a_durable_snapshot_frees_what_it_replaces() {
+    let freed_count = |disk: &mut Disk<String>| {
+        disk.reclaim(|record| match record.as_bytes() {
+            [b'e', position] => Retention::UntilSnapshot((*position).into()),
+            [b's', position] => Retention::Snapshot((*position).into()),
+            _ => Retention::Forever,
+        });
+        disk.reclaimed.as_ref().unwrap().bytes / frame_bytes(&"e1".to_string(), ValueSize::default())
+    };
+    let mut disk = disk_with(&["v1", "e1", "e2", "e3", "s2"]);
+    append(&mut disk, &["s3"]);
+    assert_eq!(freed_count(&mut disk), 2);
+    disk.start_sync();
+    disk.complete_sync(6);
+    assert_eq!(freed_count(&mut disk), 4);
+    disk.truncate_to(5);
+    assert_eq!(freed_count(&mut disk), 2);
+    // An operator has freed these records already.
+    assert!(!disk.append("e4".to_string(), 100, Some(100)) && disk.free_space());
+    assert_eq!(freed_count(&mut disk), 0);
+}

@@ -7,6 +7,7 @@ use crate::actions::Checkers;
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind, Timer};
 use crate::context::{Context, Embeds};
 use crate::convergence::UpdateGuarantee;
+use crate::disk::Retention;
 use crate::id::{NodeId, OpId};
 use crate::signature::SignatureCosts;
 use crate::timers::TimerSlot;
@@ -226,6 +227,10 @@ impl Actor for ErasedActor {
 
     fn forge_response_with(protocol: &ErasedProtocol, response: &ErasedValue, choice: u64) -> Option<ErasedValue> {
         protocol.functions.forge_response(response, choice)
+    }
+
+    fn retention(protocol: &ErasedProtocol, record: &ErasedValue) -> Retention {
+        protocol.functions.retention(record)
     }
 
     fn observed_value_with(protocol: &ErasedProtocol, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)> {

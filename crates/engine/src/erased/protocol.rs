@@ -8,6 +8,7 @@ use crate::actions::Checkers;
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind};
 use crate::context::Effect;
 use crate::convergence::UpdateGuarantee;
+use crate::disk::Retention;
 use crate::id::NodeId;
 use crate::signature::SignatureCosts;
 use crate::timers;
@@ -70,6 +71,7 @@ pub(super) trait ProtocolFunctions: Any {
     fn on_replies(&self, request: &ErasedValue, replies: &[(NodeId, ErasedValue)]) -> ClientStep<ErasedActor>;
     fn forge_response(&self, response: &ErasedValue, choice: u64) -> Option<ErasedValue>;
     fn observed_value(&self, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)>;
+    fn retention(&self, record: &ErasedValue) -> Retention;
 }
 
 impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
@@ -109,5 +111,9 @@ impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
 
     fn observed_value(&self, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)> {
         A::observed_value(request.get(), response.get())
+    }
+
+    fn retention(&self, record: &ErasedValue) -> Retention {
+        A::retention(&self.options, record.get())
     }
 }

@@ -9,6 +9,7 @@ use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
 use crate::description::RunDescription;
+use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::event_log::LogEntry;
 use crate::events::Occurrence;
@@ -111,6 +112,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let bytes = frame_bytes(&record, self.links.value_size);
         let kind = self.disk(id).kind;
         let capacity = self.disks.kinds[kind as usize].capacity_bytes;
+        if capacity.is_some() {
+            self.reclaim_space(id);
+        }
         let disk = self.disk(id);
         let record_number = disk.appended_count();
         if disk.append(record, bytes, capacity) {
@@ -118,6 +122,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.disks.totals.bytes += bytes;
         } else {
             self.handle_full_disk(id, depth, record_number);
+        }
+    }
+
+    #[cold]
+    fn reclaim_space(&mut self, id: NodeId) {
+        if self.run.added_option(RECLAIM_SPACE_OPTION) != Some(0) {
+            self.disks.by_node[id.index()].reclaim(|record| A::retention(&self.options, record));
         }
     }
 
