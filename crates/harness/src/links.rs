@@ -59,6 +59,7 @@
 mod tests;
 
 use crate::retransmission::is_resend_due;
+use crate::retransmission::resends::Resends;
 use quorate_derive::Wire;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Actor, Context, Message, MessageKind, MessagePurpose, Nanos, NodeId, Sink, Wire};
@@ -103,11 +104,12 @@ pub struct LinkOptions<T> {
 pub struct Links<B> {
     peers: ChunkMap<NodeId, Peer<B>>,
     is_timer_set: bool,
+    resends: Resends<u64>,
 }
 
 impl<B> Default for Links<B> {
     fn default() -> Links<B> {
-        Links { peers: ChunkMap::new(), is_timer_set: false }
+        Links { peers: ChunkMap::new(), is_timer_set: false, resends: Resends::default() }
     }
 }
 
@@ -194,6 +196,7 @@ impl<B: Clone> Links<B> {
                 peer.ticks = 0;
             }
             peer.unacknowledged.push_back(body.clone());
+            self.resends.sent(ctx, to, peer.sent, options.resend_interval);
             if !self.is_timer_set {
                 self.is_timer_set = true;
                 ctx.set_timer(options.timer, options.resend_interval);
@@ -214,6 +217,7 @@ impl<B: Clone> Links<B> {
         match packet {
             Packet::Ack(number) => {
                 peer.acknowledge(number);
+                self.resends.answered_upto(ctx, from, number);
                 Vec::new()
             }
             Packet::Numbered { number, body } | Packet::Again { number, body } => {
@@ -237,7 +241,9 @@ impl<B: Clone> Links<B> {
             self.is_timer_set = true;
             if peer.tick_backoff() {
                 for (body, number) in peer.unacknowledged.iter().zip(peer.acknowledged + 1..) {
-                    ctx.send(*to, Packet::Again { number, body: body.clone() });
+                    if self.resends.try_resend(ctx, *to, number, options.resend_interval) {
+                        ctx.send(*to, Packet::Again { number, body: body.clone() });
+                    }
                 }
             }
         }

@@ -7,6 +7,10 @@
 //! There are two ways to back off. One [`ResendTimer`] serves all requests, which count its ticks for [`is_resend_due`]; this reads
 //! no clock. Or each request has its own timeout in a [`TimerQueue`](crate::deadlines::TimerQueue), and a [`Backoff`].
 
+pub(crate) mod reordering;
+pub(crate) mod resends;
+mod round_trip;
+
 use quorate_engine::{Actor, Context, Nanos};
 
 /// A retransmission of up to this many log entries is not much larger than a heartbeat, and so needs no evidence of a loss.

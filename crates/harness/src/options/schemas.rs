@@ -1,6 +1,6 @@
 //! How the options of a protocol differ between the schemas of scenario files.
 
-use super::{Field, OptionRules, OptionValue};
+use super::{Field, OptionRules, OptionValue, Value};
 
 /// The value of a scenario's key `schema`. It selects defaults, and nothing else.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -29,6 +29,12 @@ pub fn improve_default(rules: &mut OptionRules, option: &'static str, default: O
 /// Declares that a released protocol has gained this option, so that the seeds of schema 1 keep their draws.
 pub fn mark_added(rules: &mut OptionRules, option: &'static str) {
     rules.schemas.added.push((option, None));
+}
+
+/// Declares a flag that a released protocol has gained, and that is on in schema 2.
+pub fn enable_in_schema_2(rules: &mut OptionRules, flag: &Field) {
+    mark_added(rules, flag.name);
+    improve_default(rules, flag.name, OptionValue::Basic(Value::Flag(true)));
 }
 
 /// Like [`mark_added`], for a new choice of a released option.

@@ -1,0 +1,128 @@
+//! Decides when to repeat each unanswered request, from the measured round trip to its receiver.
+
+use super::round_trip::{OpenRequest, RoundTrip};
+use crate::options::Field;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::{Actor, Context, Nanos, NodeId};
+
+pub const ADAPTIVE_RESEND: Field = Field::flag(
+    "adaptive-resend",
+    false,
+    "Whether a node measures round trips, and repeats a message only when its answer is overdue (RFC 6298). The configured \
+     interval remains the shortest wait. Until the first measurement, a node waits for ten intervals or 1s, whichever is less.",
+);
+
+/// A node's unanswered requests, each named by its receiver and a key. The protocol keeps its own timer, and asks
+/// [`Resends::try_resend`] before each repeat. `least` is the protocol's configured interval.
+///
+/// Without [`ADAPTIVE_RESEND`], this keeps no state, reads no clock and allows every repeat. It reads only the monotonic clock,
+/// which does not jump, and a restarted node measures anew.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Resends<K> {
+    peers: Option<Box<ChunkMap<NodeId, Peer<K>>>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Peer<K> {
+    round_trip: RoundTrip,
+    open: ChunkMap<K, OpenRequest>,
+}
+
+impl<K> Default for Resends<K> {
+    fn default() -> Resends<K> {
+        Resends { peers: None }
+    }
+}
+
+impl<K: Ord + Copy> Peer<K> {
+    fn request(&mut self, key: K, now: Nanos, least: Nanos) -> &mut OpenRequest {
+        self.open.entry(key).or_insert(self.round_trip.open(now, least))
+    }
+}
+
+impl<K: Ord + Copy> Resends<K> {
+    fn is_enabled<A: Actor>(&self, ctx: &Context<'_, A>) -> bool {
+        self.peers.is_some() || ADAPTIVE_RESEND.added_value(ctx) != 0
+    }
+
+    fn peer_if_enabled<A: Actor>(&mut self, ctx: &Context<'_, A>, peer: NodeId) -> Option<&mut Peer<K>> {
+        let new = || Peer { round_trip: RoundTrip::default(), open: ChunkMap::new() };
+        self.is_enabled(ctx).then(|| self.peers.get_or_insert_default().entry(peer).or_insert_with(new))
+    }
+
+    fn known_peer(&mut self, peer: NodeId) -> Option<&mut Peer<K>> {
+        self.peers.as_mut()?.get_mut(&peer)
+    }
+
+    /// Notes the first transmission of a request. Does nothing if the request is open already.
+    pub fn sent<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K, least: Nanos) {
+        if let Some(peer) = self.peer_if_enabled(ctx, peer) {
+            peer.request(key, ctx.monotonic_clock(), least);
+        }
+    }
+
+    /// Notes a repeat on which the protocol has decided itself.
+    pub fn repeated<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K, least: Nanos) {
+        if let Some(peer) = self.peer_if_enabled(ctx, peer) {
+            let now = ctx.monotonic_clock();
+            peer.request(key, now, least).repeated_at = Some(now);
+        }
+    }
+
+    /// Returns whether to repeat the request now, and if so, notes the repeat. An unknown request, such as one from before a
+    /// crash, is due at once.
+    pub fn try_resend<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K, least: Nanos) -> bool {
+        let Some(peer) = self.peer_if_enabled(ctx, peer) else { return true };
+        let now = ctx.monotonic_clock();
+        let is_due = peer.open.get(&key).is_none_or(|request| peer.round_trip.is_overdue(*request, now, least));
+        if is_due {
+            peer.request(key, now, least).repeated_at = Some(now);
+        }
+        is_due
+    }
+
+    /// How long to wait for an answer of `peer`.
+    pub fn timeout<A: Actor>(&self, ctx: &Context<'_, A>, peer: NodeId, least: Nanos) -> Nanos {
+        if !self.is_enabled(ctx) {
+            return least;
+        }
+        let peer = self.peers.as_ref().and_then(|peers| peers.get(&peer));
+        peer.map(|peer| peer.round_trip).unwrap_or_default().timeout(least)
+    }
+
+    /// Closes a request, if it is open, and learns from the time that it took.
+    pub fn answered<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K) {
+        if let Some(peer) = self.known_peer(peer)
+            && let Some(request) = peer.open.remove(&key)
+        {
+            peer.round_trip.close(request, ctx.monotonic_clock());
+        }
+    }
+
+    /// Closes all requests up to `key`. Only the first one is measured, because the others may have waited for its repeat.
+    pub fn answered_upto<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K) {
+        let Some(peer) = self.known_peer(peer) else { return };
+        let mut first = None;
+        while peer.open.first_key_value().is_some_and(|(open, _)| *open <= key) {
+            let closed = peer.open.pop_first();
+            first = first.or(closed);
+        }
+        if let Some((_, request)) = first {
+            peer.round_trip.close(request, ctx.monotonic_clock());
+        }
+    }
+
+    /// Closes a request that needs no answer any more.
+    pub fn forget(&mut self, peer: NodeId, key: K) {
+        if let Some(peer) = self.known_peer(peer) {
+            peer.open.remove(&key);
+        }
+    }
+
+    /// [Forgets](Resends::forget) the requests for which `keep` returns `false`.
+    pub fn retain(&mut self, mut keep: impl FnMut(NodeId, K) -> bool) {
+        for (node, peer) in self.peers.iter_mut().flat_map(|peers| peers.iter_mut()) {
+            peer.open.retain(|key, _| keep(*node, *key));
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! The retransmission timeout for one peer (RFC 6298; Karn and Partridge, "Improving Round-Trip Time Estimates in Reliable
+//! Transport Protocols", 1987).
+//!
+//! Unlike TCP, the timeout does not keep doubling while the peer is silent, because a healed partition would then go unnoticed
+//! for as long as it had lasted. It doubles when a repeated request is answered: only then may the timeout have been too short.
+//!
+//! In all functions, `least` is the protocol's configured interval. No timeout is shorter.
+
+use quorate_engine::Nanos;
+use quorate_engine::time::SECOND;
+
+/// RFC 6298, §2.5.
+const TIMEOUT_MAX: Nanos = 60 * SECOND;
+
+/// The timeout before the first measurement: the second of RFC 6298, §2.1, or less if `least` suggests a fast network.
+pub(super) fn initial_timeout(least: Nanos) -> Nanos {
+    least.saturating_mul(10).min(SECOND).max(least)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct RoundTrip {
+    estimate: Option<Estimate>,
+    /// The least timeout of new requests until one of them has been measured.
+    backed_off: Nanos,
+}
+
+/// SRTT and RTTVAR.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Estimate {
+    mean: Nanos,
+    deviation: Nanos,
+}
+
+impl Estimate {
+    /// The deviation of a steady link tends to 0, so half of the mean remains as a margin, for example for a busy disk.
+    fn timeout(self) -> Nanos {
+        (self.mean + (4 * self.deviation).max(self.mean / 2)).min(TIMEOUT_MAX)
+    }
+}
+
+/// A request that awaits its answer. Times are readings of the monotonic clock.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct OpenRequest {
+    first_sent_at: Nanos,
+    /// The timeout at the time of the first transmission.
+    first_timeout: Nanos,
+    pub(super) repeated_at: Option<Nanos>,
+}
+
+impl RoundTrip {
+    /// How long a request waits before its first repeat.
+    pub(super) fn timeout(self, least: Nanos) -> Nanos {
+        self.estimate.map_or(initial_timeout(least), Estimate::timeout).max(self.backed_off).max(least)
+    }
+
+    pub(super) fn open(self, now: Nanos, least: Nanos) -> OpenRequest {
+        OpenRequest { first_sent_at: now, first_timeout: self.timeout(least), repeated_at: None }
+    }
+
+    pub(super) fn is_overdue(self, request: OpenRequest, now: Nanos, least: Nanos) -> bool {
+        let Some(repeated_at) = request.repeated_at else {
+            return now.saturating_sub(request.first_sent_at) >= self.timeout(least);
+        };
+        let wait = self.estimate.map_or(initial_timeout(least), |estimate| 2 * estimate.timeout());
+        now.saturating_sub(repeated_at) >= wait.max(least)
+    }
+
+    /// Learns from the answer to a request.
+    pub(super) fn close(&mut self, request: OpenRequest, now: Nanos) {
+        let elapsed = now.saturating_sub(request.first_sent_at);
+        // A pause of this node or a partition can make `elapsed` arbitrarily long, and says nothing about the link.
+        let limit = request.first_timeout.saturating_mul(2).min(TIMEOUT_MAX);
+        if request.repeated_at.is_some() {
+            // Karn's rule: the answer may belong to any copy, so `elapsed` is only an upper bound on the round trip.
+            self.backed_off = self.backed_off.max(elapsed.saturating_add(elapsed / 8).min(limit));
+        } else {
+            self.measure(elapsed.min(limit));
+        }
+    }
+
+    /// RFC 6298, §2.2 and §2.3.
+    fn measure(&mut self, sample: Nanos) {
+        self.backed_off = 0;
+        self.estimate = Some(match self.estimate {
+            None => Estimate { mean: sample, deviation: sample / 2 },
+            Some(Estimate { mean, deviation }) => {
+                Estimate { mean: (7 * mean + sample) / 8, deviation: (3 * deviation + mean.abs_diff(sample)) / 4 }
+            }
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::RoundTrip;
+    use quorate_engine::time::MILLISECOND;
+
+    const LEAST: u64 = 100 * MILLISECOND;
+
+    /// Runs a request that is answered after `answer_ms`, with a tick every 100 ms. Returns the times of its repeats, in ms.
+    fn repeats(link: &mut RoundTrip, answer_ms: u64) -> Vec<u64> {
+        let mut request = link.open(0, LEAST);
+        let mut repeats = Vec::new();
+        for now_ms in (100..answer_ms).step_by(100) {
+            if link.is_overdue(request, now_ms * MILLISECOND, LEAST) {
+                request.repeated_at = Some(now_ms * MILLISECOND);
+                repeats.push(now_ms);
+            }
+        }
+        link.close(request, answer_ms * MILLISECOND);
+        repeats
+    }
+
+    fn measured(round_trip_ms: u64) -> RoundTrip {
+        let mut link = RoundTrip::default();
+        repeats(&mut link, round_trip_ms);
+        link
+    }
+
+    #[test]
+    fn timeouts_follow_rfc_6298() {
+        let mut link = RoundTrip::default();
+        let timeouts_ms = [400, 800, 450].map(|sample_ms| {
+            assert!(repeats(&mut link, sample_ms).is_empty());
+            link.timeout(LEAST) / MILLISECOND
+        });
+        assert_eq!(timeouts_ms, [400 + 4 * 200, 450 + 4 * 250, 450 + 750]);
+    }
+
+    #[test]
+    fn a_timeout_that_is_too_short_doubles_until_nothing_is_repeated() {
+        for (mut link, doublings) in [(RoundTrip::default(), 3), (measured(2), 6)] {
+            let repeated: Vec<u32> = (0..50).filter(|_| !repeats(&mut link, 5_000).is_empty()).collect();
+            assert_eq!(repeated, Vec::from_iter(0..doublings));
+        }
+    }
+
+    #[test]
+    fn a_long_partition_slows_neither_repeats_nor_later_requests() {
+        let mut link = measured(100);
+        let times_ms = repeats(&mut link, 100_000);
+        assert!(times_ms.iter().copied().eq((300..100_000).step_by(600)));
+        assert_eq!(link.timeout(LEAST), 600 * MILLISECOND);
+        repeats(&mut link, 100);
+        assert_eq!(link.timeout(LEAST), 250 * MILLISECOND);
+    }
+
+    #[test]
+    fn a_pause_is_not_taken_for_a_round_trip() {
+        let mut link = measured(2);
+        link.close(link.open(0, LEAST), u64::MAX);
+        assert!(link.timeout(LEAST) < 3 * LEAST);
+    }
+}
