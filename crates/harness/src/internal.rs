@@ -6,6 +6,7 @@ pub use crate::compat::inquiry::entry_outside_registry;
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
 pub use crate::compat::verdict_text::finding_behind;
 pub use crate::entry::{Entry, find_entry, registered_entry};
+pub use crate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 pub use crate::judge::verdict::{WORDING, Wording};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
 pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};

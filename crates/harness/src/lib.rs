@@ -22,6 +22,7 @@ mod entry;
 pub mod extension;
 mod family;
 mod footprint;
+mod group_commit;
 pub mod hash_ring;
 pub mod history;
 #[doc(hidden)]
