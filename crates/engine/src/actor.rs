@@ -354,7 +354,8 @@ pub enum MessagePurpose {
     Protocol,
     /// Shows only that the sender is alive.
     Heartbeat,
-    /// Repeats a message that may have been lost.
+    /// Repeats a message that may have been lost, asks for a repeat, or answers one. A message of any kind can have this role; see
+    /// [`Context::repeating`].
     Retry,
     /// Brings a node up to date.
     Recovery,

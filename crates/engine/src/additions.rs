@@ -1,5 +1,6 @@
 //! What the results of a run have gained beside their released fields.
 
+use crate::closed_form::ClosedForm;
 use crate::collections::ChunkMap;
 use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
@@ -9,8 +10,9 @@ use crate::meter::MeteredLoad;
 use crate::monitoring::Sample;
 use crate::observations::Observations;
 use crate::outcome::FormerTarget;
+use crate::retries::RetryCounts;
 use crate::rivals::ContestedAnswer;
-use crate::time::Time;
+use crate::time::{Nanos, Time};
 use std::collections::BTreeMap;
 
 /// A released type with data that only quorate's own crates see.
@@ -39,10 +41,24 @@ pub struct OutcomeAdditions {
     pub signature_load: MeteredLoad,
     pub link_load: MeteredLoad,
     pub protocol_load: MeteredLoad,
+    /// The disk whose forced writes took the longest in total, with their waits.
+    pub slowest_disk: Option<(NodeId, DiskLoad)>,
+    /// When a full disk first stopped each node.
+    pub full_disk_stops: BTreeMap<NodeId, Time>,
+    pub retries: RetryCounts,
+    pub closed_form: Option<ClosedForm>,
     pub observations: Observations,
     pub samples: Vec<Sample>,
     /// The answer to each of the run's queries about events.
     pub event_answers: Vec<EventValues>,
+}
+
+/// Sums over the forced writes that one disk has started.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct DiskLoad {
+    pub writes: u64,
+    pub busy: Nanos,
+    pub waited: Nanos,
 }
 
 /// The further fields of a [`Finding`].

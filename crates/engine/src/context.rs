@@ -9,6 +9,7 @@
 
 mod embedding;
 mod peers;
+mod repeats;
 
 pub use embedding::Embeds;
 pub use peers::Peers;

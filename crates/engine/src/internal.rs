@@ -1,6 +1,6 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
-pub use crate::additions::{FindingAdditions, HasAdditions, OutcomeAdditions};
+pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::event_log::{
     Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact, request_event_log,
@@ -9,9 +9,19 @@ pub use crate::events::{
     EventQueries, EventSource, EventStatus, EventValues, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection,
     event_queries, set_event_queries,
 };
+pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
 
 /// `None` unless the traced run had [`request_event_log`].
 pub fn event_log(trace: &crate::trace::Trace) -> Option<&EventLog> {
     trace.event_log()
+}
+
+/// `None` unless the message with this id is a retry.
+pub fn traced_retry(trace: &crate::trace::Trace, message: u32) -> Option<RetryCause> {
+    trace.retry_cause(message)
+}
+
+pub fn sampled_retries(sample: &crate::monitoring::Sample) -> &RetryCounts {
+    &sample.retried
 }

@@ -4,6 +4,7 @@
 #![warn(missing_docs)]
 
 use crate::observations::Summary;
+use crate::retries::RetryCounts;
 use crate::time::{Nanos, Time};
 
 /// How a run is monitored. The engine uses only `interval`; the rest is kept as a scenario writes it.
@@ -51,6 +52,7 @@ pub struct Sample {
     pub until: Time,
     /// The traffic of each of the protocol's kinds of message, in the order of [`crate::ledger::Ledger::kinds`].
     pub traffic: Vec<Traffic>,
+    pub(crate) retried: RetryCounts,
     /// The number of facts of each kind. Missing entries are 0.
     pub facts: Vec<u64>,
     /// The number of forced writes.

@@ -9,6 +9,7 @@ pub use crate::entry::{Entry, find_entry, registered_entry};
 pub use crate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 pub use crate::judge::verdict::{WORDING, Wording};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
+pub use crate::options::tuning::tunings;
 pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};
 pub use crate::retransmission::reordering::{ReorderWindow, TOLERATE_REORDERING};
 pub use crate::retransmission::resends::{ADAPTIVE_RESEND, Resends};

@@ -255,7 +255,7 @@ impl<B: Clone> Links<B> {
 
 impl Message for LinkKinds {
     const KINDS: &'static [MessageKind] =
-        &[MessageKind { name: "ack", role: MessagePurpose::Retry }, MessageKind { name: "again", role: MessagePurpose::Retry }];
+        &[MessageKind::protocol("ack"), MessageKind { name: "again", role: MessagePurpose::Retry }];
 
     fn kind(&self) -> usize {
         match *self {}

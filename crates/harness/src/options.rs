@@ -5,6 +5,7 @@ mod join;
 mod rules;
 pub(crate) mod schemas;
 mod tables;
+pub(crate) mod tuning;
 mod types;
 
 use crate::draws::{DrawnValue, Draws};
@@ -20,6 +21,7 @@ pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
 use std::fmt;
 use std::sync::Arc;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
+pub use tuning::Tuning;
 pub use types::{OptionType, OptionValue};
 
 /// One option of a protocol.

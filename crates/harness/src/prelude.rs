@@ -7,7 +7,7 @@ pub use crate::judge::{Cases, CasesOfChecks, IntoFinding};
 pub use crate::links::{LinkKinds, LinkOptions, Links, Packet};
 pub use crate::measurements::Measurements;
 pub use crate::objects::{self, Object};
-pub use crate::options::{Field, OptionError, OptionValue, Options, Values};
+pub use crate::options::{Field, OptionError, OptionValue, Options, Tuning, Values};
 pub use crate::outbox::Outbox;
 pub use crate::parts::{PartColumn, PartTable};
 pub use crate::registry::{
@@ -31,9 +31,9 @@ pub use quorate_engine::finding::Finding;
 pub use quorate_engine::latency::{Distribution, RandomDuration};
 pub use quorate_engine::nemesis::{FaultClass, FaultModel};
 pub use quorate_engine::{
-    Actor, Certificate, ClientStep, Context, Embeds, Fact, FactKind, Forger, Leadership, Message, MessageKind, MessagePurpose,
-    Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles, SignatureCosts, Signed,
-    SingleTimer, Sink, StateSummary, Time, Timer, UpdateId, Wire,
+    Actor, Certificate, ClientStep, ClosedForm, Context, Embeds, Fact, FactKind, Forger, Leadership, Message, MessageKind,
+    MessagePurpose, Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles, SignatureCosts,
+    Signed, SingleTimer, Sink, StateSummary, Time, Timer, UpdateId, Wire,
 };
 pub use serde_json::{self, json};
 pub use std::collections::{BTreeMap, BTreeSet};

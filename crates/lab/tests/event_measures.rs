@@ -304,7 +304,7 @@ fn mistakes_are_explained() {
         "messages(during = 3..4)",
         "messages(during = 4s..3s)",
         "messages(kind = apend or vote)",
-        "messages(kind = vote, role = retry, to = 1)",
+        "messages(kind = vote, role = recovery, to = 1)",
         "messages(to = 1, to = 2)",
         "messages(to = 1, per_op)",
         "messages(to = 5)",

@@ -3,4 +3,5 @@
 pub(crate) mod aliases;
 mod behaviour;
 mod outcome;
+pub(crate) mod repeats;
 pub(crate) mod setup;

@@ -1,5 +1,6 @@
 //! A disk's queue of pending forced writes (`fsync`). The disk completes one write at a time, in FIFO order.
 
+use crate::additions::DiskLoad;
 use crate::service::Server;
 use crate::time::{Nanos, Time};
 use std::collections::VecDeque;
@@ -25,11 +26,12 @@ pub(crate) struct SyncQueue {
     server: Server,
     /// When the write in progress completes.
     current_done_at: Time,
+    pub(crate) load: DiskLoad,
 }
 
 impl SyncQueue {
     pub(super) fn new() -> SyncQueue {
-        SyncQueue { writes: VecDeque::new(), server: Server::new(), current_done_at: Time::ZERO }
+        SyncQueue { writes: VecDeque::new(), server: Server::new(), current_done_at: Time::ZERO, load: DiskLoad::default() }
     }
 
     /// Enqueues a write. Returns `true` if the disk was idle, in which case the caller must start the write.
@@ -44,7 +46,11 @@ impl SyncQueue {
     pub(crate) fn start_first(&mut self, now: Time) -> Option<Nanos> {
         let first_write = self.writes.front()?;
         self.current_done_at = self.server.start_job(now, first_write.duration);
-        Some(now.since(first_write.requested_at))
+        let wait = now.since(first_write.requested_at);
+        self.load.writes += 1;
+        self.load.busy = self.load.busy.saturating_add(self.current_done_at.since(now));
+        self.load.waited = self.load.waited.saturating_add(wait);
+        Some(wait)
     }
 
     /// Returns the write in progress and its completion time.

@@ -15,6 +15,7 @@ use crate::fault::{Fault, absent_at_start};
 use crate::id::{NodeId, NodeSet, OpId, UpdateId};
 use crate::ledger::DropCause;
 use crate::network::Endpoints;
+use crate::retries::RetryCause;
 use crate::setup::Settings;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageKey, TraceEventKind};
@@ -34,6 +35,8 @@ pub struct EventLog {
     pub absent_at_start: NodeSet,
     /// The index of the entry of each message in flight. Never iterated.
     in_flight: HashMap<MessageKey, usize>,
+    /// Set if the next message is a retry.
+    pub(crate) next_retry: Option<RetryCause>,
 }
 
 /// An entry names a message by the index of the entry that sent or copied it.
@@ -90,6 +93,7 @@ pub struct SentMessage {
     /// `None` if the message crosses no link.
     pub bytes: Option<u64>,
     pub arrival: Result<Time, DropCause>,
+    pub retry: Option<RetryCause>,
     pub body: MessageBody,
 }
 
@@ -125,6 +129,7 @@ impl EventLog {
             stateless_nodes: (0..run.nodes).map(NodeId).filter(|node| !A::keeps_state(options, *node, run.nodes)).collect(),
             absent_at_start: absent_at_start(&run.faults),
             in_flight: HashMap::default(),
+            next_retry: None,
         })
     }
 
@@ -146,7 +151,8 @@ impl EventLog {
         if arrival.is_ok() {
             self.in_flight.insert(key, self.entries.len());
         }
-        self.add(at, LogEntry::Sent(Box::new(SentMessage { from, to, bytes, arrival, body })));
+        let retry = self.next_retry.take();
+        self.add(at, LogEntry::Sent(Box::new(SentMessage { from, to, bytes, arrival, retry, body })));
     }
 
     pub(crate) fn add_copy(&mut self, at: Time, original: MessageKey, copy: MessageKey, arrival: Time) {

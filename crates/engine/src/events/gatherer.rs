@@ -7,6 +7,7 @@ use crate::convergence::Convergence;
 use crate::fault::Fault;
 use crate::id::{NodeId, OpId};
 use crate::outcome::{OperationOutcome, OperationStatus};
+use crate::retries::{RetryCause, role_of};
 use crate::time::{Nanos, Time};
 use crate::workload::Access;
 use std::sync::Arc;
@@ -17,6 +18,7 @@ pub(crate) enum Occurrence<'a> {
     /// `delay` is `None` if the message is dropped at once.
     Message {
         kind: usize,
+        retry: Option<RetryCause>,
         from: NodeId,
         to: NodeId,
         bytes: u64,
@@ -48,6 +50,7 @@ struct Row {
     source: EventSource,
     status: EventStatus,
     kind: &'static str,
+    role: Option<MessagePurpose>,
     node: Option<NodeId>,
     to: Option<NodeId>,
     bytes: u64,
@@ -61,6 +64,7 @@ impl Row {
             && selection.period.contains(&self.at)
             && selection.statuses.contains(&self.status)
             && selection.kinds.as_ref().is_none_or(|kinds| kinds.contains(&self.kind))
+            && selection.roles.as_ref().is_none_or(|roles| self.role.is_some_and(|role| roles.contains(&role)))
             && (passes(&selection.node, self.node) || passes(&selection.node, self.to))
             && passes(&selection.from, self.node)
             && passes(&selection.to, self.to)
@@ -122,10 +126,12 @@ impl Gatherer {
     #[inline(never)]
     pub(crate) fn add(&mut self, at: Time, leader: Option<NodeId>, event: &Occurrence<'_>, convergence: &mut Convergence) {
         let status = EventStatus::Started;
-        let row = |source, kind, node| Row { at, leader, source, status, kind, node, to: None, bytes: 0, latency: None };
+        let row =
+            |source, kind, node| Row { at, leader, source, status, kind, role: None, node, to: None, bytes: 0, latency: None };
         let row = match *event {
             Occurrence::Message { kind, .. } if self.message_kinds[kind].role == MessagePurpose::Client => return,
-            Occurrence::Message { kind, from, to, bytes, delay } => Row {
+            Occurrence::Message { kind, retry, from, to, bytes, delay } => Row {
+                role: Some(role_of(self.message_kinds[kind], retry)),
                 to: Some(to),
                 bytes,
                 latency: delay,

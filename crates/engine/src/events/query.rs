@@ -1,5 +1,6 @@
 //! The queries about a run's events, as plain data.
 
+use crate::actor::MessagePurpose;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet};
 use crate::time::Time;
@@ -68,6 +69,7 @@ pub struct Selection {
     pub source: EventSource,
     pub statuses: Vec<EventStatus>,
     pub kinds: Option<Vec<&'static str>>,
+    pub roles: Option<Vec<MessagePurpose>>,
     pub period: Range<Time>,
     /// Either end of a message, or the node of another event.
     pub node: Option<NodeFilter>,

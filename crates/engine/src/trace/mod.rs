@@ -17,6 +17,7 @@ use crate::id::{NodeId, NodeSet, OpId};
 use crate::ledger::DropCause;
 use crate::monitor::PropertyViolation;
 use crate::outcome::{FormerTarget, OperationStatus};
+use crate::retries::RetryCause;
 use crate::time::Time;
 use crate::wire::fields::Value;
 pub(crate) use causes::MessageKey;
@@ -210,6 +211,8 @@ struct EventDetails {
     twins: twins::TwinEvents,
     /// By the id of the message.
     lies: ChunkMap<u32, String>,
+    /// By the id of the message.
+    retries: ChunkMap<u32, RetryCause>,
     added_causes: Vec<(u32, OpId)>,
     former_targets: Vec<FormerTarget>,
     /// When clients gave up on operations without a result.
@@ -289,6 +292,10 @@ impl Trace {
     #[doc(hidden)]
     pub fn set_program_names(&mut self, names: ProgramNames) {
         self.program_names = Some(names);
+    }
+
+    pub(crate) fn retry_cause(&self, message: u32) -> Option<RetryCause> {
+        self.details.retries.get(&message).copied()
     }
 
     pub(crate) fn event_log(&self) -> Option<&EventLog> {

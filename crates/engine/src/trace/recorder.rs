@@ -19,6 +19,7 @@ use crate::ledger::DropCause;
 use crate::monitor::PropertyViolation;
 use crate::network::Endpoints;
 use crate::outcome::Outcome;
+use crate::retries::RetryCause;
 use crate::time::Time;
 use crate::wire::Wire;
 use crate::world::ReplyBody;
@@ -98,6 +99,8 @@ pub(crate) struct Recording<A: Actor> {
     added_causes: AddedCauses,
     /// What a byzantine node has changed in the message that it sends next.
     pub(crate) next_lie: Option<String>,
+    retries: ChunkMap<u32, RetryCause>,
+    next_retry: Option<RetryCause>,
     lies: ChunkMap<u32, String>,
     /// Ignores `selection`.
     pub(crate) log: Option<EventLog>,
@@ -126,6 +129,8 @@ impl<A: Actor> Recorder<A> {
                 twins: TwinEvents::default(),
                 added_causes: AddedCauses::default(),
                 next_lie: None,
+                retries: ChunkMap::new(),
+                next_retry: None,
                 lies: ChunkMap::new(),
                 log: None,
                 selection,
@@ -228,6 +233,12 @@ impl<A: Actor> Recording<A> {
         self.add_send(at, header, fate, || MessageContent::Message(message.clone()));
     }
 
+    /// Marks the next message as a retry.
+    pub(crate) fn announce_retry(&mut self, cause: RetryCause) {
+        self.next_retry = Some(cause);
+        self.log(|log| log.next_retry = Some(cause));
+    }
+
     #[cold]
     pub(crate) fn add_send(
         &mut self,
@@ -237,7 +248,7 @@ impl<A: Actor> Recording<A> {
         content: impl FnOnce() -> MessageContent<A>,
     ) {
         let MessageHeader { message: key, from, to, kind } = header;
-        let lie = self.next_lie.take();
+        let (lie, retry) = (self.next_lie.take(), self.next_retry.take());
         if !self.should_store(at, from, to) {
             return;
         }
@@ -259,6 +270,7 @@ impl<A: Actor> Recording<A> {
         if let Some(lie) = lie {
             self.lies.insert(message, lie);
         }
+        self.retries.extend(retry.map(|cause| (message, cause)));
         self.added_causes.add_message(cause.map(|cause| cause.index), message);
         let send_event = self.push(at, from, TraceEventKind::Send { message, to, kind, fate, content }, cause, operation);
         if fate.is_ok() {
@@ -525,6 +537,7 @@ impl<A: Actor> Recording<A> {
                 violations: self.violations,
                 twins: self.twins,
                 lies: self.lies,
+                retries: self.retries,
                 log: self.log,
                 added_causes: self.added_causes.links,
             }),

@@ -5,7 +5,8 @@ mod twin;
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
-use crate::actor::{Actor, Fact, Timer, TimerRole};
+use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
+use crate::compat::repeats::nesting_step;
 use crate::context::Effect;
 use crate::event_log::LogEntry;
 use crate::events::Occurrence;
@@ -75,8 +76,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn apply_sends(&mut self, id: NodeId, depth: u16, mut index: usize) -> usize {
         if let Some((mut sender, effects)) = self.fast_sender(id, depth.saturating_add(1)) {
             loop {
-                let Some(effect @ &mut Effect::Send(to, _)) = effects.get_mut(index) else { return index };
-                let Some(arrival) = sender.draw_arrival(to) else { break };
+                let Some(effect) = effects.get_mut(index) else { return index };
+                let Effect::Send(to, message) = &*effect else { return index };
+                let Some(arrival) = sender.draw_arrival(*to, message.kind()) else { break };
                 sender.send(arrival, take_content!(effect, Effect::Send(_, message) => message));
                 index += 1;
             }
@@ -142,7 +144,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         match take_effect(&mut self.effects[index]) {
             Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
-            Effect::AddRecipient(to) => self.multicast_recipients.push(to),
+            Effect::AddRecipient(to) => match nesting_step(to) {
+                Some(step) => self.retries.nest(step),
+                None => self.multicast_recipients.push(to),
+            },
             Effect::Multicast(message) => {
                 let mut to = std::mem::take(&mut self.multicast_recipients);
                 self.multicast(id, &mut to, depth.saturating_add(1), &message);

@@ -267,6 +267,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if matches!(send, DelayedSend::UnfilteredMessage(..) | DelayedSend::UnfilteredReply(..) | DelayedSend::Twin(_)) {
             self.recorder.record(|trace| trace.suspend_send(self.now, from, number));
         }
+        if S::TIMED && matches!(send, DelayedSend::Message(..) | DelayedSend::UnfilteredMessage(..)) {
+            self.retries.suspend(number);
+        }
         self.byzantine.delayed.insert(number, (node.incarnation, send));
         // Exploration and replay choose the order of events themselves, so they ignore the delay.
         let key = Key::new((self.now + if S::TIMED { delay } else { 0 }).0, node.rank, sequence);
@@ -314,6 +317,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let delayed = if S::TIMED { sends.remove(&number) } else { sends.get(&number).cloned() };
         let (incarnation, delayed) = delayed.expect("a delayed send is released only once");
         self.recorder.record(|trace| trace.resume_send(self.now, from, number));
+        self.retries.resume(number);
         let node = &self.nodes[from.index()];
         match delayed {
             _ if node.status == NodeStatus::Down || node.incarnation != incarnation => {}
@@ -323,5 +327,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             DelayedSend::UnfilteredReply(reply, depth) => self.filter_and_reply(reply, depth),
             DelayedSend::Twin(event) => self.handle_twin_event(from, event),
         }
+        self.retries.end_scope();
     }
 }

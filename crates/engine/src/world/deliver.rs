@@ -90,11 +90,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.actions.has_invariants() {
             self.actions.note(&step!(self, to), &Input::Message(envelope.origin, &envelope.message));
         }
-        if !self.byzantine.is_honest(to) {
-            return self.deliver_to_byzantine(envelope, to, depth);
+        self.retries.receive(envelope.key, (envelope.origin, to));
+        if self.byzantine.is_honest(to) {
+            let Envelope { origin, message, .. } = envelope;
+            self.run_handler(to, depth, |actor, ctx| actor.message(ctx, origin, message));
+        } else {
+            self.deliver_to_byzantine(envelope, to, depth);
         }
-        let Envelope { origin, message, .. } = envelope;
-        self.run_handler(to, depth, |actor, ctx| actor.message(ctx, origin, message));
+        self.retries.end_scope();
     }
 
     /// Records a delivery in the trace, the observer and the counters.
@@ -124,6 +127,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     pub(super) fn drop_message(&mut self, envelope: &Envelope<A::Message>, to: NodeId, cause: DropCause) {
         self.recorder.record(|trace| trace.add_loss(self.now, to, envelope.key.into(), cause));
+        self.retries.lose(envelope.message.kind(), (envelope.origin, to), Some(envelope.key));
         self.observer.on_drop(envelope.message.kind(), counted_class(envelope.class, &envelope.message), cause);
     }
 
@@ -131,6 +135,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     fn drop_at_partition(&mut self, envelope: &Envelope<A::Message>, to: NodeId) {
         self.recorder.record(|trace| trace.add_loss(self.now, to, envelope.key.into(), DropCause::Partition));
+        self.retries.lose(envelope.message.kind(), (envelope.origin, to), Some(envelope.key));
         self.record_partition_loss(envelope.origin, to, envelope.class, envelope.message.kind());
     }
 

@@ -8,6 +8,7 @@ use super::actions::{report_durable, step};
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actor::Actor;
+use crate::additions::DiskLoad;
 use crate::description::RunDescription;
 use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
@@ -25,6 +26,8 @@ use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// These constants are hashed into a node's event digest, to distinguish the kinds of disk event.
@@ -45,6 +48,8 @@ pub(crate) struct DiskStates<R> {
     /// The queueing times of the forced writes that have started or were lost in a crash. `None` if writes take no time.
     waits: Option<WaitTimes>,
     pub(crate) totals: DiskTotals,
+    /// When a full disk first stopped each node.
+    pub(crate) stops: BTreeMap<NodeId, Time>,
     /// The replica whose `disk_full` handler is running.
     node_in_disk_full_handler: Option<NodeId>,
 }
@@ -68,7 +73,15 @@ impl<R: Wire> DiskStates<R> {
             });
         }
         let waits = kinds.iter().any(|kind| kind.sync_latency.is_some()).then(WaitTimes::default);
-        DiskStates { key, kinds: kinds.into(), by_node, waits, totals: DiskTotals::default(), node_in_disk_full_handler: None }
+        DiskStates {
+            key,
+            kinds: kinds.into(),
+            by_node,
+            waits,
+            totals: DiskTotals::default(),
+            stops: BTreeMap::new(),
+            node_in_disk_full_handler: None,
+        }
     }
 
     /// The queueing times of all forced writes up to `now`, including writes that are still queued. `None` if they take no time.
@@ -76,6 +89,11 @@ impl<R: Wire> DiskStates<R> {
         let mut waits = self.waits.clone()?;
         self.by_node.iter().flat_map(|disk| disk.wait_times(now)).for_each(|wait| waits.record(wait));
         Some(waits)
+    }
+
+    pub(crate) fn slowest(&mut self) -> Option<(NodeId, DiskLoad)> {
+        let loads = (0..).zip(&mut self.by_node).filter_map(|(node, disk)| Some((NodeId(node), disk.existing_queue()?.load)));
+        loads.filter(|(_, load)| load.writes > 0).min_by_key(|(_, load)| Reverse(load.busy.saturating_add(load.waited)))
     }
 
     /// The time of a forced write on a node's disk at normal speed; `None` if writes take no time.
@@ -137,6 +155,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn handle_full_disk(&mut self, id: NodeId, depth: u16, record_number: u64) {
         self.effects.clear();
         self.multicast_recipients.clear();
+        self.retries.end_scope();
         self.disks.totals.refused += 1;
         // If the `disk_full` handler itself appends a record that does not fit, crash the node.
         if self.disks.node_in_disk_full_handler.replace(id) == Some(id) {
@@ -147,6 +166,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         if self.nodes[id.index()].status == NodeStatus::Down {
             self.disk(id).record_node_stop();
+            self.disks.stops.entry(id).or_insert(self.now);
         }
     }
 

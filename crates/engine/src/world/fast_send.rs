@@ -26,6 +26,8 @@ pub(super) struct FastSender<'w, A: Actor, O: Observer, S> {
     stream_key: &'w StreamKey,
     blocked: BlockedRecipients<'w>,
     partition_epoch: u8,
+    /// Bit `kind % 64` is set if a message of that kind may be a retry.
+    inspected_kinds: u64,
     schedule: &'w mut S,
     observer: &'w mut O,
 }
@@ -54,6 +56,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             stream_key: &self.stream_keys.network,
             blocked: self.partitions.blocked_from(id),
             partition_epoch: self.partitions.epoch(),
+            inspected_kinds: self.retries.inspected_kinds,
             schedule: &mut self.schedule,
             observer: &mut self.observer,
         };
@@ -65,8 +68,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> FastSender<'_, A, O, S> {
     /// Draws the arrival of the next message, which the caller must then [send](Self::send). Returns `None` and changes nothing
     /// if the message needs the slow path.
     #[inline(always)]
-    pub(super) fn draw_arrival(&mut self, to: NodeId) -> Option<Arrival> {
-        if to == self.id || to.index() >= self.replica_count || self.blocked.contains(to) {
+    pub(super) fn draw_arrival(&mut self, to: NodeId, kind: usize) -> Option<Arrival> {
+        let may_be_retry = self.inspected_kinds >> (kind % 64) & 1 != 0;
+        if may_be_retry || to == self.id || to.index() >= self.replica_count || self.blocked.contains(to) {
             return None;
         }
         let delay = self.link.delay(self.stream_key.draw(self.id.0, self.node.sent))?;

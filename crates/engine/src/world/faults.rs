@@ -304,6 +304,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.handling_node == id {
             self.effects.clear();
             self.multicast_recipients.clear();
+            self.retries.end_scope();
         }
         let node = &mut self.nodes[id.index()];
         node.incarnation = node.incarnation.wrapping_add(1);

@@ -22,6 +22,7 @@ mod operations;
 mod populations;
 mod relay;
 mod resets;
+mod retries;
 mod sampling;
 mod send;
 mod step_log;
@@ -54,6 +55,7 @@ use crate::outcome::{DigestMismatch, FaultRecord, RunError};
 use crate::partitions::Partitions;
 use crate::queue::Key;
 use crate::random::{Permutation, Purpose, RandomStreams, StreamKey};
+use crate::retries::RetryTracker;
 use crate::rivals::RivalLeaders;
 use crate::schedule::{Event, Schedule};
 use crate::script::{ActiveScript, NodeDraw};
@@ -156,6 +158,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) clock_bounds: ClockBounds,
     pub(crate) links: Links,
     unsent: UnsentMessages,
+    pub(crate) retries: RetryTracker,
     /// Relayed messages in flight, by hop number.
     hops_in_flight: HashMap<u64, RelayedMessage<A::Message>>,
     /// The number of the next hop. Always even: the following odd number is reserved for a duplicate.
@@ -335,6 +338,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clock_bounds: ClockBounds::new(run),
             links,
             unsent: UnsentMessages::default(),
+            retries: RetryTracker::new(A::message_kinds(options)),
             hops_in_flight: HashMap::default(),
             next_hop_number: 0,
             hosts: HostStates::new(run, A::message_kinds(options), streams.stream(Purpose::Service)),

@@ -64,6 +64,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn broadcast(&mut self, from: NodeId, depth: u16, message: &A::Message) {
         let everyone = (0..self.run.nodes).map(NodeId);
         let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(everyone, from, depth, message) };
+        self.classify_message(message.kind(), (from, from), depth);
         for to in everyone.filter(|to| *to != from && tree.parent(*to).is_none()) {
             self.record_missing_route(from, to, message);
         }
@@ -78,6 +79,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         to.dedup();
         to.retain(|to| *to != from);
         let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(to.drain(..), from, depth, message) };
+        self.classify_message(message.kind(), (from, from), depth);
         let recipient_count = to.len();
         let (reachable, unreachable_recipients): (Vec<NodeId>, Vec<NodeId>) =
             to.drain(..).partition(|to| tree.parent(*to).is_some());
@@ -168,6 +170,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.observer.on_relay();
             self.recorder.log(|log| log.add(self.now, LogEntry::Relaying));
         }
+        self.retries.pool_allowances();
         // Lost messages get numbers too, because a replay does not know which were lost and must assign the same numbers.
         let number = self.next_hop_number;
         self.next_hop_number += 2;
@@ -197,6 +200,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         if self.partitions.blocks(hop.from, relay) {
             self.recorder.record(|trace| trace.add_loss(self.now, relay, hop.key.into(), DropCause::Partition));
+            self.retries.lose(hop.message.kind(), (hop.from, relay), Some(hop.key));
             return self.record_partition_loss(hop.from, relay, hop.class, hop.message.kind());
         }
         if self.nodes[relay.index()].status == NodeStatus::Paused {
@@ -208,7 +212,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Forwards a message, and also delivers it if this replica is a recipient.
     pub(super) fn handle_hop(&mut self, relay: NodeId, depth: u16, hop: RelayedMessage<A::Message>) {
         let RelayedMessage { message, origin, to, from, class, key } = hop;
+        self.retries.start_relaying(key);
         if !to.contains(relay) || relay == origin {
+            self.retries.forget(key);
             self.record_delivery(key, class, from, relay, depth, &message);
             return self.forward(relay, origin, to, depth.saturating_add(1), message);
         }
@@ -218,6 +224,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     pub(super) fn drop_hop(&mut self, relay: NodeId, hop: &RelayedMessage<A::Message>) {
         self.recorder.record(|trace| trace.add_loss(self.now, relay, hop.key.into(), DropCause::Down));
+        self.retries.lose(hop.message.kind(), (hop.from, relay), Some(hop.key));
         self.observer.on_drop(hop.message.kind(), hop.class, DropCause::Down);
         let is_up = |node: &NodeId| self.nodes[node.index()].status != NodeStatus::Down;
         let misses_running_node = match &hop.to {

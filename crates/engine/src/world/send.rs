@@ -8,7 +8,6 @@ use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
 use crate::event_log::MessageBody;
-use crate::events::Occurrence;
 use crate::hint::cold_path;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -40,7 +39,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(always)]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
         if let Some((mut sender, _)) = self.fast_sender(from, depth)
-            && let Some(arrival) = sender.draw_arrival(to)
+            && let Some(arrival) = sender.draw_arrival(to, message.kind())
         {
             sender.send(arrival, message);
         } else {
@@ -58,15 +57,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
         let arrival = self.now + delay;
         let key = Key::new(arrival.0, node.rank, sequence);
+        let bytes = class.joins_replicas().then(bytes);
+        if let Some(bytes) = bytes {
+            self.classify_message(message.kind(), (id, id), depth);
+            self.count_hop(message.kind(), (id, id), bytes, Some(delay));
+        }
         self.recorder.log(|log| {
-            let bytes = class.joins_replicas().then(bytes);
             log.add_message(self.now, (id, id), key.into(), bytes, Ok(arrival), MessageBody::of(&message));
         });
         self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));
-        if class.joins_replicas() {
-            let bytes = self.links.wire_len(&message);
-            self.gather(|| Occurrence::Message { kind: message.kind(), from: id, to: id, bytes, delay: Some(delay) });
-        }
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
     }
 
@@ -117,6 +116,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     #[inline]
     pub(super) fn route_without_triggers(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+        self.classify_message(message.kind(), (from, to), depth);
         match self.links.next_hop(from, to) {
             NextHop::Via(_) if self.relays_hop_by_hop() => self.send_relayed(from, to, depth, message),
             NextHop::Direct | NextHop::Via(_) => self.send_to_neighbour(from, to, depth, message),
@@ -146,12 +146,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(message) = content else {
             for key in keys {
                 self.observer.on_drop(kind, arrival.class, DropCause::Corrupt);
+                self.retries.lose(kind, (from, to), None);
                 self.recorder.record(|trace| trace.add_loss(self.now, to, key.into(), DropCause::Corrupt));
             }
             return None;
         };
         let LinkArrival { departure, class, .. } = arrival;
         for key in keys {
+            self.retries.expect_arrival(key);
             self.track_unsent(from, UnsentMessage { departure, to, arrival: key, trace_key: key.into(), kind, class });
         }
         Some((arrival, message))
@@ -187,7 +189,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (transit, departure) = self.depart((from, to), class, drawn.map(|(transit, _)| transit), queueing_delay);
         let delay = transit.map(|transit| transit.delay);
         self.observer.on_send(&mut self.nodes[from.index()].observer_state, kind, class, || bytes, delay.ok());
-        self.gather(|| Occurrence::Message { kind, from, to, bytes, delay: delay.ok() });
+        self.count_hop(kind, (from, to), bytes, delay.ok());
         let message_key = MessageKey::Protocol(rank, sequence);
         let arrival = delay.map(|delay| self.now + delay);
         self.recorder
@@ -207,6 +209,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 return Some(LinkArrival { key, copy_key, class, corruption, departure });
             }
         }
+        self.retries.lose(kind, (from, to), None);
         None
     }
 
@@ -239,7 +242,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         sender.sent = sender.sent.wrapping_add(1);
         self.observer.on_send(&mut sender.observer_state, kind, class, || bytes, None);
         self.observer.on_drop(kind, class, DropCause::NoRoute);
-        self.gather(|| Occurrence::Message { kind, from, to, bytes, delay: None });
+        self.count_hop(kind, (from, to), bytes, None);
+        self.retries.lose(kind, (from, to), None);
         // The message has no sequence number, because no later event refers to it.
         let message_key = MessageKey::Protocol(u32::MAX, u32::MAX);
         self.recorder.log(|log| {

@@ -82,6 +82,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let unsent = self.unsent.by_sender.remove(&id).unwrap_or_default();
         for message in unsent.iter().rev().filter(|message| message.departure.at > now) {
             self.unsent.cancelled.insert(message.arrival);
+            self.retries.lose(message.kind, (id, message.to), Some(message.arrival));
             self.observer.on_drop(message.kind, message.class, DropCause::Down);
             self.recorder.record(|trace| trace.add_loss(now, message.to, message.trace_key, DropCause::Down));
             if let Some(index) = fault_index {

@@ -6,7 +6,7 @@ use quorate_engine::finding::{Finding, Status};
 use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_engine::{PropertyViolation, Violation};
+use quorate_engine::{ClosedForm, PropertyViolation, Violation};
 
 /// A check, or its name.
 pub trait CheckName: Copy {
@@ -32,6 +32,11 @@ impl Report {
         let mut finding = result.into_finding();
         finding.check = check.check_name();
         self.store(finding);
+    }
+
+    /// States how many messages the work of this run should have taken.
+    pub fn set_closed_form(&mut self, closed_form: ClosedForm) {
+        self.outcome.additions_mut().closed_form = Some(closed_form);
     }
 
     /// Adds the results of several checks.

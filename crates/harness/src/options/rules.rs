@@ -2,7 +2,7 @@
 
 use super::conditions::{Condition, Scope};
 use super::schemas::SchemaRules;
-use super::{Field, OptionError, OptionValue, Options, Values, fields_of_table};
+use super::{Field, OptionError, OptionValue, Options, Tuning, Values, fields_of_table};
 use crate::hosted::intern;
 use crate::registry::Job;
 
@@ -22,6 +22,7 @@ pub struct OptionRules {
     promises: Vec<Promise>,
     undrawn: Vec<&'static str>,
     runs_on_any_topology: bool,
+    pub(super) tunings: Vec<(&'static str, Tuning)>,
     pub(super) schemas: SchemaRules,
 }
 

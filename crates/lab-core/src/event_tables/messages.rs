@@ -3,7 +3,7 @@
 use super::fields::add_fields;
 use super::table::{EventTable, table};
 use quorate_engine::Time;
-use quorate_engine::internal::{Datum, EventLog, LogEntry, MessageBody, SentMessage};
+use quorate_engine::internal::{Datum, EventLog, LogEntry, MessageBody, RetryCause, SentMessage, role_of};
 use quorate_engine::ledger::{CLIENT_KINDS, DropCause};
 use quorate_engine::outcome::Outcome;
 
@@ -44,7 +44,7 @@ pub(super) fn table(log: &EventLog, outcome: &Outcome, with_fields: bool) -> Res
         receiver: Integer = to,
         operation: Integer = operation,
         kind: Text = kind.name,
-        role: Text = kind.role.name(),
+        role: Text = role_of(kind, row.message.retry).name(),
         bytes: Integer = row.message.bytes,
         copy_of: Integer = row.copy_of,
         relayed: Bool = row.is_relayed,
@@ -57,6 +57,7 @@ pub(super) fn table(log: &EventLog, outcome: &Outcome, with_fields: bool) -> Res
         cause: Text = row.cause.map(DropCause::name),
         end_seq: Integer = row.end.map(|(seq, _)| seq),
         end_ns: Integer = row.end.map(|(_, at)| at),
+        needless: Bool = row.message.retry.is_some_and(|cause| cause != RetryCause::AfterLoss),
     };
     if with_fields {
         let content = |row: &Row<'_>| match &row.message.body {

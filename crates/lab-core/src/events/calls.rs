@@ -100,7 +100,16 @@ fn store<T>(place: &mut Option<T>, parsed: Spelled<T>) -> Result<String, Express
 }
 
 fn all_of(source: EventSource) -> Selection {
-    Selection { source, statuses: vec![EventStatus::Started], kinds: None, period: WHOLE_RUN, node: None, from: None, to: None }
+    Selection {
+        source,
+        statuses: vec![EventStatus::Started],
+        kinds: None,
+        roles: None,
+        period: WHOLE_RUN,
+        node: None,
+        from: None,
+        to: None,
+    }
 }
 
 fn parse_selection(
@@ -141,11 +150,7 @@ fn parse_selection(
         (None, EventSource::Operations) => vec![EventStatus::Ok, EventStatus::Refused, EventStatus::Unknown],
         (None, _) => vec![EventStatus::Started],
     };
-    if let Some(roles) = roles {
-        let of_roles = scope.protocol.kinds.iter().filter(|kind| roles.contains(&kind.role.name())).map(|kind| kind.name);
-        selection.kinds =
-            Some(of_roles.filter(|kind| selection.kinds.as_ref().is_none_or(|kinds| kinds.contains(kind))).collect());
-    }
+    selection.roles = roles.map(|names| MESSAGE_ROLES.into_iter().filter(|role| names.contains(&role.name())).collect());
     check_selection(&selection, scope, needs_latency).map_err(|problem| name.error(problem))?;
     Ok((selection, text))
 }
@@ -171,8 +176,14 @@ fn check_selection(selection: &Selection, scope: &EventScope<'_>, needs_latency:
     let protocol = scope.protocol.name;
     let is_of_network = selection.kinds.iter().flatten().any(|kind| NETWORK_FAULT_KINDS.contains(kind));
     let is_answered = selection.statuses.iter().all(|status| matches!(status, EventStatus::Ok | EventStatus::Refused));
+    let is_selected = |name| selection.kinds.as_ref().is_none_or(|kinds| kinds.contains(&name));
+    // A message of any kind can be a retry, unless a program sends it.
+    let can_occur = |role: &MessagePurpose| {
+        *role == MessagePurpose::Retry && !scope.capabilities.is_opaque
+            || scope.protocol.kinds.iter().any(|kind| kind.role == *role && is_selected(kind.name))
+    };
     Err(match selection.source {
-        EventSource::Messages if selection.kinds.as_ref().is_some_and(Vec::is_empty) => {
+        EventSource::Messages if !selection.roles.as_ref().is_none_or(|roles| roles.iter().any(can_occur)) => {
             format!("{protocol} declares no such kind of message with this role; remove the role")
         }
         EventSource::Facts if scope.protocol.facts.is_empty() => format!("{protocol} declares no kind of fact"),

@@ -2,6 +2,7 @@
 
 use crate::metrics::Unit;
 use quorate_engine::actor::{MessageKind, MessagePurpose};
+use quorate_engine::internal::Retries;
 use std::sync::Arc;
 
 /// A metric that an expectation or a table refers to.
@@ -35,10 +36,18 @@ pub struct MessageFilter {
 }
 
 impl MessageFilter {
-    pub(crate) fn selects(&self, kind: &MessageKind) -> bool {
-        kind.role != MessagePurpose::Client
-            && self.kind.is_none_or(|name| name == kind.name)
-            && self.role.is_none_or(|role| role == kind.role)
+    /// The selected part of the messages of one kind, or of their bytes.
+    pub(crate) fn amount(&self, kind: &MessageKind, sent: u64, bytes: u64, retries: Retries) -> u64 {
+        if kind.role == MessagePurpose::Client || self.kind.is_some_and(|name| name != kind.name) {
+            return 0;
+        }
+        let (all, retried) = if self.bytes { (bytes, retries.bytes) } else { (sent, retries.sent()) };
+        match self.role {
+            None => all,
+            Some(MessagePurpose::Retry) => retried,
+            Some(role) if role == kind.role => all - retried,
+            Some(_) => 0,
+        }
     }
 }
 

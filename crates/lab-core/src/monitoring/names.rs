@@ -44,8 +44,8 @@ fn per(amount: Signal, count: Signal) -> Signal {
 pub(super) fn traffic(filter: MessageFilter) -> Signal {
     let MessageFilter { bytes, per_op, .. } = filter;
     let amount = match bytes {
-        true => Signal::new(Source::Traffic(filter, |traffic| traffic.bytes), Aggregate::Sum, Unit::Bytes),
-        false => count(Source::Traffic(filter, |traffic| traffic.sent)),
+        true => Signal::new(Source::Traffic(filter), Aggregate::Sum, Unit::Bytes),
+        false => count(Source::Traffic(filter)),
     };
     if per_op { per(amount, counter(|sample| sample.latencies.count() + sample.refused)) } else { amount }
 }
@@ -81,7 +81,7 @@ fn of_system() -> Vec<(&'static str, Signal)> {
     vec![
         ("messages.total", traffic(ALL_MESSAGES)),
         ("messages.per_op", traffic(MessageFilter { per_op: true, ..ALL_MESSAGES })),
-        ("messages.dropped", count(Source::Traffic(ALL_MESSAGES, |traffic| traffic.lost))),
+        ("messages.dropped", count(Source::DroppedMessages)),
         ("bytes.total", traffic(MessageFilter { bytes: true, ..ALL_MESSAGES })),
         ("disk.forced_writes", counter(|sample| sample.forced_writes)),
         ("hosts.inbox_max", gauge(Source::Field(|sample| sample.inbox_len_max.into()))),

@@ -6,8 +6,10 @@ use crate::arithmetic::{Binary, Dimension, Expression, Node};
 use crate::expect::{MessageFilter, dimension_of, dimension_per_second, unit_of};
 use crate::metrics::Unit;
 use crate::numbers::format_value;
+use quorate_engine::MessagePurpose;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::monitoring::{Sample, Traffic};
+use quorate_engine::internal::sampled_retries;
+use quorate_engine::monitoring::Sample;
 use quorate_engine::time::SECOND;
 
 /// A metric over time. Its values are in seconds, bytes or plain numbers, or in these per second.
@@ -30,7 +32,8 @@ enum Formula {
 #[derive(Clone)]
 pub(super) enum Source {
     Field(fn(&Sample) -> u64),
-    Traffic(MessageFilter, fn(&Traffic) -> u64),
+    Traffic(MessageFilter),
+    DroppedMessages,
     /// The facts of the kind with this index.
     Facts(usize),
     Latencies,
@@ -202,9 +205,16 @@ impl Source {
     fn read(&self, run: SampledRun<'_>, sample: &Sample, aggregate: Aggregate) -> Total {
         match self {
             Source::Field(field) => Total::of_value(field(sample)),
-            Source::Traffic(filter, field) => {
-                let selected = run.outcome.ledger.kinds().iter().zip(&sample.traffic).filter(|(kind, _)| filter.selects(kind));
-                Total::of_value(selected.map(|(_, traffic)| field(traffic)).sum())
+            Source::Traffic(filter) => {
+                let (kinds, retries) = (run.outcome.ledger.kinds().iter().zip(&sample.traffic), sampled_retries(sample));
+                let amounts = kinds
+                    .enumerate()
+                    .map(|(index, (kind, all))| filter.amount(kind, all.sent, all.bytes, retries.of_kind(index)));
+                Total::of_value(amounts.sum())
+            }
+            Source::DroppedMessages => {
+                let kinds = run.outcome.ledger.kinds().iter().zip(&sample.traffic);
+                Total::of_value(kinds.filter(|(kind, _)| kind.role != MessagePurpose::Client).map(|(_, all)| all.lost).sum())
             }
             Source::Facts(kind) => Total::of_value(sample.facts.get(*kind).copied().unwrap_or(0)),
             Source::Latencies => Total::of_summary(&sample.latencies, aggregate),

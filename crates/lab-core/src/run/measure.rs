@@ -201,8 +201,8 @@ pub(super) fn slice(
 /// Computes a filtered message count, such as `messages(kind = append)`. Returns `None` if `metric` is not one.
 fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
     let MetricSource::Messages(filter) = &metric.of else { return None };
-    let selected = outcome.ledger.by_kind().filter(|(kind, _)| filter.selects(kind));
-    let amount = selected.map(|(_, messages)| if filter.bytes { messages.bytes } else { messages.sent }).sum();
+    let (kinds, retries) = (outcome.ledger.by_kind().enumerate(), &outcome.additions().retries);
+    let amount = kinds.map(|(index, (kind, all))| filter.amount(&kind, all.sent, all.bytes, retries.of_kind(index))).sum();
     if filter.per_op { per_operation(amount, outcome) } else { Some(amount as f64) }
 }
 

@@ -3,6 +3,7 @@
 
 use crate::actor::{Actor, Timer};
 use crate::collections::ChunkSet;
+use crate::compat::repeats::nesting_step;
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -20,11 +21,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for effect in effects {
             // A send may have triggered a fault that crashed the node or ended its behaviour.
             let has_crashed = self.nodes[id.index()].incarnation != incarnation;
-            let Some(twin) = self.running_twin(id).filter(|_| !has_crashed) else { return };
+            let Some(twin) = self.running_twin(id).filter(|_| !has_crashed) else { return self.retries.end_scope() };
             match effect {
                 Effect::Send(to, message) => self.send_as_twin(id, to, depth.saturating_add(1), message),
                 Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), depth, &message),
-                Effect::AddRecipient(to) => _ = recipients.insert(to),
+                Effect::AddRecipient(to) => match nesting_step(to) {
+                    Some(step) => self.retries.nest(step),
+                    None => _ = recipients.insert(to),
+                },
                 Effect::Multicast(message) => self.multicast_as_twin(id, std::mem::take(&mut recipients), depth, &message),
                 Effect::SetTimer(timer, low, high) => self.set_twin_timer(id, timer, low, high),
                 Effect::CancelTimer(timer) => _ = twin.timers.remove(&timer.index()),

@@ -1,0 +1,32 @@
+//! Tells the ledger which messages are repeats.
+
+use super::Context;
+use crate::actor::Actor;
+use crate::compat::repeats;
+use crate::id::NodeId;
+
+impl<A: Actor> Context<'_, A> {
+    /// Counts the messages that `send` sends as retries, whatever their kinds, and also the answers to them. Use it for content that
+    /// this node has sent before, and for requests to send something again. It does not change the run.
+    pub fn repeating<R>(&mut self, send: impl FnOnce(&mut Self) -> R) -> R {
+        self.repeating_if(true, send)
+    }
+
+    /// Calls `send`, within [`Context::repeating`] if `is_repeat`.
+    #[inline]
+    pub fn repeating_if<R>(&mut self, is_repeat: bool, send: impl FnOnce(&mut Self) -> R) -> R {
+        if is_repeat {
+            self.push(repeats::start());
+        }
+        let result = send(self);
+        if is_repeat {
+            self.push(repeats::end());
+        }
+        result
+    }
+
+    /// Like [`Context::send`], within [`Context::repeating`].
+    pub fn resend(&mut self, to: NodeId, message: A::Message) {
+        self.repeating(|ctx| ctx.send(to, message));
+    }
+}

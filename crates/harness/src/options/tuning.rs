@@ -1,0 +1,39 @@
+//! The options that a report names when they make a run slow or costly.
+
+use super::OptionRules;
+
+/// How an option affects the cost of a run. The first three are durations that must exceed a round trip. The others are cures: a
+/// report proposes their default in the latest schema, or `true`, if the run has another value and shows the symptom.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Tuning {
+    /// After this time without an answer, a node sends a message again.
+    ResendInterval,
+    /// After this time without an answer, a node gives up, aborts or suspects its peer.
+    Timeout,
+    /// A bound of the time after which a node starts an election.
+    ElectionTimeout,
+    /// Makes repeats wait for the measured round trip.
+    AdaptiveResend,
+    /// Makes a node wait for a message that another has overtaken.
+    Patience,
+    /// Makes a candidate wait longer after each failed election.
+    Backoff,
+    /// Lets the records that arrive during a forced write share the next one.
+    GroupCommit,
+    /// Frees the disk space of records that a snapshot replaces.
+    FreesDisk,
+}
+
+impl OptionRules {
+    /// Declares how an option affects the cost of a run.
+    pub fn tunes(&mut self, option: &'static str, tuning: Tuning) {
+        if !self.tunings.contains(&(option, tuning)) {
+            self.tunings.push((option, tuning));
+        }
+    }
+}
+
+pub fn tunings(rules: &OptionRules) -> &[(&'static str, Tuning)] {
+    &rules.tunings
+}
