@@ -4,7 +4,7 @@
 
 #![warn(missing_docs)]
 
-use crate::actions::{ActionCheck, Checkers};
+use crate::actions::{ActionCheck, Checkers, CostChecks, CostModel};
 use crate::context::Context;
 use crate::convergence::UpdateGuarantee;
 use crate::disk::Retention;
@@ -45,6 +45,9 @@ pub trait Actor: Clone + Eq + Hash + 'static {
 
     /// The [checks of what nodes send](crate::actions): that promises are durable, and that only a leader acts as one.
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[];
+
+    /// What the protocol may send and force. A run judges only those of these checks that its scenario expects.
+    const COST_CHECKS: CostChecks<Self> = CostChecks::NONE;
 
     /// Creates the initial state. [`Actor::recover`] is called next.
     fn new(node: NodeId, nodes: u32, options: &Self::Options) -> Self;
@@ -201,6 +204,15 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     #[doc(hidden)]
     fn new_checkers(_options: &Self::Options) -> Checkers<Self> {
         Checkers::declared()
+    }
+
+    /// Only the type-erased engine judges costs, so that they do not slow down the engine of a single protocol.
+    #[doc(hidden)]
+    const MAY_AUDIT_COSTS: bool = false;
+
+    #[doc(hidden)]
+    fn new_cost_model(_options: &Self::Options) -> Option<Box<dyn CostModel<Self>>> {
+        Self::COST_CHECKS.new_model.map(|new| new())
     }
 
     #[doc(hidden)]

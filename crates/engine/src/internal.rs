@@ -1,5 +1,6 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+pub use crate::actions::costs::{expected_costs, set_expected_costs};
 pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::event_log::{
@@ -11,6 +12,11 @@ pub use crate::events::{
 };
 pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
+
+#[inline]
+pub fn planted_mistake_name<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Option<&'static str> {
+    ctx.run.planted_mistake
+}
 
 /// `None` unless the traced run had [`request_event_log`].
 pub fn event_log(trace: &crate::trace::Trace) -> Option<&EventLog> {

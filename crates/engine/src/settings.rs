@@ -81,6 +81,8 @@ pub struct Settings {
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
     /// Whether a trace also keeps the log of all events.
     pub(crate) logs_events: bool,
+    /// The names of the checks of cost that the run judges.
+    pub(crate) expected_costs: Vec<&'static str>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
     pub(crate) event_queries: Option<Arc<EventQueries>>,
@@ -216,6 +218,10 @@ impl Settings {
         mean.filter(|_| self.value_size.is_default()).unwrap_or(self.value_size)
     }
 
+    pub(crate) fn may_add_faults(&self) -> bool {
+        self.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty())
+    }
+
     /// Whether the links of this class keep the order of messages.
     pub fn is_ordered(&self, class: &str) -> bool {
         self.ordered_classes.get(class).copied().unwrap_or(self.ordered_links)
@@ -234,8 +240,7 @@ impl Setup {
 
     /// Whether the run has faults, or may get some from a [`ReactiveNemesis`].
     pub fn may_have_faults(&self) -> bool {
-        let is_active = |nemesis: &ReactiveNemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty();
-        !self.faults.is_empty() || self.settings().nemesis.as_ref().is_some_and(is_active)
+        !self.faults.is_empty() || self.settings().may_add_faults()
     }
 
     /// Replaces the settings. They belong to [`Setup::network`], so assign that field first.

@@ -207,9 +207,24 @@ impl<D: Declaration> CheckList<D> {
         }
         joined
     };
+    /// The checks of cost, padded in the same way.
+    const COSTS: &'static [CheckInfo; COST_CHECKS_MAX] = &{
+        let (declared, mut padded) = (D::Actor::COST_CHECKS.checks(), [CheckInfo::new("", ""); COST_CHECKS_MAX]);
+        let mut index = 0;
+        while index < declared.len() {
+            padded[index] = CheckInfo::new(declared[index].0.name(), declared[index].1);
+            index += 1;
+        }
+        padded
+    };
+}
+
+pub(crate) fn cost_checks<D: Declaration>() -> &'static [CheckInfo] {
+    &CheckList::<D>::COSTS[..D::Actor::COST_CHECKS.checks().len()]
 }
 
 const CHECKS_MAX: usize = 40;
+const COST_CHECKS_MAX: usize = 8;
 
 /// Looks up the name and summary of a history check.
 ///

@@ -27,6 +27,15 @@ impl Entry {
         Entry { protocol, capabilities, declared, own_checks: compat::hosted::own_checks(protocol) }
     }
 
+    /// The checks that every run judges, and then those of cost.
+    pub fn all_checks(&self) -> impl Iterator<Item = &'static CheckInfo> + use<> {
+        self.protocol.checks.iter().chain(self.declared.cost_checks)
+    }
+
+    pub fn is_cost_check(&self, name: &str) -> bool {
+        self.declared.cost_checks.iter().any(|check| check.name == name)
+    }
+
     pub fn rules(&self) -> &OptionRules {
         &self.declared.options
     }

@@ -6,7 +6,7 @@ use crate::declaration::Declaration;
 use crate::judge::CasesOfChecks;
 use crate::options::OptionRules;
 use crate::parts::PartTable;
-use crate::registry::Job;
+use crate::registry::{CheckInfo, Job};
 use quorate_engine::{Actor, FactKind, MessageKind};
 
 /// Further facts about a protocol.
@@ -17,6 +17,8 @@ pub struct Extension {
     pub options: OptionRules,
     /// What its checks judge.
     pub cases: &'static [CasesOfChecks],
+    /// See [`Actor::COST_CHECKS`]. They are not among the protocol's other checks, which every run judges.
+    pub cost_checks: &'static [CheckInfo],
     /// The tables of its parts.
     pub parts: &'static [PartTable],
     /// See [`Declaration::TIMED_CHECKS`].
@@ -41,6 +43,7 @@ impl Extension {
         Extension {
             options,
             cases: D::CASES,
+            cost_checks: crate::declaration::cost_checks::<D>(),
             parts: D::PARTS,
             timed_checks: D::TIMED_CHECKS,
             undecided_metric: D::UNDECIDED_METRIC,

@@ -30,10 +30,10 @@ use std::fmt::{Debug, Display};
 
 /// Declares a shape that wraps a map.
 macro_rules! shape {
-    ($(#[$doc:meta])* $name:ident<K $(, $value:ident)?>($entry:ty)) => {
+    ($(#[$doc:meta])* $name:ident<K $(, $value:ident $(= $default:ty)?)?>($entry:ty)) => {
         $(#[$doc])*
         #[derive(Clone, Debug)]
-        pub struct $name<K $(, $value)?>(ChunkMap<K, $entry>);
+        pub struct $name<K $(, $value $(= $default)?)?>(ChunkMap<K, $entry>);
 
         impl<K $(, $value)?> Default for $name<K $(, $value)?> {
             fn default() -> Self {
@@ -54,6 +54,7 @@ macro_rules! shape {
         }
     };
 }
+pub(crate) use shape;
 
 shape! {
     /// A value that may only grow.

@@ -11,6 +11,7 @@ mod candidate_backoff;
 #[doc(hidden)]
 pub mod capabilities;
 mod compat;
+pub mod costs;
 pub mod deadlines;
 pub mod declaration;
 #[doc(hidden)]

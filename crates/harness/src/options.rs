@@ -364,10 +364,10 @@ pub trait Variants: Sized {
 /// # Errors
 /// If there is no mistake of this name.
 pub fn planted_mistake<M: Variants>(name: &str) -> Result<Option<M>, OptionError> {
-    if name == "right" {
-        return Ok(None);
-    }
-    M::from_name(name).map(Some).ok_or_else(|| unknown_variant(name))
+    let mistake = M::from_name(name);
+    // `M` may also list the mistakes of another enum, which actors read from their context.
+    let is_known = name == "right" || mistake.is_some() || M::VARIANTS.iter().any(|variant| variant.name == name);
+    if is_known { Ok(mistake) } else { Err(unknown_variant(name)) }
 }
 
 pub fn unknown_variant(name: &str) -> OptionError {

@@ -16,6 +16,7 @@ use quorate_engine::collections::CompactSort;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
+use quorate_engine::internal::{HasAdditions, expected_costs};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset_of};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
@@ -84,6 +85,9 @@ pub const DIGESTS_MATCH_STATES: CheckInfo =
 /// Simulates a job on an engine that is monomorphised for the protocol.
 #[inline(never)]
 pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
+    if judges_costs::<D>(job) {
+        return run_erased::<D>(job);
+    }
     let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
     let run = Simulation::start(run, &options, workload, None).complete().map_err(JobError::Run)?;
     Ok(report::<D>(&Job { setup: &setup, ..*job }, &options, run))
@@ -92,11 +96,19 @@ pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Simulates a job and records the selected events.
 #[inline(never)]
 pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
+    if judges_costs::<D>(job) {
+        return trace_erased::<D>(job, selection);
+    }
     let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
     let describe = |client_calls: &[_]| history::describe_operations(&D::history(&options), client_calls);
     let (run, trace) =
         Simulation::start(run, &options, workload, Some(selection)).complete_trace(describe).map_err(JobError::Run)?;
     Ok((report::<D>(&Job { setup: &setup, ..*job }, &options, run), trace))
+}
+
+/// Whether the job expects a check of cost, which only the type-erased engine judges.
+fn judges_costs<D: Declaration>(job: &Job<'_>) -> bool {
+    !D::Actor::COST_CHECKS.checks().is_empty() && !expected_costs(job.setup.settings()).is_empty()
 }
 
 /// Like [`run`], but on the type-erased engine that all protocols share.
@@ -145,6 +157,7 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
     // Reports name the harm before the step that led to it.
     let is_invariant = |name| D::Actor::ACTION_CHECKS.iter().any(|check| check.is_invariant() && check.name() == name);
     list_last(&mut report, &is_invariant);
+    add_cost_checks(&mut report);
     let on_facts = if D::Actor::monitor_sees_messages(options) { &[] } else { <D::Actor as Actor>::Monitor::PROPERTIES };
     let tolerates_liars = D::fault_model(options, job.setup.nodes).tolerates(FaultClass::Byzantine);
     judge::apply_rules(
@@ -194,6 +207,12 @@ fn start_report(job: &Job<'_>, outcome: Outcome, final_states: Option<FinalState
 
 fn add_monitored(report: &mut Report, property: &'static str) {
     report.judge(property, judge::monitored(property, &report.outcome));
+}
+
+fn add_cost_checks(report: &mut Report) {
+    for (name, case_count) in report.outcome.additions().cost_cases.clone() {
+        report.judge(name, judge::monitored(name, &report.outcome).with_cases(case_count as usize));
+    }
 }
 
 fn check_guarantees(report: &mut Report, guarantees: &[&'static str], history: &dyn Fn(&Report) -> History) {

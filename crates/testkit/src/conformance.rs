@@ -96,7 +96,7 @@ pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
             let plan = scenarios::load(suite.family, name, &[]);
             run_seed(&plan, plan.seed, Verify::IfExpected).is_ok_and(|report| report.check(check) == Some(&Verdict::Ok))
         };
-        for check in sample(1, protocol.checks) {
+        for check in sample(1, protocol.checks.iter().chain(protocol.extension().cost_checks)) {
             let mut names = protocol.scenarios.iter().filter(|name| !suite.slow_scenarios.contains(name));
             assert!(
                 passed_check_names.contains(&check.name) || names.any(|name| passes_in_scenario(check.name, name)),
@@ -134,11 +134,17 @@ pub fn replays_match_their_runs(suite: &Suite) {
     }
 }
 
-/// Whether the mistake only delays replies, so that no check catches it. The scenarios in `museum/` catch such a mistake with a
+/// Whether the mistake only wastes something or delays replies. A scenario catches it by expecting a check of cost, or with a
 /// bound on the metric `availability.longest_gap`.
-fn only_delays_replies(protocol: &Protocol, variant: &Variant) -> bool {
+fn needs_expectation(protocol: &Protocol, variant: &Variant) -> bool {
     let is_check = protocol.checks.iter().any(|check| check.name == variant.caught_by);
-    assert!(is_check || variant.caught_by == "availability.longest_gap", "{}: unknown check {}", variant.name, variant.caught_by);
+    let is_cost = protocol.extension().cost_checks.iter().any(|check| check.name == variant.caught_by);
+    assert!(
+        is_check || is_cost || variant.caught_by == "availability.longest_gap",
+        "{}: unknown check {}",
+        variant.name,
+        variant.caught_by
+    );
     !is_check
 }
 
@@ -147,7 +153,7 @@ pub fn planted_variants_are_caught(suite: &Suite) {
     for protocol in sample(1, suite.family.protocols) {
         let is_exempt = |variant: &Variant| suite.family.is_exempt(protocol, variant, SharedTest::Worlds);
         // To confirm an exemption takes all seeds.
-        let is_tested = |variant: &&Variant| !only_delays_replies(protocol, variant) && (is_thorough() || !is_exempt(variant));
+        let is_tested = |variant: &&Variant| !needs_expectation(protocol, variant) && (is_thorough() || !is_exempt(variant));
         for variant in sample(1, protocol.variants.iter().filter(is_tested)) {
             let is_exempt = is_exempt(variant);
             let mut options = suite.default_options(protocol);
@@ -214,7 +220,7 @@ pub fn searches_find_planted_variants_and_nothing_in_correct_protocols(suite: &S
             assert!(result.states > 10, "{name}");
         }
         let is_searched = |variant: &&Variant| {
-            !only_delays_replies(protocol, variant) && !suite.family.is_exempt(protocol, variant, SharedTest::Search)
+            !needs_expectation(protocol, variant) && !suite.family.is_exempt(protocol, variant, SharedTest::Search)
         };
         for variant in sample(1, protocol.variants.iter().filter(is_searched)) {
             let result = search(suite, protocol, 2, variant.name, &bounds(60_000));

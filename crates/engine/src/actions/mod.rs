@@ -9,11 +9,13 @@
 //! | [`DURABLE_PROMISES`] | [`DurableState`] | sends a promise whose records are not on its disk |
 //! | [`LEADER_ACTIONS`] | [`LeaderActions`] | acts as a leader that it has not announced to be, or is no longer |
 //! | of its own | [`Invariant`] | sends or answers what the invariant forbids |
+//! | of [cost](Cost), in [`Actor::COST_CHECKS`] | [`CostModel`] | sends or forces more than the protocol needs |
 //!
 //! Byzantine nodes are exempt. Each check reports only the first violation of each node.
 
 #![warn(missing_docs)]
 
+pub(crate) mod costs;
 mod invariants;
 mod leaders;
 mod promises;
@@ -22,6 +24,7 @@ use crate::actor::{Actor, Leadership};
 use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
+pub use costs::{Audit, Cost, CostChecks, CostEvent, CostModel};
 pub use invariants::{Input, Invariant, Step};
 pub use leaders::{LeaderActions, LeaderClaim};
 pub use promises::{DurableState, PromiseResult, require_durable};

@@ -405,6 +405,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
         OutcomeAdditions {
+            cost_cases: world.finish_audit(),
             contested_answers: std::mem::take(&mut world.rivals.contested_answers),
             first_leader: world.leaders.first,
             host_load: world.hosts.finish_metering(world.now),

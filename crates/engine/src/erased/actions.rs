@@ -3,8 +3,8 @@
 use super::actor::ErasedActor;
 use super::protocol::ErasedProtocol;
 use super::values::{ErasedMessage, ErasedValue};
-use crate::actions::{Checker, Checkers, Input, Invariant, Reply, Step};
-use crate::actor::{Actor, Leadership};
+use crate::actions::{Audit, Checker, Checkers, CostEvent, CostModel, Input, Invariant, Reply, Step};
+use crate::actor::{Actor, Leadership, Timer};
 use crate::id::NodeId;
 use crate::time::Time;
 use std::hash::Hasher;
@@ -48,6 +48,28 @@ impl<A: Actor> Invariant<ErasedActor> for TypedInvariant<A> {
 
     fn check_reply(&mut self, step: &Step<'_, ErasedActor>, reply: &Reply<'_, ErasedActor>) -> Result<(), String> {
         self.0.check_reply(&typed_step(step), &typed_reply(reply))
+    }
+}
+
+pub(super) struct TypedCostModel<A: Actor>(pub(super) Box<dyn CostModel<A>>);
+
+impl<A: Actor> CostModel<ErasedActor> for TypedCostModel<A> {
+    fn observe(&mut self, step: &Step<'_, ErasedActor>, event: CostEvent<'_, ErasedActor>, audit: &mut Audit) {
+        let event = match event {
+            CostEvent::Received(from, message) => CostEvent::Received(from, message.get()),
+            CostEvent::Request(operation, request) => CostEvent::Request(operation, request.get()),
+            CostEvent::Timer(timer) => CostEvent::Timer(A::Timer::from_index(timer.0)),
+            CostEvent::Durable(record) => CostEvent::Durable(record.get()),
+            CostEvent::Synced => CostEvent::Synced,
+            CostEvent::Restart => CostEvent::Restart,
+            CostEvent::Sent(to, message) => CostEvent::Sent(to, message.get()),
+            CostEvent::Replied(operation, response) => CostEvent::Replied(operation, response.get()),
+            CostEvent::Appended(record) => CostEvent::Appended(record.get()),
+            CostEvent::Sync => CostEvent::Sync,
+            CostEvent::Fact(fact) => CostEvent::Fact(fact.get()),
+            CostEvent::End => CostEvent::End,
+        };
+        self.0.observe(&typed_step(step), event, audit);
     }
 }
 

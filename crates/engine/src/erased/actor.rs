@@ -3,7 +3,7 @@
 use super::monitor::ErasedMonitor;
 use super::protocol::ErasedProtocol;
 use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
-use crate::actions::Checkers;
+use crate::actions::{Checkers, CostModel};
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind, Timer};
 use crate::context::{Context, Embeds};
 use crate::convergence::UpdateGuarantee;
@@ -126,6 +126,7 @@ impl Actor for ErasedActor {
     type Response = ErasedValue;
     type Monitor = ErasedMonitor;
 
+    const MAY_AUDIT_COSTS: bool = true;
     const MAY_WATCH_ACTIONS: bool = true;
 
     fn new(node: NodeId, nodes: u32, protocol: &ErasedProtocol) -> ErasedActor {
@@ -219,6 +220,10 @@ impl Actor for ErasedActor {
 
     fn new_checkers(protocol: &ErasedProtocol) -> Checkers<ErasedActor> {
         (protocol.new_checkers)()
+    }
+
+    fn new_cost_model(protocol: &ErasedProtocol) -> Option<Box<dyn CostModel<ErasedActor>>> {
+        protocol.functions.new_cost_model()
     }
 
     fn monitor_sees_messages(protocol: &ErasedProtocol) -> bool {

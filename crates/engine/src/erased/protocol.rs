@@ -1,10 +1,10 @@
 //! Type erasure for the parts of an [`Actor`] that belong to no single node: its options and its associated functions.
 
-use super::actions::erased_checkers;
+use super::actions::{TypedCostModel, erased_checkers};
 use super::actor::ErasedActor;
 use super::monitor::ErasedMonitor;
 use super::values::{ErasedValue, downcast_ref};
-use crate::actions::Checkers;
+use crate::actions::{Checkers, CostModel};
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind};
 use crate::context::Effect;
 use crate::convergence::UpdateGuarantee;
@@ -66,6 +66,7 @@ pub(super) struct TypedProtocol<A: Actor> {
 pub(super) trait ProtocolFunctions: Any {
     fn new_actor(&self, node: NodeId, nodes: u32) -> ErasedActor;
     fn new_monitor(&self) -> ErasedMonitor;
+    fn new_cost_model(&self) -> Option<Box<dyn CostModel<ErasedActor>>>;
     fn keeps_state(&self, node: NodeId, nodes: u32) -> bool;
     fn request_targets(&self, nodes: u32, request: &ErasedValue, preferred: NodeId, targets: &mut Vec<NodeId>);
     fn on_replies(&self, request: &ErasedValue, replies: &[(NodeId, ErasedValue)]) -> ClientStep<ErasedActor>;
@@ -81,6 +82,10 @@ impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
 
     fn new_monitor(&self) -> ErasedMonitor {
         ErasedMonitor::wrap::<A>(A::new_monitor(&self.options))
+    }
+
+    fn new_cost_model(&self) -> Option<Box<dyn CostModel<ErasedActor>>> {
+        Some(Box::new(TypedCostModel(A::new_cost_model(&self.options)?)))
     }
 
     fn keeps_state(&self, node: NodeId, nodes: u32) -> bool {

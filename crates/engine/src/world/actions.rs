@@ -1,10 +1,12 @@
 //! Shows messages, replies and durable records to the [checks of actions](crate::actions).
 
 use super::World;
-use crate::actions::{Checker, Checkers, Input, Reply, Step, entry_of};
+use super::costs::audit;
+use crate::actions::{Checker, Checkers, CostEvent, Input, Reply, Step, entry_of};
 use crate::actor::Actor;
 use crate::collections::ChunkSet;
 use crate::context::Effect;
+use crate::description::RunDescription;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::monitor::{Monitor, PropertyViolation};
@@ -41,9 +43,10 @@ pub(crate) struct Actions<A: Actor> {
 }
 
 impl<A: Actor> Actions<A> {
-    pub(super) fn new(options: &A::Options) -> Actions<A> {
+    pub(super) fn new(run: &RunDescription, options: &A::Options) -> Actions<A> {
         let checkers = A::new_checkers(options);
-        let is_watched = !checkers.shared.is_empty() || !checkers.invariants.is_empty() || A::monitor_sees_messages(options);
+        let has_checks = !checkers.shared.is_empty() || !checkers.invariants.is_empty();
+        let is_watched = has_checks || !run.settings.expected_costs.is_empty() || A::monitor_sees_messages(options);
         Actions { is_watched, checkers, violated: ChunkSet::new(), durable_counts: Vec::new() }
     }
 
@@ -125,7 +128,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 recipients.iter().filter(|to| **to != id).for_each(|to| self.check_message(id, *to, index));
                 self.multicast_recipients = recipients;
             }
-            Effect::Reply(operation, _) => self.check_reply(id, operation, index),
+            Effect::Reply(operation, ref response) => {
+                audit!(self, id, CostEvent::Replied(operation, response));
+                self.check_reply(id, operation, index);
+            }
             _ => {}
         }
     }
@@ -150,6 +156,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 self.blame_message(from, to, index, property, &reason);
             }
         }
+        audit!(self, from, CostEvent::Sent(to, message_of(&self.effects[index])));
         if A::monitor_sees_messages(&self.options) {
             self.monitor.message_sent(self.now, from, to, message_of(&self.effects[index]));
         }
@@ -203,7 +210,7 @@ fn message_of<A: Actor>(effect: &Effect<A>) -> &A::Message {
 }
 
 #[cold]
-fn abbreviate(value: &dyn Debug) -> String {
+pub(super) fn abbreviate(value: &dyn Debug) -> String {
     let mut text = format!("{value:?}");
     if let Some((end, _)) = text.char_indices().nth(SHOWN_CHARS_MAX) {
         text.replace_range(end.., "…");

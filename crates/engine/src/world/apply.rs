@@ -2,9 +2,11 @@
 
 mod twin;
 
+use super::costs::audit;
 use super::operations::ReplyBody;
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
+use crate::actions::CostEvent;
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
 use crate::compat::repeats::nesting_step;
 use crate::context::Effect;
@@ -268,6 +270,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if let Err(violation) = self.monitor.fact_at(&self.options, self.now, id, &fact) {
             self.record_violation(id, violation);
         }
+        audit!(self, id, CostEvent::Fact(&fact));
         let kind = fact.kind();
         if let Some(kind) = kind {
             self.gather(|| Occurrence::Fact(id, kind));

@@ -6,11 +6,12 @@
 
 use super::actions::step;
 use super::byzantine::DelayedSend;
+use super::costs::audit;
 use super::operations::{ClientReply, ReplyBody};
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
-use crate::actions::Input;
+use crate::actions::{CostEvent, Input};
 use crate::actor::Actor;
 use crate::event_log::MessageBody;
 use crate::id::{NodeId, OpId};
@@ -291,6 +292,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 request
             }
         };
+        audit!(self, id, CostEvent::Request(operation, &request));
         if self.actions.has_invariants() {
             self.actions.note(&step!(self, id), &Input::Request(operation, &request));
         }

@@ -3,10 +3,11 @@
 //! event. A *trigger* is a condition, such as the receipt of a message, that starts a fault.
 
 use super::actions::step;
+use super::costs::audit;
 use super::hosts::{Envelope, WorkItem};
 use super::send::counted_class;
 use super::{Deferred, NodeStatus, World};
-use crate::actions::Input;
+use crate::actions::{CostEvent, Input};
 use crate::actor::{Actor, Message, Timer, TimerRole};
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -50,6 +51,7 @@ impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
         if self.actions.has_invariants() {
             self.actions.note(&step!(self, to), &Input::Message(from, self.schedule.message(&payload)));
         }
+        audit!(self, to, CostEvent::Received(from, self.schedule.message(&payload)));
         // Besides checking invariants, this lets the compiler count the effects of an inlined handler.
         assert!(self.effects.is_empty(), "the effects of the previous handler were not applied");
         assert!(self.effects.capacity() > 0, "`World::new` makes room for effects");
@@ -90,6 +92,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.actions.has_invariants() {
             self.actions.note(&step!(self, to), &Input::Message(envelope.origin, &envelope.message));
         }
+        audit!(self, to, CostEvent::Received(envelope.origin, &envelope.message));
         self.retries.receive(envelope.key, (envelope.origin, to));
         if self.byzantine.is_honest(to) {
             let Envelope { origin, message, .. } = envelope;
@@ -200,6 +203,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
         }
         self.events += 1;
+        audit!(self, id, CostEvent::Timer(timer));
         self.run_handler(id, depth, |actor, ctx| actor.timer(ctx, timer));
     }
 

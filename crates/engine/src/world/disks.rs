@@ -5,8 +5,10 @@
 //! node's `incarnation` is its crash count.
 
 use super::actions::{report_durable, step};
+use super::costs::audit;
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
+use crate::actions::CostEvent;
 use crate::actor::Actor;
 use crate::additions::DiskLoad;
 use crate::description::RunDescription;
@@ -127,6 +129,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn append(&mut self, id: NodeId, depth: u16, record: A::Record) {
+        audit!(self, id, CostEvent::Appended(&record));
         let bytes = frame_bytes(&record, self.links.value_size);
         let kind = self.disk(id).kind;
         let capacity = self.disks.kinds[kind as usize].capacity_bytes;
@@ -173,6 +176,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Requests a forced write of all records appended so far.
     #[inline(never)]
     pub(super) fn sync(&mut self, id: NodeId, depth: u16) {
+        audit!(self, id, CostEvent::Sync);
         let disk = self.disk(id);
         let (upto, draw_index, kind) = (disk.appended_count() as u32, disk.start_sync(), disk.kind);
         let node = &mut self.nodes[id.index()];
@@ -238,6 +242,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));
         report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        if self.audits_costs() {
+            for record in &self.disks.by_node[id.index()].durable_since(durable_before).to_vec() {
+                audit!(self, id, CostEvent::Durable(record));
+            }
+        }
         self.gather(|| Occurrence::SyncEnded { node: id, requested_at });
         self.notify_triggers(id, NodeAction::Synced);
         if self.nodes[id.index()].status == NodeStatus::Paused {
@@ -254,6 +263,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if node.incarnation == incarnation {
             self.observer.on_event(&mut node.observer_state, self.now.0, SYNCED_MARK | u64::from(upto));
             self.recorder.record(|trace| trace.add_synced(self.now, id, upto));
+            audit!(self, id, CostEvent::Synced);
             self.run_handler(id, depth, |actor, ctx| actor.synced(ctx, u64::from(upto)));
         }
     }
@@ -284,6 +294,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Cuts the log down to its readable records. Returns (damage found, whether the disk was replaced since the last start).
     pub(super) fn read_disk(&mut self, id: NodeId) -> (Option<Damage>, bool) {
+        audit!(self, id, CostEvent::Restart);
         let Some(disk) = self.disks.by_node.get_mut(id.index()) else {
             self.actions.note_restart(&step!(self, id), 0);
             return (None, false);

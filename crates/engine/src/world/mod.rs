@@ -11,6 +11,7 @@ mod branches;
 mod byzantine;
 mod clients;
 mod clocks;
+mod costs;
 mod deliver;
 mod disks;
 mod fast_send;
@@ -113,6 +114,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) convergence: Convergence,
     pub(crate) monitor: A::Monitor,
     pub(crate) actions: Actions<A>,
+    pub(crate) auditor: Option<Box<costs::Auditor<A>>>,
     pub(crate) violations: Vec<Violation>,
     pub(crate) facts: Vec<(Time, NodeId, A::Fact)>,
     /// The causal depth of each entry of `facts`.
@@ -307,7 +309,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             recorder: Recorder::new(None),
             convergence: Convergence::new(run.nodes, run.round, A::update_guarantee(options)),
             monitor,
-            actions: Actions::new(options),
+            actions: Actions::new(run, options),
+            auditor: costs::Auditor::new(run, options),
             violations: Vec::new(),
             facts: Vec::new(),
             fact_depths: Vec::new(),

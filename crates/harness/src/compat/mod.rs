@@ -3,6 +3,7 @@
 pub(crate) mod hosted;
 pub(crate) mod inquiry;
 mod metric_nature;
+pub(crate) mod mistakes;
 mod option_types;
 pub(crate) mod values;
 pub(crate) mod verdict_text;

@@ -96,6 +96,7 @@ fn protocol_json(protocol: &Entry) -> Value {
         "variants": protocol.variants.iter().map(variant).collect::<Vec<_>>(),
         "promises": rules.promises().iter().map(|promise| json!({ "subjects": promise.subjects, "needs": promise.needs.to_string() })).collect::<Vec<_>>(),
         "checks": protocol.checks.iter().map(check).collect::<Vec<_>>(),
+        "cost_checks": protocol.declared.cost_checks.iter().map(check).collect::<Vec<_>>(),
         "kinds": protocol.kinds.iter().map(|kind| json!({ "name": kind.name, "role": kind.role.name() })).collect::<Vec<_>>(),
         "records": protocol.records,
         "facts": protocol.facts.iter().map(|fact| name_and_summary(fact.name, fact.summary)).collect::<Vec<_>>(),

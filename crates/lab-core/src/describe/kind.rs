@@ -11,6 +11,7 @@ use quorate_check::history::model::MODELS;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
+use quorate_harness::internal::registered_entry;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{MetricInfo, Protocol, Registry};
 
@@ -107,7 +108,9 @@ fn find_key(keys: &'static [Key], name: &str) -> Option<&'static Key> {
 fn check_topics(registry: &Registry) -> Vec<Topic> {
     let mut checks: Vec<Topic> = Vec::new();
     let declared = distinct_items(registry, |protocol| protocol.checks, |check| (check.name, check.summary));
-    for (check, protocols) in declared.chain([(&ANSWERED, registry.names().collect())]) {
+    let cost_checks = |protocol| registered_entry(registry, protocol).declared.cost_checks;
+    let of_cost = distinct_items(registry, cost_checks, |check| (check.name, check.summary));
+    for (check, protocols) in declared.chain(of_cost).chain([(&ANSWERED, registry.names().collect())]) {
         let meaning = CheckMeaning { summary: check.summary, protocols };
         let earlier_meanings = checks.iter_mut().find_map(|topic| match topic {
             Topic::Check(name, meanings) if *name == check.name => Some(meanings),
@@ -132,9 +135,9 @@ fn metric_topics(registry: &Registry) -> Vec<Topic> {
 
 /// Deduplicates the items of all protocols by `identity`, which is their name and whatever else distinguishes them, in registry
 /// order. Pairs each item with the names of the protocols that declare it.
-fn distinct_items<T, K: PartialEq>(
+fn distinct_items<T: 'static, K: PartialEq>(
     registry: &Registry,
-    items: fn(&'static Protocol) -> &'static [T],
+    items: impl Fn(&'static Protocol) -> &'static [T],
     identity: impl Fn(&T) -> (&'static str, K),
 ) -> impl Iterator<Item = (&'static T, Vec<&'static str>)> {
     let mut distinct: Vec<(&'static T, Vec<&'static str>)> = Vec::new();
@@ -168,6 +171,12 @@ mod tests {
         assert_eq!(names.len(), checks.len());
         let listed_protocols: usize =
             checks.iter().map(|check| check.to_json(&builtin())["protocols"].as_array().map_or(0, Vec::len)).sum();
-        assert_eq!(listed_protocols, protocols().iter().map(|protocol| protocol.checks.len() + [ANSWERED].len()).sum::<usize>());
+        assert_eq!(
+            listed_protocols,
+            protocols()
+                .iter()
+                .map(|protocol| protocol.checks.len() + protocol.extension().cost_checks.len() + [ANSWERED].len())
+                .sum::<usize>()
+        );
     }
 }

@@ -21,7 +21,13 @@ use quorate_harness::options::{metric_of_table, table_keys};
 use quorate_harness::registry::MetricInfo;
 
 pub(super) fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
-    scope.protocol.checks.iter().chain([&crate::expect::checks::ANSWERED]).map(|check| check.name)
+    scope
+        .protocol
+        .checks
+        .iter()
+        .chain(scope.entry().declared.cost_checks)
+        .chain([&crate::expect::checks::ANSWERED])
+        .map(|check| check.name)
 }
 
 /// Only the runs of a program know its assertions, so any message is accepted.

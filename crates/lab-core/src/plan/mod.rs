@@ -33,6 +33,7 @@ use editing_session::EditingSession;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::id::NodeSet;
+use quorate_engine::internal::set_expected_costs;
 use quorate_engine::monitoring::Monitoring;
 use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::outcome::Digest;
@@ -323,9 +324,16 @@ impl Plan {
         faults
     }
 
+    /// The checks of cost that an expectation names. No others are run.
+    fn expected_costs(&self) -> Vec<&'static str> {
+        let is_expected = |name: &&str| self.expectations.iter().any(|expectation| expectation.claim.check() == Some(*name));
+        self.entry().declared.cost_checks.iter().map(|check| check.name).filter(is_expected).collect()
+    }
+
     /// The settings of the run with this seed and these populations.
     fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
         let mut settings = self.settings().clone();
+        set_expected_costs(&mut settings, self.expected_costs());
         // The engine meters the queues within the window. Signatures queue in any scenario.
         if !populations.is_empty() || self.workload.len() > 1 {
             settings.metered_periods = self.window(populations, |_| None).periods;

@@ -6,7 +6,7 @@ use crate::expect::checks::ANSWERED;
 use crate::expect::{Claim, Expectation};
 use crate::plan::Plan;
 use quorate_check::checks::find_check;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::internal::{HasAdditions, set_expected_costs};
 use quorate_engine::outcome::Outcome;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
 use quorate_harness::registry::{Job, Report, ReportDetail};
@@ -81,7 +81,7 @@ fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
 /// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
 /// an expectation, a measure does not make a violation fail the run.
 pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
-    let mut finding = report.finding(name);
+    let mut finding = report.finding(name).or_else(|| judge_cost(plan, job, name));
     let is_decided =
         |finding: &Finding| matches!(finding.status, Status::Held | Status::Violated | Status::Undecided | Status::TooShort);
     if !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
@@ -99,6 +99,14 @@ pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'s
         Status::Violated => Some(0.0),
         _ => None,
     }
+}
+
+/// Repeats the run with a check of cost that the scenario does not expect. Returns `None` for any other check.
+fn judge_cost(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<Finding> {
+    let mut setup = plan.entry().is_cost_check(name).then(|| job.setup.clone())?;
+    set_expected_costs(setup.settings_mut(), vec![name]);
+    let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
+    run_protocol(plan, || (plan.protocol.run)(&job)).ok()?.finding(name)
 }
 
 /// Judges the history of the run as `quorate history check` does. Returns `None` if no history check of this name applies. Most

@@ -138,8 +138,8 @@ fn count_listed(plan: &Plan) -> usize {
 /// expectation. `converges` comes last among the checks, because its failure is often a consequence of another. The checks of
 /// actions come after all these, because a story of the harm says more than one of a message that left too early.
 pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
-    let action_checks = &report.plan.entry().declared.action_checks;
-    let is_action_check = |name: &str| action_checks.contains(&name);
+    let entry = report.plan.entry();
+    let is_action_check = |name: &str| entry.declared.action_checks.contains(&name) || entry.is_cost_check(name);
     let mut violations = report.outcome.violations.iter().map(|violation| violation.broken.property);
     let violation = violations.clone().find(|name| !is_action_check(name));
     let failed_checks = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));

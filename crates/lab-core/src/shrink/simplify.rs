@@ -31,7 +31,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     let property = failure.property.as_str();
     plan.summary = format!("A small run in which {property} fails.");
     plan.teaches = None;
-    let check = plan.protocol.0.checks.iter().find(|check| !failure.is_bound && check.name == property);
+    let check = plan.entry().all_checks().find(|check| !failure.is_bound && check.name == property);
     // A scenario may expect `converges` even if the protocol declares no such check.
     let is_convergence = |claim: &Claim| property == "converges" && *claim == Claim::Check("converges");
     plan.expectations.retain(|expectation| expectation.name == property || is_convergence(&expectation.claim));

@@ -66,6 +66,7 @@ impl ErasedJob {
     pub(super) fn new_world(&self) -> SearchWorld {
         let mut world = SearchWorld::new(self.run.clone(), &self.protocol, self.workload.clone());
         world.actions.remove_invariants();
+        world.auditor = None;
         world.timeline.clear();
         // This creates the disks of all nodes.
         world.set_initial_records(NodeId(0), Vec::new());

@@ -1,0 +1,142 @@
+//! Checks of cost: what a protocol may send and force. They run only if the scenario expects them.
+
+use super::Step;
+use crate::actor::Actor;
+use crate::id::{NodeId, OpId};
+use crate::settings::Settings;
+
+/// A check of cost. All protocols use these names, and each states its own limits.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Cost {
+    /// The number of messages, and their recipients.
+    Messages,
+    /// The sizes of messages and records.
+    Bytes,
+    /// Records and forced writes.
+    Syncs,
+    /// The time before a node repeats a message or an attempt.
+    Retries,
+    /// The rate of heartbeats and other periodic messages.
+    Idle,
+    /// Waits that the protocol does not need.
+    Delays,
+}
+
+impl Cost {
+    /// The name in scenarios and reports.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Cost::Messages => "no-extra-messages",
+            Cost::Bytes => "no-extra-bytes",
+            Cost::Syncs => "no-extra-syncs",
+            Cost::Retries => "no-early-retries",
+            Cost::Idle => "no-extra-idle-traffic",
+            Cost::Delays => "no-extra-delays",
+        }
+    }
+}
+
+/// States what a protocol may cost. One value watches all nodes of a run, and no actor sees it.
+pub trait CostModel<A: Actor>: 'static {
+    /// Notes an event at `step.node`, and judges it with [`Audit::judge`].
+    fn observe(&mut self, step: &Step<'_, A>, event: CostEvent<'_, A>, audit: &mut Audit);
+}
+
+/// An input of a node, before its handler runs, or one of the handler's effects, in their order.
+#[non_exhaustive]
+pub enum CostEvent<'a, A: Actor> {
+    /// Input: a message from this sender.
+    Received(NodeId, &'a A::Message),
+    /// Input: a client's request.
+    Request(OpId, &'a A::Request),
+    /// Input: a timer fires.
+    Timer(A::Timer),
+    /// Input: a forced write has made this record durable. [`CostEvent::Synced`] follows.
+    Durable(&'a A::Record),
+    /// Input: a forced write has ended.
+    Synced,
+    /// Input: the node restarts, and has forgotten all that is not on its disk.
+    Restart,
+    /// A message to this recipient, which may be the sender itself. It may still be lost.
+    Sent(NodeId, &'a A::Message),
+    /// A response to a client.
+    Replied(OpId, &'a A::Response),
+    /// The node appends a record to its log.
+    Appended(&'a A::Record),
+    /// The node requests a forced write.
+    Sync,
+    /// The node reports a fact.
+    Fact(&'a A::Fact),
+    /// The run ends. This happens once, at node 0.
+    End,
+}
+
+impl<A: Actor> Clone for CostEvent<'_, A> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<A: Actor> Copy for CostEvent<'_, A> {}
+
+/// Collects the judgements of a [`CostModel`].
+#[derive(Debug)]
+pub struct Audit {
+    pub(crate) is_calm: bool,
+    /// The expected checks, each with the number of cases that it has judged.
+    pub(crate) cases: Vec<(&'static str, u64)>,
+    /// The checks that the current event violates, each with its reason.
+    pub(crate) failures: Vec<(&'static str, String)>,
+}
+
+impl Audit {
+    /// Counts a case of a check, unless `result` is `None`. An error completes a sentence about the event, such as
+    /// "n1 sends MESSAGE to n2, but …". A check without any case has not held.
+    pub fn judge(&mut self, cost: Cost, result: impl Into<Option<Result<(), String>>>) {
+        let expected = self.cases.iter_mut().find(|(name, _)| *name == cost.name());
+        if let (Some((name, count)), Some(result)) = (expected, result.into()) {
+            *count += 1;
+            self.failures.extend(result.err().map(|reason| (*name, reason)));
+        }
+    }
+
+    /// Whether the run has no faults, its links neither lose, duplicate nor corrupt messages, and no queue has overflowed so far.
+    /// Messages may still be late, and overtake each other.
+    pub fn is_calm(&self) -> bool {
+        self.is_calm
+    }
+}
+
+type NewModel<A> = fn() -> Box<dyn CostModel<A>>;
+
+/// The value of [`Actor::COST_CHECKS`].
+pub struct CostChecks<A: Actor> {
+    checks: &'static [(Cost, &'static str)],
+    pub(crate) new_model: Option<NewModel<A>>,
+}
+
+impl<A: Actor> CostChecks<A> {
+    /// A protocol that states no costs.
+    pub const NONE: CostChecks<A> = CostChecks { checks: &[], new_model: None };
+
+    /// The checks that the model `M` judges, each with a summary of its limits for help texts.
+    pub const fn of<M: CostModel<A> + Default>(checks: &'static [(Cost, &'static str)]) -> CostChecks<A> {
+        CostChecks { checks, new_model: Some(|| Box::new(M::default())) }
+    }
+
+    /// The checks and their summaries.
+    pub const fn checks(&self) -> &'static [(Cost, &'static str)] {
+        self.checks
+    }
+}
+
+/// The names of the checks of cost that a run judges.
+pub fn expected_costs(settings: &Settings) -> &[&'static str] {
+    &settings.expected_costs
+}
+
+/// Makes a run judge these checks of cost. Only the [shared engine](crate::erased) does so.
+pub fn set_expected_costs(settings: &mut Settings, names: Vec<&'static str>) {
+    settings.expected_costs = names;
+}

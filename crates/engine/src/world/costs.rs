@@ -1,0 +1,118 @@
+//! Shows the inputs and effects of nodes to the protocol's [`CostModel`].
+
+use super::World;
+use super::actions::abbreviate;
+use crate::actions::{Audit, CostEvent, CostModel, Step};
+use crate::actor::Actor;
+use crate::collections::ChunkSet;
+use crate::description::RunDescription;
+use crate::id::NodeId;
+use crate::ledger::Observer;
+use crate::monitor::PropertyViolation;
+use crate::random::Probability;
+use crate::schedule::Schedule;
+use crate::script::Fate;
+use crate::setup::Link;
+
+/// Shows an event to the cost model, if the run has one. A method would borrow the whole world.
+macro_rules! audit {
+    ($world:expr, $node:expr, $event:expr) => {
+        if A::MAY_AUDIT_COSTS
+            && let Some(auditor) = &mut $world.auditor
+        {
+            $crate::hint::cold_path();
+            let violations = auditor.observe(&$crate::world::actions::step!($world, $node), $event, $world.overflows > 0);
+            $world.record_waste($node, violations);
+        }
+    };
+}
+pub(super) use audit;
+
+pub(crate) struct Auditor<A: Actor> {
+    model: Box<dyn CostModel<A>>,
+    audit: Audit,
+    /// Each check reports only the first violation of each node.
+    violated: ChunkSet<(NodeId, &'static str)>,
+}
+
+impl<A: Actor> Auditor<A> {
+    /// `None` unless the scenario expects a check of cost.
+    pub(super) fn new(run: &RunDescription, options: &A::Options) -> Option<Box<Auditor<A>>> {
+        let cases: Vec<_> = run.settings.expected_costs.iter().map(|name| (*name, 0)).collect();
+        if cases.is_empty() {
+            return None;
+        }
+        let audit = Audit { is_calm: is_calm(run), cases, failures: Vec::new() };
+        Some(Box::new(Auditor { model: A::new_cost_model(options)?, audit, violated: ChunkSet::new() }))
+    }
+
+    #[inline(never)]
+    pub(super) fn observe(&mut self, step: &Step<'_, A>, event: CostEvent<'_, A>, has_overflow: bool) -> Vec<PropertyViolation> {
+        self.audit.is_calm &= !has_overflow;
+        self.model.observe(step, event, &mut self.audit);
+        let is_liable = step.is_honest() || matches!(event, CostEvent::End);
+        let mut violations = Vec::new();
+        for (property, reason) in self.audit.failures.drain(..) {
+            if is_liable && self.violated.insert((step.node, property)) {
+                violations
+                    .push(PropertyViolation { property, evidence: format!("{}, but {reason}", describe(step.node, event)) });
+            }
+        }
+        violations
+    }
+}
+
+impl<A: Actor> Clone for Auditor<A> {
+    fn clone(&self) -> Auditor<A> {
+        unreachable!("only a search copies a world, and it judges no costs")
+    }
+}
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    #[inline(always)]
+    pub(super) fn audits_costs(&self) -> bool {
+        A::MAY_AUDIT_COSTS && self.auditor.is_some()
+    }
+
+    #[inline(never)]
+    pub(super) fn record_waste(&mut self, node: NodeId, violations: Vec<PropertyViolation>) {
+        violations.into_iter().for_each(|violation| self.record_violation(node, violation));
+    }
+
+    /// Returns the number of cases that each check has judged.
+    pub(crate) fn finish_audit(&mut self) -> Vec<(&'static str, u64)> {
+        audit!(self, NodeId(0), CostEvent::End);
+        self.auditor.take().map_or_else(Vec::new, |auditor| auditor.audit.cases)
+    }
+}
+
+fn is_calm(run: &RunDescription) -> bool {
+    let is_reliable = |link: &Link| {
+        [link.loss, link.duplication] == [Probability::never(); 2] && link.bursts.is_none() && link.corruption.is_none()
+    };
+    let is_intact = |fate: &Fate| fate.as_ref().is_ok_and(|transit| transit.copy_delay.is_none() && transit.corruption.is_none());
+    run.faults.is_empty()
+        && !run.settings.may_add_faults()
+        && run.network.changes.is_empty()
+        && run.network.links.iter().all(is_reliable)
+        && run.script.messages.values().flat_map(|fates| fates.values()).all(is_intact)
+}
+
+fn describe<A: Actor>(node: NodeId, event: CostEvent<'_, A>) -> String {
+    match event {
+        CostEvent::Received(from, message) => format!("{node} receives {} from {from}", abbreviate(message)),
+        CostEvent::Request(operation, request) => format!("{node} receives operation {} {}", operation.0, abbreviate(request)),
+        CostEvent::Timer(_) => format!("a timer of {node} fires"),
+        CostEvent::Durable(record) => format!("{node} has forced {}", abbreviate(record)),
+        CostEvent::Synced => format!("a forced write of {node} ends"),
+        CostEvent::Restart => format!("{node} restarts"),
+        CostEvent::Sent(to, message) => format!("{node} sends {} to {to}", abbreviate(message)),
+        CostEvent::Replied(operation, response) => {
+            format!("{node} answers {} to the client of operation {}", abbreviate(response), operation.0)
+        }
+        CostEvent::Appended(record) => format!("{node} logs {}", abbreviate(record)),
+        CostEvent::Sync => format!("{node} forces a write"),
+        CostEvent::Fact(fact) => format!("{node} reports {}", abbreviate(fact)),
+        CostEvent::End => "the run ends".to_string(),
+    }
+}
