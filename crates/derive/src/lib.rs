@@ -135,6 +135,7 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 /// - `when = …`: the condition under which the option, or each option of a group, has an effect, such as
 ///   `is("queue", "codel")` or `is_on("breaker").and(above("attempts", 1))`; see `quorate::options::conditions`. A scenario that sets
 ///   the option without it gets a warning.
+/// - `tunes = ResendInterval`: a variant of `Tuning`, so that a report names the option if it makes a run slow or costly.
 /// - `preset = path`: in a named table, the option selects defaults for the others: `fn(&Values) -> Vec<(&str, OptionValue)>`.
 /// - `mistake`: the field receives the selected planted mistake. Its type is `Option<M>`, where `M` derives `Variant`.
 /// - `group`: the field is a struct that derives `Options`, whose options are inlined here.

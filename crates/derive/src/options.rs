@@ -16,6 +16,7 @@ struct OptionAttribute {
     range: Option<Argument>,
     condition: Option<TokenStream>,
     preset: Option<TokenStream>,
+    tuning: Option<TokenStream>,
     /// Set to `mistake`, `group`, `roles` or `computed` if the field is not itself an option.
     role: Option<String>,
 }
@@ -64,6 +65,9 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 let (declared, path) = (option.field, table.as_ref().map(|table| format!("{table}.{name}")));
                 let full_name = path.as_ref().unwrap_or(&name);
                 rules.extend(attribute.condition.iter().map(|condition| quote! { rules.require(#full_name, #condition); }));
+                if let Some(tuning) = &attribute.tuning {
+                    rules.extend(quote! { rules.tunes(#full_name, ::quorate::derived::Tuning::#tuning); });
+                }
                 rules.extend(schema_rules(full_name, field, &attribute)?);
                 if let Some(preset) = &attribute.preset {
                     if table.is_none() {
@@ -149,16 +153,18 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
             "added" => attribute.is_added = true,
             "range" => attribute.range = Some(argument),
             "when" => attribute.condition = Some(argument.value),
+            "tunes" => attribute.tuning = Some(argument.value),
             "preset" => attribute.preset = Some(argument.value),
             "mistake" | "group" | "roles" | "computed" => attribute.role = Some(argument.name),
             _ => {
-                return Err(argument
-                    .error("expected `default`, `range`, `name`, `when`, `preset`, `mistake`, `group`, `roles` or `computed`"));
+                return Err(argument.error(
+                    "expected `default`, `range`, `name`, `when`, `tunes`, `preset`, `mistake`, `group`, `roles` or `computed`",
+                ));
             }
         }
     }
-    if attribute.role.is_some() && (attribute.is_added || attribute.schema_2.is_some()) {
-        return Err(Error::new_spanned(field, "write `added` and `schema_2` at each single option"));
+    if attribute.role.is_some() && (attribute.is_added || attribute.schema_2.is_some() || attribute.tuning.is_some()) {
+        return Err(Error::new_spanned(field, "write `added`, `schema_2` and `tunes` at each single option"));
     }
     Ok(attribute)
 }

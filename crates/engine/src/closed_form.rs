@@ -1,7 +1,7 @@
 //! The number of messages that a protocol should need.
 
 /// The messages for each unit of work according to a protocol's formula, and the units that a run has done. A report compares
-/// all messages except heartbeats with it, and names the cause if there are more than 1.1 times as many.
+/// all messages except idle ones with it, and names the cause if there are more than 1.1 times as many.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct ClosedForm {
@@ -13,6 +13,8 @@ pub struct ClosedForm {
     pub units: u64,
     /// The kinds of message that the formula does not cover, such as those of elections.
     pub uncovered_kinds: Vec<&'static str>,
+    /// The kinds of message that nodes send even without work, although they are no heartbeats.
+    pub idle_kinds: Vec<&'static str>,
     /// Why this run may need more first transmissions than the formula.
     pub excess_reason: Option<String>,
 }
@@ -28,6 +30,7 @@ impl ClosedForm {
             messages_per_unit: messages_per_unit.max(0.0),
             units,
             uncovered_kinds: Vec::new(),
+            idle_kinds: Vec::new(),
             excess_reason: None,
         }
     }
@@ -36,6 +39,13 @@ impl ClosedForm {
     #[must_use]
     pub fn without(mut self, kinds: &[&'static str]) -> ClosedForm {
         self.uncovered_kinds.extend(kinds);
+        self
+    }
+
+    /// Adds to [`ClosedForm::idle_kinds`].
+    #[must_use]
+    pub fn idle(mut self, kinds: &[&'static str]) -> ClosedForm {
+        self.idle_kinds.extend(kinds);
         self
     }
 

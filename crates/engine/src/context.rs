@@ -9,7 +9,7 @@
 
 mod embedding;
 mod peers;
-mod repeats;
+pub(crate) mod repeats;
 
 pub use embedding::Embeds;
 pub use peers::Peers;

@@ -2,7 +2,7 @@
 
 pub use crate::measurements::{add_measurement, count_metrics, join_metrics};
 pub use crate::options::{
-    Choice, Choices, Default, Field, FieldKind, OptionError, OptionRules, OptionalMistake, Options, Variants, conditions,
+    Choice, Choices, Default, Field, FieldKind, OptionError, OptionRules, OptionalMistake, Options, Tuning, Variants, conditions,
     count_fields, join_fields, planted_mistake, read_choice,
 };
 pub use crate::registry::{Exemption, Job, MetricInfo, Nature, ObservedMetrics, SharedTest, Variant};

@@ -30,3 +30,11 @@ impl<A: Actor> Context<'_, A> {
         self.repeating(|ctx| ctx.send(to, message));
     }
 }
+
+/// Counts the messages of `send` as first transmissions, although their released kinds have the role `retry`.
+pub fn send_first<'a, A: Actor, R>(ctx: &mut Context<'a, A>, send: impl FnOnce(&mut Context<'a, A>) -> R) -> R {
+    ctx.push(repeats::end());
+    let result = send(ctx);
+    ctx.push(repeats::start());
+    result
+}

@@ -86,5 +86,9 @@ pub fn retries(ledger: &Ledger) -> &RetryCounts {
 
 /// The role of one message.
 pub fn role_of(kind: MessageKind, retry: Option<RetryCause>) -> MessagePurpose {
-    if retry.is_some() { MessagePurpose::Retry } else { kind.role }
+    match (retry, kind.role) {
+        (Some(_), _) => MessagePurpose::Retry,
+        (None, MessagePurpose::Retry) => MessagePurpose::Protocol,
+        (None, role) => role,
+    }
 }

@@ -1,6 +1,6 @@
 //! Decides which messages are retries. It keeps a number for each node that has lost a message, and an entry for each retry in flight.
 
-use super::{RetryCause, RetryCounts};
+use super::{RetryCause, RetryCounts, role_of};
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::collections::HashMap;
 use crate::id::NodeId;
@@ -16,8 +16,8 @@ struct Retry {
 /// The circumstances of the running handler that make its messages retries.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 struct SendScope {
-    /// The number of calls of `Context::repeating` that enclose the current effect.
-    repeating: u32,
+    /// The number of calls of `Context::repeating` that enclose the current effect, less those of `send_first`.
+    repeating: i32,
     /// If the handler has received a repeat: the link back to its sender, and its cause.
     answering: Option<(Endpoints, RetryCause)>,
 }
@@ -73,7 +73,7 @@ impl RetryTracker {
 
     /// Enters (1) or leaves (-1) a call of `Context::repeating`.
     pub(crate) fn nest(&mut self, step: i32) {
-        self.set_scope(SendScope { repeating: self.scope.repeating.saturating_add_signed(step), ..self.scope });
+        self.set_scope(SendScope { repeating: self.scope.repeating + step, ..self.scope });
     }
 
     pub(crate) fn suspend(&mut self, send_number: u64) {
@@ -106,7 +106,7 @@ impl RetryTracker {
 
     /// `unentitled` is the cause of a repeat to which no loss entitles the sender.
     pub(crate) fn classify(&mut self, kind: usize, link: Endpoints, unentitled: RetryCause) {
-        let role = self.kinds[kind].role;
+        let role = if self.scope.repeating < 0 { role_of(self.kinds[kind], None) } else { self.kinds[kind].role };
         let is_repeat = role == MessagePurpose::Retry || self.scope.repeating > 0 && role != MessagePurpose::Client;
         self.outgoing = match self.scope.answering {
             Some((back, cause)) if back == link && (is_repeat || role == MessagePurpose::Protocol) => {

@@ -2,7 +2,7 @@
 
 use crate::metrics::Unit;
 use quorate_engine::actor::{MessageKind, MessagePurpose};
-use quorate_engine::internal::Retries;
+use quorate_engine::internal::{Retries, role_of};
 use std::sync::Arc;
 
 /// A metric that an expectation or a table refers to.
@@ -45,7 +45,7 @@ impl MessageFilter {
         match self.role {
             None => all,
             Some(MessagePurpose::Retry) => retried,
-            Some(role) if role == kind.role => all - retried,
+            Some(role) if role == role_of(*kind, None) => all - retried,
             Some(_) => 0,
         }
     }
