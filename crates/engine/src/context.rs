@@ -90,6 +90,7 @@ pub struct Context<'a, A: Actor> {
     pub(crate) clock_bound: Option<u64>,
     pub(crate) damage: Option<Damage>,
     pub(crate) disk_is_new: bool,
+    pub(crate) is_repeating: bool,
     pub(crate) restarts: u32,
     pub(crate) inbox_len: u32,
     pub(crate) options: &'a A::Options,

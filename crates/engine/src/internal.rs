@@ -2,7 +2,7 @@
 
 pub use crate::actions::costs::{expected_costs, set_expected_costs};
 pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
-pub use crate::context::repeats::send_first;
+pub use crate::context::repeats::{is_repeating, send_first};
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::event_log::{
     Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact, request_event_log,

@@ -3,7 +3,7 @@
 //! Silence is no reason to back off: a node that was cut off would then be slow to campaign when the partition heals.
 
 use crate::options::schemas::{improve_default, mark_added};
-use crate::options::{Field, OptionRules, OptionValue, Value};
+use crate::options::{Field, OptionRules, OptionValue, Tuning, Value};
 use quorate_engine::{Actor, Context, Nanos};
 
 pub const CANDIDATE_BACKOFF: Field = Field::flag(
@@ -15,6 +15,7 @@ pub const CANDIDATE_BACKOFF: Field = Field::flag(
 pub fn declare_candidate_backoff(rules: &mut OptionRules) {
     mark_added(rules, CANDIDATE_BACKOFF.name);
     improve_default(rules, CANDIDATE_BACKOFF.name, OptionValue::Basic(Value::Flag(true)));
+    rules.tunes(CANDIDATE_BACKOFF.name, Tuning::Backoff);
 }
 
 /// The factor by which a candidate stretches its timeouts. The default is switched off.

@@ -1,6 +1,7 @@
 //! Holds back outgoing messages and responses until the node's log is durable.
 
 use crate::journal::{Journal, SyncQueue};
+use quorate_engine::internal::is_repeating;
 use quorate_engine::{Actor, Context, NodeId, OpId};
 
 /// A node's log, plus the messages and responses that are waiting for it to become durable. Holding them back ensures that no
@@ -16,6 +17,7 @@ pub struct Outbox<M, R> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Outgoing<M, R> {
     Message(NodeId, M),
+    Repeat(NodeId, M),
     Response(OpId, R),
 }
 
@@ -39,7 +41,8 @@ impl<M, R> Outbox<M, R> {
 
     /// Sends a message as soon as all records appended so far are durable.
     pub fn send<A: Actor<Message = M, Response = R>>(&mut self, ctx: &mut Context<'_, A>, to: NodeId, message: M) {
-        self.send_when_durable(ctx, Outgoing::Message(to, message));
+        let outgoing = if is_repeating(ctx) { Outgoing::Repeat(to, message) } else { Outgoing::Message(to, message) };
+        self.send_when_durable(ctx, outgoing);
     }
 
     /// Responds to an operation as soon as all records appended so far are durable.
@@ -65,6 +68,7 @@ impl<M, R> Outgoing<M, R> {
     fn send<A: Actor<Message = M, Response = R>>(self, ctx: &mut Context<'_, A>) {
         match self {
             Outgoing::Message(to, message) => ctx.send(to, message),
+            Outgoing::Repeat(to, message) => ctx.resend(to, message),
             Outgoing::Response(operation, response) => ctx.reply(operation, response),
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::options::conditions::custom;
 use crate::options::schemas::{improve_default, mark_added};
-use crate::options::{Field, OptionRules, OptionValue, Value};
+use crate::options::{Field, OptionRules, OptionValue, Tuning, Value};
 use crate::registry::Job;
 use quorate_engine::internal::RECLAIM_SPACE_OPTION;
 
@@ -15,6 +15,7 @@ pub const RECLAIM_SPACE: Field = Field::flag(
 pub fn declare_reclaim_space(rules: &mut OptionRules) {
     mark_added(rules, RECLAIM_SPACE.name);
     improve_default(rules, RECLAIM_SPACE.name, OptionValue::Basic(Value::Flag(true)));
+    rules.tunes(RECLAIM_SPACE.name, Tuning::FreesDisk);
     rules.require(RECLAIM_SPACE.name, custom("disks with a capacity", |scope| can_fill(scope.job)));
 }
 

@@ -138,7 +138,7 @@ impl<K: Ord, T, M: Clone, V> Rounds<K, T, M, V> {
         for round in self.open.values() {
             let asked_nodes = round.members.clone().unwrap_or_else(|| ctx.others().iter().collect());
             for node in asked_nodes.into_iter().filter(|node| !round.answers.contains_key(node)) {
-                ctx.send(node, round.request.clone());
+                ctx.resend(node, round.request.clone());
             }
         }
     }

@@ -33,6 +33,7 @@ impl<A: Actor> Context<'_, A> {
             clock_bound: self.clock_bound,
             damage: self.damage,
             disk_is_new: self.disk_is_new,
+            is_repeating: self.is_repeating,
             restarts: self.restarts,
             inbox_len: self.inbox_len,
             options,

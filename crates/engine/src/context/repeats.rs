@@ -18,7 +18,10 @@ impl<A: Actor> Context<'_, A> {
         if is_repeat {
             self.push(repeats::start());
         }
+        let was_repeating = self.is_repeating;
+        self.is_repeating |= is_repeat;
         let result = send(self);
+        self.is_repeating = was_repeating;
         if is_repeat {
             self.push(repeats::end());
         }
@@ -37,4 +40,9 @@ pub fn send_first<'a, A: Actor, R>(ctx: &mut Context<'a, A>, send: impl FnOnce(&
     let result = send(ctx);
     ctx.push(repeats::start());
     result
+}
+
+/// Whether a message that is put aside now must leave as a repeat. Never during exploration, where that would only add states.
+pub fn is_repeating<A: Actor>(ctx: &Context<'_, A>) -> bool {
+    ctx.is_repeating && !ctx.choices.is_exploring()
 }

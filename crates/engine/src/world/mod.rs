@@ -424,6 +424,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clock_bound: self.clock_bounds.bound_of(id),
             damage: None,
             disk_is_new: false,
+            is_repeating: false,
             restarts: u32::from(node.incarnation),
             inbox_len: self.hosts.inbox_len(id),
             options: &self.options,

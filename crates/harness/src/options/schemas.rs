@@ -1,5 +1,6 @@
 //! How the options of a protocol differ between the schemas of scenario files.
 
+use super::tuning::declare_shared_cure;
 use super::{Field, OptionRules, OptionValue, Value};
 
 /// The value of a scenario's key `schema`. It selects defaults, and nothing else.
@@ -35,6 +36,7 @@ pub fn mark_added(rules: &mut OptionRules, option: &'static str) {
 pub fn enable_in_schema_2(rules: &mut OptionRules, flag: &Field) {
     mark_added(rules, flag.name);
     improve_default(rules, flag.name, OptionValue::Basic(Value::Flag(true)));
+    declare_shared_cure(rules, flag);
 }
 
 /// Like [`mark_added`], for a new choice of a released option.

@@ -1,6 +1,8 @@
 //! The options that a report names when they make a run slow or costly.
 
-use super::OptionRules;
+use super::{Field, OptionRules};
+use crate::retransmission::reordering::TOLERATE_REORDERING;
+use crate::retransmission::resends::ADAPTIVE_RESEND;
 
 /// How an option affects the cost of a run. The first three are durations that must exceed a round trip. The others are cures: a
 /// report proposes their default in the latest schema, or `true`, if the run has another value and shows the symptom.
@@ -31,6 +33,14 @@ impl OptionRules {
         if !self.tunings.contains(&(option, tuning)) {
             self.tunings.push((option, tuning));
         }
+    }
+}
+
+/// Does nothing for a flag of the protocol's own.
+pub(super) fn declare_shared_cure(rules: &mut OptionRules, flag: &Field) {
+    let cures = [(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend), (TOLERATE_REORDERING.name, Tuning::Patience)];
+    if let Some((name, cure)) = cures.into_iter().find(|(name, _)| *name == flag.name) {
+        rules.tunes(name, cure);
     }
 }
 
