@@ -103,7 +103,7 @@ impl Actor for Node {
     fn timer(&mut self, ctx: &mut Context<'_, Node>, _: Repeat) {
         if ctx.options().mistake != Some(Mistake::NoRepeats) {
             for (neighbour, message) in &self.unacknowledged {
-                ctx.send(*neighbour, Message::Spread(*message));
+                ctx.resend(*neighbour, Message::Spread(*message));
             }
         }
         ctx.set_timer(Repeat, ctx.options().repeat);

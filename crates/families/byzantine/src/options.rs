@@ -10,10 +10,10 @@ use quorate::registry::{Job, Variant as PlantedVariant};
 #[derive(Clone, Debug, Options)]
 pub struct Options {
     /// How long a replica waits for progress before it asks for a view change. Each failed view adds this much to the wait.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = Timeout)]
     pub view_timeout: Nanos,
     /// Interval between status messages from a replica that makes no progress. Peers reply with the messages that it missed.
-    #[option(name = "status-every", default = "100ms")]
+    #[option(name = "status-every", default = "100ms", tunes = ResendInterval)]
     pub status_interval: Nanos,
     /// Maximum number of requests in one proposal.
     #[option(name = "batch", default = 16, range = 1..=10_000)]

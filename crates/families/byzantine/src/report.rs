@@ -42,15 +42,9 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
     let (message_count, bytes) =
         normal_case_kinds.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
     report.metrics.extend(measure(run, report, decision_count, message_count, bytes));
+    let form = closed_form(run, &report.outcome, decision_count);
     report.evidence = run.details_if_requested(|| {
-        let n = u64::from(run.options.node_count);
-        // PBFT: n-1 pre-prepares, (n-1)^2 prepares and n(n-1) commits. HotStuff: eight steps of n-1 messages to or from the
-        // leader, or two steps per block if chained.
-        let expected_message_count = match run.options.algorithm {
-            Algorithm::Pbft => json!({ "messages_per_decision": 2 * n * (n - 1) }),
-            Algorithm::HotStuff => json!({ "messages_per_decision": 8 * (n - 1) }),
-            Algorithm::ChainedHotStuff => json!({ "messages_per_block": 2 * (n - 1) }),
-        };
+        let expected_message_count = json!({ format!("messages_per_{}", form.unit): form.messages_per_unit as u64 });
         let describe_equivocator =
             |(node, proof): (&NodeId, &EquivocationProof)| (node.to_string(), json!(describe_proof(proof)));
         json!({
@@ -61,6 +55,27 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
             "measured": { "messages_per_decision": ratio(message_count, decision_count) },
         })
     });
+    report.set_closed_form(form);
+}
+
+/// PBFT: n-1 pre-prepares, (n-1)^2 prepares and n(n-1) commits. HotStuff: eight steps of n-1 messages to or from the leader, or two
+/// steps per block if chained.
+fn closed_form<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome, decision_count: u64) -> ClosedForm {
+    let n = f64::from(run.options.node_count);
+    let form = match run.options.algorithm {
+        Algorithm::Pbft => ClosedForm::new("decision", 2.0 * n * (n - 1.0), decision_count),
+        Algorithm::HotStuff => ClosedForm::new("decision", 8.0 * (n - 1.0), decision_count),
+        // The last three blocks only decide their ancestors.
+        Algorithm::ChainedHotStuff => {
+            ClosedForm::new("block", 2.0 * (n - 1.0), run.monitor.decisions.len() as u64 + 3 * u64::from(decision_count > 0))
+        }
+    };
+    let others = outcome.ledger.kinds().iter().map(|kind| kind.name).filter(|name| !A::NORMAL_CASE_KINDS.contains(name));
+    let form = form.without(&others.collect::<Vec<_>>());
+    if run.facts.iter().any(|(_, _, fact)| matches!(fact, Fact::ViewChanged { .. })) {
+        return form.exceeded_because("view changes abandon proposals (view-timeout)");
+    }
+    form
 }
 
 #[metrics(pub(super) METRICS)]

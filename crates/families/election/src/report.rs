@@ -6,7 +6,7 @@ use super::synchrony::find_synchrony_violation;
 use super::timeline::{self, Election, Overlap, Status, Timeline};
 use quorate::judge::overdue;
 use quorate::liveness::{TOLERATED_LOSS, baseline_loss};
-use quorate::measurements::{count_sent, ratio, sent_counts_as_json};
+use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate::registry::{Job, ReportDetail};
 use quorate_engine::fault::timeline::Impairment;
@@ -110,13 +110,15 @@ fn measure(outcome: &Outcome, timeline: &Timeline) -> Measurements {
     let (overlaps, won_count) = (&timeline.overlaps, timeline.won_elections.len());
     let election_time = seconds(timeline.won_elections.iter().map(|election| election.duration).sum());
     let time_to_agreement = seconds(timeline.agreement_changed_at.since(outcome.faults().calm_since()));
+    let kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Protocol && kind.name != "ack");
+    let message_count = kinds.map(|(_, counts)| counts.sent).sum();
     /// Total time with two or more running leaders; an instant in which one of them answers counts as 1 ns
     #[harm]
     seconds!("election.overlap", seconds(overlaps.iter().map(|overlap| overlap.until - overlap.from).sum()));
     /// Total time without a running leader, including startup
     seconds!("election.leaderless", seconds(timeline.leaderless_time));
     /// Messages per successful election, excluding heartbeats and acknowledgements
-    number!("election.messages", ratio(count_sent(&outcome.ledger, MessagePurpose::Protocol), won_count as u64));
+    number!("election.messages", ratio(message_count, won_count as u64));
     /// Mean time from the first candidacy until a node wins
     seconds!("election.time", (won_count > 0).then(|| election_time / won_count as f64));
     /// Time from the last fault or heal until all running nodes reach lasting agreement on a leader

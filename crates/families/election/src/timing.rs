@@ -14,7 +14,7 @@ pub struct TimingOptions {
     #[option(default = "500ms")]
     pub leader_timeout: Nanos,
     /// How long a node waits for answers in an election. This timeout should exceed the longest round trip.
-    #[option(default = "100ms")]
+    #[option(default = "100ms", tunes = Timeout)]
     pub answer_timeout: Nanos,
 }
 

@@ -207,8 +207,10 @@ impl Holder {
             }
             // Retry under a new lease. If the write has already been applied, the resource deduplicates the retry.
             _ if has_expired => self.release_and_retry(ctx),
-            SectionStep::Reading => send_to_resource_with_timeout(ctx, Message::Read(lease)),
-            SectionStep::Writing(value) => send_to_resource_with_timeout(ctx, Message::Write { lease, operation, value }),
+            SectionStep::Reading => ctx.repeating(|ctx| send_to_resource_with_timeout(ctx, Message::Read(lease))),
+            SectionStep::Writing(value) => {
+                ctx.repeating(|ctx| send_to_resource_with_timeout(ctx, Message::Write { lease, operation, value }))
+            }
         }
     }
 

@@ -20,7 +20,7 @@ pub struct Options {
     #[option(name = "hold", default = "10ms")]
     pub work_duration: Nanos,
     /// How long a lock holder waits for a reply. It then abandons its attempt to acquire, or resends its read or write.
-    #[option(name = "timeout", default = "200ms")]
+    #[option(name = "timeout", default = "200ms", tunes = Timeout)]
     pub reply_timeout: Nanos,
     /// Maximum delay between attempts to acquire a lock. Each delay is random, between 50% and 100% of this value.
     #[option(name = "backoff", default = "100ms")]

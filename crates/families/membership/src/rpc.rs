@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 #[derive(Clone, Copy, Default, Debug, Options)]
 pub(crate) struct RpcOptions {
     /// How long a node waits for an answer before it repeats its request.
-    #[option(name = "rpc-timeout", default = "500ms")]
+    #[option(name = "rpc-timeout", default = "500ms", tunes = ResendInterval)]
     pub(crate) timeout: Nanos,
     /// The number of unanswered requests after which the peer counts as failed.
     #[option(name = "rpc-attempts", default = 3, range = 1..=100)]
@@ -117,7 +117,9 @@ impl<M: Clone, P> Calls<M, P> {
             }
             self.deadlines.pop_front();
             match self.open.remove(&id) {
-                Some(call) if call.attempt_count < A::rpc_options(ctx.options()).attempts => self.send(ctx, id, call),
+                Some(call) if call.attempt_count < A::rpc_options(ctx.options()).attempts => {
+                    ctx.repeating(|ctx| self.send(ctx, id, call))
+                }
                 Some(call) => return Some((call.to, call.purpose)),
                 None => {}
             }

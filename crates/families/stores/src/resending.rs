@@ -7,7 +7,7 @@ use quorate::prelude::*;
 #[derive(Clone, Debug, Options)]
 pub(crate) struct Resending {
     /// A node repeats a request after one to two such periods without an answer. Choose more than a round trip.
-    #[option(default = "500ms", range = "100us"..="3600s")]
+    #[option(default = "500ms", range = "100us"..="3600s", tunes = ResendInterval)]
     resend: Nanos,
     /// A node abandons a client's operation after about this time, without an answer. The operation may still take effect.
     #[option(default = "15s", range = "1ms"..="86400s")]

@@ -118,7 +118,7 @@ impl Actor for Server {
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
             Timer::WaitOver => self.release(ctx),
-            Timer::Resend => self.forwarded.overdue(ctx).into_iter().for_each(|(_, (owner, request))| ctx.send(owner, request)),
+            Timer::Resend => self.forwarded.overdue(ctx).into_iter().for_each(|(_, (owner, request))| ctx.resend(owner, request)),
             Timer::Probe => bounded_clock::probe(ctx),
         }
     }

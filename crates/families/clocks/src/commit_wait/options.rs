@@ -28,7 +28,7 @@ pub(crate) struct Settings {
     #[option(default = 200, range = 0..=200_000, when = compares_clocks())]
     pub drift_ppm: u32,
     /// How long a gateway waits for the owner of a key, beyond the commit wait, before it asks again. The wait doubles each time.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = ResendInterval)]
     pub resend: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,

@@ -170,7 +170,7 @@ impl Actor for Process {
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: SingleTimer) {
-        self.repairs.resend(ctx);
+        ctx.repeating(|ctx| self.repairs.resend(ctx));
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {

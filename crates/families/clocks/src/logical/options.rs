@@ -26,7 +26,7 @@ pub(crate) struct Settings {
     #[option(default = 1, range = 1..=1_000, when = is("repair", "round-trip"))]
     pub probes: u32,
     /// How long a repair waits for node 0 before it asks again. The wait doubles each time.
-    #[option(default = "500ms", when = is_not("repair", "none"))]
+    #[option(default = "500ms", when = is_not("repair", "none"), tunes = ResendInterval)]
     pub resend: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,

@@ -39,7 +39,7 @@ pub(crate) struct Settings {
     #[option(default = 1, range = 1..=1_000)]
     pub probes: u32,
     /// A poll ends after this time, or when the next one is due. Later answers are ignored.
-    #[option(default = "1s")]
+    #[option(default = "1s", tunes = Timeout)]
     pub timeout: Nanos,
     /// How a node removes the offset that it has found.
     #[option(default = Adjust::SlewOrStep)]

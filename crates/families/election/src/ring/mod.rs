@@ -49,8 +49,7 @@ pub enum Message {
     Election { candidacy: Candidacy, hop_id: u64 },
     /// Announces the winner around the ring.
     Elected { candidacy: Candidacy, leader: NodeId, hop_id: u64 },
-    /// Counted as retry traffic: the paper has no acknowledgements, which serve only to detect a crashed successor.
-    #[kind(retry)]
+    /// The paper has no acknowledgements, which serve only to detect a crashed successor.
     Ack { hop_id: u64 },
     #[kind(heartbeat)]
     Heartbeat { candidacy: Candidacy },
@@ -203,7 +202,7 @@ impl Actor for RingNode {
             Timer::AckTimeout => {
                 let Some(pending) = self.pending_message else { return };
                 let to = if ctx.options().mistake == Some(Mistake::NeverSkips) { pending.to } else { successor(ctx, pending.to) };
-                self.send_and_await_ack(ctx, PendingMessage { to, ..pending });
+                ctx.repeating(|ctx| self.send_and_await_ack(ctx, PendingMessage { to, ..pending }));
             }
         }
     }

@@ -11,7 +11,7 @@ use quorate_engine::time::MILLISECOND;
 #[options(finalize = finalize)]
 pub(super) struct Settings {
     /// How long a validator waits for the proposal of round 0 before it prevotes nil.
-    #[option(default = "3s")]
+    #[option(default = "3s", tunes = Timeout)]
     pub(super) timeout_propose: Nanos,
     /// Each round adds this much to timeout-propose.
     #[option(default = "500ms", range = "0s"..="3600s")]
@@ -35,7 +35,7 @@ pub(super) struct Settings {
     #[option(default = true)]
     pub(super) create_empty_blocks: bool,
     /// A validator that makes no progress for this long asks a peer for the votes and blocks that it may have missed.
-    #[option(default = "250ms")]
+    #[option(default = "250ms", tunes = ResendInterval)]
     pub(super) pull_interval: Nanos,
     /// Maximum number of requests in a block.
     #[option(name = "batch", default = 10_000, range = 1..=1_000_000)]

@@ -203,7 +203,7 @@ impl Scheduler {
             ctx.fact(Event::Expired(*task));
         }
         self.taken.retain(|_, task| self.leases.contains_key(task));
-        expired.chunk_by(|a, b| a.job == b.job).for_each(|tasks| self.schedule(ctx, tasks.to_vec()));
+        expired.chunk_by(|a, b| a.job == b.job).for_each(|tasks| ctx.repeating(|ctx| self.schedule(ctx, tasks.to_vec())));
         ctx.set_timer(Timer::Leases, settings.renew_every);
     }
 }

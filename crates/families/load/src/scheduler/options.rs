@@ -26,7 +26,7 @@ pub(super) struct Settings {
     #[option(default = 2, range = 1..=1_000, when = sampling().and(several_workers()))]
     pub(super) probe_ratio: u32,
     /// For sampling: how long the scheduler waits for the answers to its probes.
-    #[option(default = "200ms", when = sampling())]
+    #[option(default = "200ms", when = sampling(), tunes = Timeout)]
     pub(super) probe_timeout: Nanos,
     /// For work stealing: how many of its waiting tasks a victim gives away.
     #[option(default = Steal::Half, when = is("scheduling", "work-stealing").and(several_workers()))]

@@ -40,7 +40,7 @@ pub(crate) struct Options {
     #[option(default = 50, range = 2..=1_048_576, when = is_not("method", "tree"))]
     pub(super) epoch_rounds: u32,
     /// With gossip: how long a node waits for an acknowledgement before it repeats its message.
-    #[option(default = "100ms", when = is_not("method", "tree"))]
+    #[option(default = "100ms", when = is_not("method", "tree"), tunes = ResendInterval)]
     rpc_timeout: Nanos,
     /// With gossip: the number of unanswered messages after which a node takes its share back.
     #[option(default = 8, range = 1..=100, when = is_not("method", "tree"))]

@@ -134,7 +134,7 @@ impl Actor for Member {
             Timer::Interval => {
                 ctx.set_timer(Timer::Interval, ctx.options().interval);
                 self.call_random_peer(ctx);
-                self.repeat_changes(ctx);
+                ctx.repeating(|ctx| self.repeat_changes(ctx));
             }
             Timer::Rotation => self.continue_rotation(ctx),
         }

@@ -26,7 +26,7 @@ pub(crate) struct Options {
     #[option(default = "30s", when = is_not("mechanism", "broadcast"))]
     pub(super) ttl: Nanos,
     /// How long a node waits for the answers to a query.
-    #[option(default = "500ms", when = is_any("mechanism", &["broadcast", "registry", "dht"]))]
+    #[option(default = "500ms", when = is_any("mechanism", &["broadcast", "registry", "dht"]), tunes = Timeout)]
     pub(super) query_timeout: Nanos,
     /// With "gossip": the time between two exchanges that a node starts.
     #[option(default = "1s", when = is("mechanism", "gossip"))]

@@ -110,7 +110,7 @@ impl Actor for Member {
             Timer::Gossip => self.gossip(ctx),
             Timer::PushPull => self.push_pull(ctx),
             Timer::Reconnect => self.reconnect(ctx),
-            Timer::Join => self.join(ctx),
+            Timer::Join => ctx.repeating(|ctx| self.join(ctx)),
         }
     }
 

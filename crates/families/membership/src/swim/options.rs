@@ -17,7 +17,7 @@ pub(crate) struct Settings {
     #[option(default = "1s", range = "1ms"..="1h")]
     pub(super) probe_interval: Nanos,
     /// How long a member waits for an ack before it asks others to probe. If the period ends first, their help comes too late.
-    #[option(default = "500ms", range = "1us"..="1h")]
+    #[option(default = "500ms", range = "1us"..="1h", tunes = Timeout)]
     pub(super) probe_timeout: Nanos,
     /// The number of members that are asked to probe indirectly.
     #[option(default = 3, range = 0..=100)]

@@ -54,7 +54,10 @@ impl Node {
         });
         for delivery in self.deliveries.values_mut() {
             if std::mem::replace(&mut delivery.is_due, true) {
-                delivery.awaited.iter().for_each(|node| self.outbox.send(ctx, *node, delivery.message.clone()));
+                delivery
+                    .awaited
+                    .iter()
+                    .for_each(|node| ctx.repeating(|ctx| self.outbox.send(ctx, *node, delivery.message.clone())));
             }
         }
         self.resend_timer.fired();

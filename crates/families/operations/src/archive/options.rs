@@ -20,7 +20,7 @@ pub(crate) struct Options {
     #[option(default = "5s", range = "1ms"..="87600h")]
     pub(super) archive_after: Nanos,
     /// A transition is rolled back unless all archives confirm it within this time.
-    #[option(default = "2s", range = "1ms"..="8760h")]
+    #[option(default = "2s", range = "1ms"..="8760h", tunes = Timeout)]
     pub(super) transition_timeout: Nanos,
     /// Time between two reconciliations, which copy mutable keys to the archive, or 0 for none.
     #[option(default = "1h", range = "0ns"..="8760h")]
@@ -41,7 +41,7 @@ pub(crate) struct Options {
     #[option(default = exponential("5s"), when = above("rot-count", 0))]
     pub(super) rot_every: RandomDuration,
     /// Time between repetitions of a message that has no answer.
-    #[option(default = "200ms", range = "1ms"..="24h")]
+    #[option(default = "200ms", range = "1ms"..="24h", tunes = ResendInterval)]
     pub(super) interval: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,

@@ -76,7 +76,7 @@ impl Actor for Node {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
-            Timer::Resend => self.enforcer.resend(ctx),
+            Timer::Resend => ctx.repeating(|ctx| self.enforcer.resend(ctx)),
             _ => self.as_voter(ctx, |voter, ctx| voter.timer(ctx, timer)),
         }
     }

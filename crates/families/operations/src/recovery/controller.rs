@@ -63,7 +63,7 @@ impl Controller {
 
     pub(super) fn tick(&mut self, ctx: &mut Ctx<'_>) {
         ctx.set_timer(Timer::Tick, ctx.options().interval);
-        self.pending.clone().into_iter().for_each(|chunk| self.assign(ctx, chunk));
+        ctx.repeating(|ctx| self.pending.clone().into_iter().for_each(|chunk| self.assign(ctx, chunk)));
         if self.detector.tick(ctx) {
             self.open_incidents(ctx);
         }

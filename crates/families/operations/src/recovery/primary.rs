@@ -113,7 +113,7 @@ impl Server {
             abandoned.append(&mut round.awaited);
             self.finish_round(ctx, chunk);
         } else if round.ticks > 1 && is_resend_due(round.ticks, BACKOFF_TICKS_MAX) {
-            round.awaited.iter().for_each(|node| self.outbox.send(ctx, *node, round.append.clone()));
+            round.awaited.iter().for_each(|node| ctx.repeating(|ctx| self.outbox.send(ctx, *node, round.append.clone())));
         }
     }
 

@@ -16,7 +16,7 @@ pub struct Options {
     pub pipeline_depth: u32,
     /// Interval between retransmissions of unanswered messages. One timer serves all messages, so the first retransmission comes
     /// after one to two intervals.
-    #[option(name = "resend", default = "200ms")]
+    #[option(name = "resend", default = "200ms", tunes = ResendInterval)]
     pub resend_interval: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,

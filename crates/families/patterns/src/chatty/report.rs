@@ -23,15 +23,16 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let mut metrics = measure(run, ledger, job_count, &job_durations);
     // The JSON details list `work.processed_again` first.
     metrics.rotate_right(1);
+    let messages_per_job = match run.options.mode {
+        Mode::Chatty | Mode::Pipelined => 8 * u64::from(run.options.items_per_job),
+        Mode::Batch => 2,
+    };
     report.evidence = run.details_if_requested(|| {
         json!({
             "mode": run.options.mode.name(),
             "items_of_a_job": run.options.items_per_job,
             // The expected number of messages per job, if none is lost.
-            "messages_a_job_closed_form": match run.options.mode {
-                Mode::Chatty | Mode::Pipelined => 8 * u64::from(run.options.items_per_job),
-                Mode::Batch => 2,
-            },
+            "messages_a_job_closed_form": messages_per_job,
             // `asked` counts the jobs that clients submitted, and `processed_again` the duplicate executions.
             "jobs": { "asked": job_count as f64, "finished": job_durations.len() },
             "items": { "processed": run.monitor.item_count(), "processed_again": run.monitor.reprocessed_count() },
@@ -40,6 +41,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         })
     });
     report.metrics.extend(metrics);
+    report.set_closed_form(ClosedForm::new("job", messages_per_job as f64, job_count));
 }
 
 #[metrics(pub(super) METRICS)]

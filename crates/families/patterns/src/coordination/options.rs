@@ -24,14 +24,14 @@ pub struct Options {
     pub gossip_interval: Nanos,
     /// Interval between retransmissions of unacknowledged messages, with "master", "mesh" and "tree". One timer serves all
     /// messages, so the first retransmission comes after one to two intervals.
-    #[option(name = "resend", default = "200ms", when = is_any("pattern", &["master", "mesh", "tree"]))]
+    #[option(name = "resend", default = "200ms", when = is_any("pattern", &["master", "mesh", "tree"]), tunes = ResendInterval)]
     pub resend_interval: Nanos,
     /// If true, unacknowledged messages are sent again. Applies only to "master", "mesh" and "tree".
     #[option(name = "again", default = true, when = is_any("pattern", &["master", "mesh", "tree"]))]
     pub is_retransmission_enabled: bool,
     /// Timeout after which a node answers its client even if some nodes have not confirmed the update. Rounded up to whole gossip
     /// rounds or resend intervals. The update keeps spreading afterwards.
-    #[option(name = "patience", default = "2s", when = is_not("pattern", "none"))]
+    #[option(name = "patience", default = "2s", when = is_not("pattern", "none"), tunes = Timeout)]
     pub reply_timeout: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,

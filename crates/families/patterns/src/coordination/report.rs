@@ -61,6 +61,9 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         })
     });
     report.metrics.extend(metrics);
+    if let Some(count) = expected_message_count(run.options, node_count) {
+        report.set_closed_form(ClosedForm::new("update", count as f64, timelines.len() as u64));
+    }
 }
 
 #[metrics(pub(super) METRICS)]

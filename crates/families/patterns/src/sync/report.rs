@@ -30,6 +30,11 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let describe_delay =
         |(update, delay): &(UpdateId, f64)| json!({ "update": update.to_string(), "all_had_it_after_sec": delay });
     let peer_count = u64::from(run.job.setup.nodes) - 1;
+    let transfers_per_update = match run.options.on_update {
+        OnUpdate::Nothing => 0,
+        OnUpdate::FullState => (peer_count + 1) * peer_count,
+        OnUpdate::Delta | OnUpdate::Tree => peer_count,
+    };
     report.evidence = run.details_if_requested(|| {
         json!({
             "pattern": match (run.options.on_update, run.options.announce_to) {
@@ -42,11 +47,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             },
             // The `closed_form` keys hold the expected counts. `updates_asked` counts the clients' writes, `updates_that_all_had`
             // counts the writes that reached every live node, and `stale` lists how long the first few of those took.
-            "transfers_an_update_closed_form": match run.options.on_update {
-                OnUpdate::Nothing => 0,
-                OnUpdate::FullState => (peer_count + 1) * peer_count,
-                OnUpdate::Delta | OnUpdate::Tree => peer_count,
-            },
+            "transfers_an_update_closed_form": transfers_per_update,
             "versions_per_sec_closed_form": match run.options.announce_to {
                 AnnounceTo::Nobody => 0.0,
                 AnnounceTo::All => ((peer_count + 1) * peer_count) as f64 / seconds(run.options.announce_interval),
@@ -60,6 +61,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         })
     });
     report.metrics.extend(metrics);
+    report.set_closed_form(ClosedForm::new("update", transfers_per_update as f64, update_count).idle(&["version"]));
 }
 
 #[metrics(pub(super) METRICS)]

@@ -25,7 +25,7 @@ pub struct Options {
     #[option(name = "patience", default = "500ms", when = detects_failures())]
     pub failure_timeout: Nanos,
     /// How long a primary waits for a backup's answer before it resends a message. The actual wait is up to twice as long.
-    #[option(name = "resend", default = "100ms")]
+    #[option(name = "resend", default = "100ms", tunes = ResendInterval)]
     pub resend_interval: Nanos,
     /// The data type that each key stores.
     #[option(default = Object::Kv)]

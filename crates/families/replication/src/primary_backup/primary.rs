@@ -331,8 +331,9 @@ impl Replica {
             let wait_ticks = backup.catch_up.map_or(2, |catch_up| (2 * catch_up.wait_ticks).min(CATCH_UP_WAIT_TICKS_MAX));
             backup.catch_up = Some(CatchUp { end: sendable_len, wait_ticks, remaining_ticks: wait_ticks });
         }
+        let is_repeat = backup.durable_count.is_some() && missing.start < backup.sent_count;
         (backup.sent_count, backup.unanswered_tick_count) = (sendable_len, 0);
-        primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, missing);
+        ctx.repeating_if(is_repeat, |ctx| primary.send_entries(ctx, log, committed, from, AppendReason::CatchUp, missing));
         primary.set_resend_timer(ctx);
     }
 

@@ -349,7 +349,9 @@ impl Replica {
             Timer::Resend => match &self.role {
                 Role::Primary(_) => self.handle_resend_timer(ctx),
                 Role::CollectingLogs(fetched_logs) => {
-                    ctx.multicast(ctx.others().iter().filter(|node| !fetched_logs.contains_key(node)), Message::FetchLog);
+                    ctx.repeating(|ctx| {
+                        ctx.multicast(ctx.others().iter().filter(|node| !fetched_logs.contains_key(node)), Message::FetchLog)
+                    });
                     ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
                 }
                 Role::Backup(_) | Role::Idle => {}

@@ -14,7 +14,7 @@ use quorate::run::RunView;
 use quorate_check::durable;
 use quorate_derive::metrics;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::{NodeId, OpId, Time};
+use quorate_engine::{ClosedForm, NodeId, OpId, Time};
 use serde_json::{Value, json};
 
 /// Maximum number of views in the report's JSON details (`evidence`).
@@ -73,6 +73,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
         report.excuse(&of_clients, judge::lost_disk(&report.outcome));
         report.judge(VIEW_HAS_ACKED_WRITES, Finding::not_judged("asynchronous mode does not promise it"));
     }
+    report.set_closed_form(closed_form(run));
     report.metrics.extend(measure(lost_count, failovers().count()));
     report.evidence = run.details_if_requested(|| evidence(run, report, &active_views, lost_count));
 }
@@ -106,6 +107,19 @@ fn surviving_log<'a>(run: &'a RunView<'_, PrimaryBackupNode>) -> Result<&'a Log,
     let joined_replica = || replicas().find(|replica| replica.joined_view() == latest_view);
     let surviving = primary.or_else(joined_replica).map(Replica::log);
     surviving.ok_or_else(|| format!("no member of the last active view ({latest_view}) is up at the end of the run"))
+}
+
+/// One round trip to each backup for a write, and for a read that must be confirmed.
+fn closed_form(run: &RunView<'_, PrimaryBackupNode>) -> ClosedForm {
+    let has_view_server = run.options.view_server.is_some();
+    let backup_count = run.job.setup.nodes - u32::from(has_view_server) - 1;
+    let confirms_reads = has_view_server && run.options.mode == Mode::Synchronous;
+    let done = run
+        .client_calls
+        .iter()
+        .filter(|(request, response)| response.is_some() && (confirms_reads || request.may_change_state()));
+    let unit = if confirms_reads { "operation" } else { "write" };
+    ClosedForm::new(unit, 2.0 * f64::from(backup_count), done.count() as u64).without(&["view", "activate", "activated"])
 }
 
 fn evidence(run: &RunView<'_, PrimaryBackupNode>, report: &Report, views: &[ActiveView], lost_count: Option<usize>) -> Value {

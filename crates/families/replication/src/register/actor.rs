@@ -15,7 +15,7 @@ pub const STORAGE_NODE: NodeId = NodeId(0);
 #[derive(Clone, Debug, Options)]
 pub struct Options {
     /// If true, one forced write (fsync) covers all waiting records. If false, each record is forced separately.
-    #[option(default = true)]
+    #[option(default = true, tunes = GroupCommit)]
     pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,

@@ -264,7 +264,7 @@ impl Actor for Node {
         match timer {
             Timer::Raft(inner) => self.raft.timer(ctx, inner),
             Timer::Interval => self.end_interval(ctx),
-            Timer::Resend => self.resend(ctx),
+            Timer::Resend => ctx.repeating(|ctx| self.resend(ctx)),
         }
         self.advance(ctx);
     }

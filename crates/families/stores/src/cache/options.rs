@@ -94,7 +94,7 @@ pub(super) struct Settings {
     #[option(default = 1.0, range = 1.0..=1000.0)]
     pub compression: f64,
     /// How long a server waits for level 2 or for the database, including the waits for a batch and a connection.
-    #[option(default = "1s")]
+    #[option(default = "1s", tunes = Timeout)]
     pub timeout: Nanos,
     /// How often a server asks the database again. After that it refuses a read, and leaves a write unanswered.
     #[option(default = 2, range = 0..=1_000)]
@@ -103,7 +103,7 @@ pub(super) struct Settings {
     #[option(default = false, when = has_caches())]
     pub delete_on_error: bool,
     /// The interval at which the database repeats reliable invalidations that have been unacknowledged for this long.
-    #[option(default = "500ms", when = is("invalidation", "reliable").and(has_caches()))]
+    #[option(default = "500ms", when = is("invalidation", "reliable").and(has_caches()), tunes = ResendInterval)]
     pub resend: Nanos,
     #[option(mistake)]
     pub mistake: Option<Mistake>,

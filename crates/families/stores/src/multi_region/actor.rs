@@ -260,7 +260,7 @@ impl Actor for Replica {
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
             Timer::AntiEntropy => self.run_anti_entropy(ctx),
-            Timer::Resend => self.resend(ctx),
+            Timer::Resend => ctx.repeating(|ctx| self.resend(ctx)),
         }
     }
 

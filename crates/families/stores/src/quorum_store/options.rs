@@ -75,13 +75,13 @@ pub(super) struct Settings {
     #[option(default = "1s")]
     pub interval: Nanos,
     /// A replica that has not answered for this long counts as silent, and is asked again.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = ResendInterval)]
     pub silent_after: Nanos,
     /// After this time, a coordinator refuses a read.
-    #[option(default = "5s")]
+    #[option(default = "5s", tunes = Timeout)]
     pub read_request_timeout: Nanos,
     /// After this time, a coordinator abandons a write. If a replica may have it, the client gets no answer.
-    #[option(default = "2s")]
+    #[option(default = "2s", tunes = Timeout)]
     pub write_request_timeout: Nanos,
     /// How long a coordinator waits before it tries Paxos again, after it lost to a higher ballot.
     #[option(default = uniform("1ms", "100ms"), when = runs_paxos())]

@@ -192,8 +192,8 @@ impl Node {
 
     fn repeat_round(&mut self, ctx: &mut Ctx<'_>, id: RoundId, mut round: Box<Round>) {
         for slot in round.silent_slots() {
-            ctx.send(slot.replica, round.request.clone());
-            slot.stand_ins.iter().for_each(|node| ctx.send(*node, round.request_to_stand_in(slot.replica)));
+            ctx.resend(slot.replica, round.request.clone());
+            slot.stand_ins.iter().for_each(|node| ctx.resend(*node, round.request_to_stand_in(slot.replica)));
         }
         self.ask_stand_ins(ctx, &mut round);
         self.rounds.schedule(ctx, id, round, ctx.options().silent_after);

@@ -102,9 +102,9 @@ impl Actor for Node {
             Timer::Backoff => self.router.retry_postponed(ctx),
             Timer::Resend => {
                 self.resend_timer.fired();
-                self.router.resend(ctx);
-                self.shard.resend(ctx, &mut self.log);
-                self.controller.resend(ctx, &mut self.log);
+                ctx.repeating(|ctx| self.router.resend(ctx));
+                ctx.repeating(|ctx| self.shard.resend(ctx, &mut self.log));
+                ctx.repeating(|ctx| self.controller.resend(ctx, &mut self.log));
             }
         }
         self.arm_if_busy(ctx);

@@ -170,7 +170,7 @@ impl TaoNode {
             call.retry_count += 1;
             // A follower's retry starts a new call at the leader, unless it joins a fetch. Repeating both would multiply the load.
             if call.tier == Tier::Front || matches!(call.purpose, Purpose::Read { .. }) {
-                call.send(ctx, id);
+                ctx.repeating(|ctx| call.send(ctx, id));
             }
             self.deadlines.set(ctx, Alarm::Call(id), ctx.options().timeout);
         } else if let Some(call) = self.end_call(id).filter(|call| !call.readers.is_empty()) {

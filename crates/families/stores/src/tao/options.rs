@@ -28,13 +28,13 @@ pub(super) struct Settings {
     #[option(default = true)]
     pub track_writes: bool,
     /// How long a cache waits for an answer from the next tier.
-    #[option(default = "1s")]
+    #[option(default = "1s", tunes = Timeout)]
     pub timeout: Nanos,
     /// How often a follower asks again. After that it refuses a read, and leaves a write unanswered.
     #[option(default = 2, range = 0..=1_000)]
     pub retries: u32,
     /// The interval at which a database repeats the rows and invalidations that have been unacknowledged for this long.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = ResendInterval)]
     pub resend: Nanos,
     #[option(computed, default = Layout::default())]
     pub layout: Layout,

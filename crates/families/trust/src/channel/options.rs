@@ -33,7 +33,7 @@ pub(crate) struct Settings {
     #[option(default = 0, range = 0..=1_048_576)]
     pub(super) read_only: u32,
     /// An initiator closes a channel after one to two such periods in which it has waited and heard nothing.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = Timeout)]
     pub(super) timeout: Nanos,
     /// The size of a signature, including any certificates that travel with it.
     #[option(default = 64, range = 0..=131_072)]

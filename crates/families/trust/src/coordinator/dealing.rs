@@ -79,7 +79,7 @@ impl Dealing {
         match &self.stage {
             Stage::Bidding(bids) if is_overdue && bids.len() >= quorum as usize => self.allocate(ctx),
             Stage::Offering { .. } if is_overdue => self.begin_again(ctx, deal_numbers.next(ctx)),
-            _ if self.tick_count > 1 => self.send_unanswered(ctx),
+            _ if self.tick_count > 1 => ctx.repeating(|ctx| self.send_unanswered(ctx)),
             _ => {}
         }
     }

@@ -36,7 +36,7 @@ pub(super) struct Settings {
     #[option(default = DEFAULT_COORDINATORS, range = 1..=1_000)]
     pub(super) coordinators: u32,
     /// How often an organiser repeats unanswered messages. It goes on without a silent participant after three to four periods.
-    #[option(default = "100ms")]
+    #[option(default = "100ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
     #[option(group)]
     pub(super) raft: RaftOptions,

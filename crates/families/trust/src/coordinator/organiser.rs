@@ -117,7 +117,7 @@ impl Organiser {
                     unreachable.push(command.to_entry());
                 }
                 // The first tick may come at once, because all tasks share the timer.
-                (Some(command), _) if task.tick_count > 1 => send_command(ctx, None, command),
+                (Some(command), _) if task.tick_count > 1 => ctx.repeating(|ctx| send_command(ctx, None, command)),
                 (None, Some(dealing)) => dealing.tick(ctx, &mut self.deal_numbers),
                 _ => {}
             }

@@ -174,7 +174,7 @@ impl Actor for Node {
     }
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
-        self.owner.resend(ctx);
+        ctx.repeating(|ctx| self.owner.resend(ctx));
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {

@@ -31,7 +31,7 @@ pub(crate) struct Settings {
     #[option(default = Attack::Pool, when = above("attackers", 0))]
     pub(super) attack: Attack,
     /// How long an owner waits at least before it repeats a message. It gives up after 20 such periods.
-    #[option(default = "200ms")]
+    #[option(default = "200ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,

@@ -24,7 +24,7 @@ pub(crate) struct Settings {
     pub(super) hostile_rounds: u32,
     /// How long a process waits at least before it asks for missing votes. The answers bypass a hostile scheduler, so this
     /// should exceed two round trips.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,

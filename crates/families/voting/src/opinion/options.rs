@@ -39,7 +39,7 @@ pub(crate) struct Settings {
     #[option(default = exponential("10ms"))]
     pub(super) poll_wait: RandomDuration,
     /// A poll ends after this time at the latest. Missing answers support neither opinion.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = Timeout)]
     pub(super) poll_timeout: Nanos,
     /// The number of nodes that always answer 0. They follow the honest nodes.
     #[option(default = 0, range = 0..=100_000_000)]

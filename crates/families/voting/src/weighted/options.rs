@@ -39,7 +39,7 @@ pub(crate) struct Settings {
     #[option(default = 0.1, range = 0.0..=0.999, when = above("attackers", 0).and(weighs_work()))]
     pub(super) attacker_work: f64,
     /// How long a proposer waits at least before it asks again for missing votes.
-    #[option(default = "200ms")]
+    #[option(default = "200ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,

@@ -99,7 +99,7 @@ impl Actor for Node {
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
             Timer::EditDone => self.finish_edit(ctx),
-            Timer::Resend => self.transport.resend(ctx),
+            Timer::Resend => ctx.repeating(|ctx| self.transport.resend(ctx)),
             Timer::Decide => {
                 let (case, owner) = self.deciding.pop(ctx);
                 self.log(ctx, Record::Approved(case));

@@ -32,7 +32,7 @@ pub(crate) struct Settings {
     #[option(default = "500ms", when = escalations())]
     pub operator_delay: RandomDuration,
     /// How long a node waits for an answer before it sends a message again.
-    #[option(default = "400ms")]
+    #[option(default = "400ms", tunes = ResendInterval)]
     pub resend: Nanos,
     /// How often that wait doubles while a message stays unanswered.
     #[option(default = 3, range = 0..=20)]

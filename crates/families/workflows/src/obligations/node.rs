@@ -67,7 +67,7 @@ impl Actor for Node {
                 let id = self.assigned.pop(ctx);
                 ctx.send(ctx.options().recipient(), Message::Perform { id });
             }
-            Timer::Redeliver => self.registry.redeliver(ctx),
+            Timer::Redeliver => ctx.repeating(|ctx| self.registry.redeliver(ctx)),
             Timer::Escalate => self.registry.escalate_next(ctx),
         }
     }

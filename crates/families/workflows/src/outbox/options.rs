@@ -31,7 +31,7 @@ pub(super) struct Settings {
     #[option(default = uniform("100us", "2ms"))]
     pub transaction_time: RandomDuration,
     /// How long the relay waits for an answer before it repeats its requests.
-    #[option(default = "250ms")]
+    #[option(default = "250ms", tunes = ResendInterval)]
     pub resend: Nanos,
     /// When the database puts all past events into the outbox again, or 0s for never.
     #[option(default = "0s", range = "0s"..="1000h")]

@@ -29,7 +29,7 @@ impl Relay {
         if self.in_flight.is_empty() {
             return self.request(ctx, io, Msg::Fetch);
         }
-        self.in_flight.values().for_each(|message| self.transmit(ctx, io, message));
+        ctx.repeating(|ctx| self.in_flight.values().for_each(|message| self.transmit(ctx, io, message)));
     }
 
     /// `batch` is present in the answer to a fetch.

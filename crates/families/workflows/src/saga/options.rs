@@ -27,7 +27,7 @@ pub(super) struct Settings {
     #[option(default = false)]
     pub semantic_locks: bool,
     /// How long a node waits for an answer before it repeats a command or an event.
-    #[option(default = "250ms")]
+    #[option(default = "250ms", tunes = ResendInterval)]
     pub resend: Nanos,
     /// How often that wait doubles while a message stays unanswered.
     #[option(default = 0, range = 0..=20)]

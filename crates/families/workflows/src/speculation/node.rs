@@ -59,7 +59,7 @@ impl Actor for Node {
     fn timer(&mut self, ctx: &mut Ctx<'_>, timer: Timer) {
         match timer {
             Timer::WorkDone => self.worker.finish_work(ctx),
-            Timer::Resend => self.worker.resend(ctx),
+            Timer::Resend => ctx.repeating(|ctx| self.worker.resend(ctx)),
             Timer::LockExpired => self.store.expire_lock(ctx),
         }
     }

@@ -21,10 +21,10 @@ pub(crate) struct Settings {
     #[option(default = "5ms", range = "0s"..="1h")]
     pub rollback: Nanos,
     /// The time after which the store passes a lock on, if its holder has not committed.
-    #[option(default = "500ms")]
+    #[option(default = "500ms", tunes = Timeout)]
     pub lock_timeout: Nanos,
     /// How long a worker waits for the store before it asks again.
-    #[option(default = "400ms")]
+    #[option(default = "400ms", tunes = ResendInterval)]
     pub resend: Nanos,
     /// How often that wait doubles while a message stays unanswered.
     #[option(default = 3, range = 0..=20)]

@@ -38,7 +38,7 @@ pub(super) struct Settings {
     #[option(default = true)]
     pub idempotency_keys: bool,
     /// How long the server waits for one attempt of an activity. A slower attempt goes on working, but its result is ignored.
-    #[option(default = "1s", range = "100us"..="10000h")]
+    #[option(default = "1s", range = "100us"..="10000h", tunes = Timeout)]
     pub start_to_close_timeout: Nanos,
     /// The time after which an activity fails its workflow, counted over all attempts and waits, or 0s for no limit.
     #[option(default = "0s", range = "0s"..="10000h")]
@@ -51,7 +51,7 @@ pub(super) struct Settings {
     #[option(default = true)]
     pub report_restarts: bool,
     /// How long the server waits for a workflow's next command before it asks another worker.
-    #[option(default = "1s")]
+    #[option(default = "1s", tunes = Timeout)]
     pub workflow_task_timeout: Nanos,
     /// The wait before the first retry of an activity.
     #[option(default = "1s", range = "100us"..="1000h", when = attempts_above(1))]

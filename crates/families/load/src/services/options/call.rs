@@ -56,7 +56,7 @@ pub(crate) struct CallOptions {
     pub(crate) error_penalty: Nanos,
 
     /// The time after which the caller gives up one attempt, and ignores its reply; 0 for never.
-    #[option(default = "0s", range = "0s"..="1000h", when = needs::timeout_before_deadline())]
+    #[option(default = "0s", range = "0s"..="1000h", when = needs::timeout_before_deadline(), tunes = Timeout)]
     pub(crate) timeout: Nanos,
     /// The time after which the caller gives up the whole call; 0 for never.
     #[option(default = "0s", range = "0s"..="1000h")]
