@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 # The codes of effects, as in effects.rs.
 SEND, BROADCAST, MULTICAST, REPLY, REFUSE, REDIRECT, SET_TIMER, CANCEL_TIMER, APPEND, SYNC, HALT, FACT, OBSERVE = range(13)
 STATE, APPLIED, CHOSE, ASK_CHOICE, ASK_FRACTION, ASK_CLOCKS, BECAME, VIOLATED, RAISED, REFUSED, ANSWER, EVENTUALLY = range(13, 25)
-HOLDS = 25
+HOLDS, RESEND = 25, 26
 
 # The inputs of an event are words: the restarts, the two clocks, and the next draws.
 WALL_CLOCK, MONOTONIC_CLOCK, FIRST_DRAW = 8, 16, 24
@@ -115,6 +115,10 @@ class Context:
         if type(to) is not int or not 0 <= to < self.nodes:
             to = self._node(to)
         self._effects.append((SEND, to, self._kinds[type(message)], encode(message)))
+
+    def resend(self, to: int, message: Any) -> None:
+        """Like `send`, for content that this node has sent before. Reports count the message and its answer as retries."""
+        self._effects.append((RESEND, self._node(to), self._kinds[type(message)], encode(message)))
 
     def broadcast(self, message: Any) -> None:
         """Sends the message to all other nodes."""

@@ -45,6 +45,7 @@ pub(crate) enum Effect {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Outgoing {
     Send(NodeId, NodeMessage),
+    Resend(NodeId, NodeMessage),
     Broadcast(NodeMessage),
     Multicast(Vec<NodeId>, NodeMessage),
     Reply(OpId, Response),
@@ -102,6 +103,7 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (23, [answer]) => Effect::Answer(unpack(answer)?),
         (24, [evidence]) => Effect::Eventually(evidence.as_text()),
         (25, [property, Value::Bool(holds)]) => Effect::Holds(index(property)?, *holds),
+        (26, [to, kind, value]) => Effect::Out(Outgoing::Resend(node(to)?, message(kind, value)?)),
         _ => return None,
     })
 }
@@ -110,7 +112,7 @@ impl Effect {
     /// The words that follow "the handler".
     pub(crate) fn describe(&self) -> String {
         match self {
-            Effect::Out(Outgoing::Send(to, message)) => format!("sends {message:?} to {to}"),
+            Effect::Out(Outgoing::Send(to, message) | Outgoing::Resend(to, message)) => format!("sends {message:?} to {to}"),
             Effect::Out(Outgoing::Broadcast(message)) => format!("broadcasts {message:?}"),
             Effect::Out(Outgoing::Multicast(to, message)) => format!("sends {message:?} to {to:?}"),
             Effect::Out(Outgoing::Reply(operation, response)) => format!("answers {response:?} to operation {}", operation.0),
