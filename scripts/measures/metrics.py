@@ -21,6 +21,8 @@ def costs(tables: Tables) -> Values:
         "messages.dropped": sum(m.fate == "dropped" for m in with_copies),
         "messages.duplicated": len(with_copies) - len(sent),
         "messages.relayed": sum(m.relayed for m in sent),
+        "messages.after_loss": sum(m.role == "retry" and not m.needless for m in sent),
+        "messages.needless": sum(m.needless for m in sent),
         "messages.client": sum(
             m.link == "client" and m.copy_of == MISSING for m in tables.messages
         ),

@@ -30,6 +30,7 @@ class Message(Row):
     relayed: bool = False
     arrival_ns: int = MISSING
     fate: str = "delivered"
+    needless: bool = False
 
 
 @dataclass

@@ -6,13 +6,15 @@ pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_o
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
 pub use crate::measure::stored::may_be_derived;
+pub use crate::run::diagnosis::DiagnosisTally;
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
 
 use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
 use crate::report::cases::Case;
-use crate::run::{MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
+use crate::report::text::Style;
+use crate::run::{MarkTally, MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
 use quorate_harness::internal::Entry;
 
 /// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
@@ -21,6 +23,22 @@ use quorate_harness::internal::Entry;
 /// Like [`crate::run::run_seed`].
 pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
     crate::run::run_seed_with_spread(plan, seed, verify, detail, true)
+}
+
+/// Like [`MultiRunReport::to_summary_with_marks`], with the diagnoses of the runs.
+pub fn short_text(report: &MultiRunReport<'_>, style: Style, marks: &MarkTally, diagnoses: &DiagnosisTally) -> String {
+    report.short_text(style, marks, diagnoses)
+}
+
+/// Like [`MultiRunReport::to_text_with_marks`], with the diagnoses of the runs.
+pub fn full_text(
+    report: &MultiRunReport<'_>,
+    style: Style,
+    marks: &MarkTally,
+    diagnoses: &DiagnosisTally,
+    replay_command: &dyn Fn(u64) -> String,
+) -> String {
+    report.full_text(style, marks, diagnoses, replay_command)
 }
 
 /// The entry of the plan's protocol.

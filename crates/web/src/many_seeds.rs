@@ -6,8 +6,9 @@ use crate::overview_json;
 use crate::scenario::{Problems, Scenario};
 use quorate_lab::expect::{RunResults, StoppingRule};
 use quorate_lab::figures::RunData;
+use quorate_lab::internal::{DiagnosisTally, full_text};
 use quorate_lab::report::text::{KeyMetric, Style, format_value};
-use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail, summarise};
+use quorate_lab::run::{MarkTally, ReportDetail, Verify, run_seed_with_detail, summarise};
 use serde_json::{Value, json};
 
 // Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
@@ -18,17 +19,20 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
         Problems::unlocated(format!("{count} seeds that start with {first_seed} go beyond the last seed, {}", u64::MAX))
     })?;
     let (mut results, mut figure_data, mut operation_count) = (Vec::new(), Vec::new(), 0);
+    let mut diagnoses = DiagnosisTally::default();
     for seed in first_seed..=last_seed {
         let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics);
         let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
         let result = report.brief();
         emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": result.verdict.name() }));
         results.push(result);
+        diagnoses.add(DiagnosisTally::of(&report));
         figure_data.push(RunData::of(&report));
         operation_count += report.outcome.operations.len();
     }
     let summary = summarise(plan, &results, StoppingRule::FixedSample);
-    let overview = summary.overview();
+    let mut overview = summary.overview();
+    overview.facts.extend(diagnoses.notable_facts(count));
     let distribution = |metric: &KeyMetric| {
         let values: Vec<(u64, f64)> = results.iter().filter_map(|run| Some((run.seed, run.metric(&metric.name)?))).collect();
         json!({
@@ -45,7 +49,7 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
         "overview": overview_json(&overview),
         "metrics": overview.metrics.iter().map(distribution).collect::<Vec<_>>(),
         "figures": figures(plan, figure_data, operation_count),
-        "report": summary.to_text(Style::Plain, |seed| scenario.command("run", seed)),
+        "report": full_text(&summary, Style::Plain, &MarkTally::default(), &diagnoses, &|seed| scenario.command("run", seed)),
         "command": format!("{} --seeds {count}", scenario.command("run", first_seed)),
     }));
     Ok(())

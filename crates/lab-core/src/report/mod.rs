@@ -3,6 +3,7 @@
 
 pub mod access;
 pub mod cases;
+mod diagnoses;
 pub mod fault_text;
 pub mod fault_totals;
 pub mod html;

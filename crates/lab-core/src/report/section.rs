@@ -31,6 +31,11 @@ impl Section {
         self.parts.push(Part::Paragraph("  ".to_string(), text.into()));
     }
 
+    /// Adds a line of the short report.
+    pub(crate) fn add_fact(&mut self, (label, text): (&str, String)) {
+        self.add_text(format!("{}: {text}", label.to_lowercase()));
+    }
+
     pub fn to_text(&self, style: Style) -> String {
         let part = |part: &Part| match part {
             Part::Paragraph(label, text) => paragraph(label, text),

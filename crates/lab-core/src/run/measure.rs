@@ -1,5 +1,6 @@
 //! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`crate::metrics`] is computed.
 
+use super::account::MessageAccount;
 use super::event_measures::EventMeasures;
 use super::service::ServiceTimeline;
 use super::sides::Sides;
@@ -34,6 +35,7 @@ pub(super) fn metrics(
 /// Intermediate results that several metrics share.
 struct SharedInputs<'r> {
     messages: MessageCounts,
+    account: MessageAccount<'r>,
     /// Availability on the majority and minority sides of partitions.
     sides: Sides,
     fault_times: Vec<Time>,
@@ -54,6 +56,7 @@ impl<'r> SharedInputs<'r> {
         let service_of = |access| ServiceTimeline::new(setup, operations(plan, outcome, access), end_of(plan, outcome));
         SharedInputs {
             messages: outcome.ledger.between_replicas(),
+            account: MessageAccount::of(outcome),
             sides: Sides::totals(plan.nodes, outcome),
             fault_times: fault_times(outcome),
             all_operations: ServiceTimeline::new(setup, outcome.operations.iter(), end_of(plan, outcome)),
@@ -71,6 +74,7 @@ impl<'r> SharedInputs<'r> {
 fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Option<Option<f64>> {
     let SharedInputs {
         messages,
+        account,
         sides,
         fault_times,
         all_operations: all,
@@ -99,6 +103,11 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Op
             count(client_kinds.map(|(_, messages)| messages.sent).sum())
         }
         "messages.relayed" => count(outcome.ledger.relayed),
+        "messages.own" => count(account.own),
+        "messages.idle" => count(account.idle),
+        "messages.after_loss" => count(account.retries.after_loss),
+        "messages.needless" => count(account.retries.needless()),
+        "messages.vs_formula" => account.over_closed_form(),
         "messages.per_op" => per_operation(messages.sent, outcome),
         "messages.to_convergence" => outcome.messages_to_convergence.and_then(count),
         "messages.per_node_max" => count(u64::from(outcome.busiest.1.sent) + u64::from(outcome.busiest.1.received)),

@@ -7,12 +7,14 @@
 
 #![warn(missing_docs)]
 
+mod account;
 mod accumulator;
 mod answered;
 pub(crate) mod assertions;
 mod caveat;
 mod check_tally;
 mod columns;
+pub(crate) mod diagnosis;
 mod event_measures;
 mod expected_checks;
 mod explanation;
@@ -34,11 +36,13 @@ mod unanswered;
 mod window;
 
 pub use crate::launch::{RunFailure, check_with_protocol};
+pub(crate) use account::MessageAccount;
 pub use accumulator::RunAccumulator;
 pub use caveat::Caveat;
 pub use check_tally::CheckSummary;
 pub(crate) use check_tally::summarise_checks;
 pub use columns::SpillFile;
+pub(crate) use diagnosis::{DiagnosedRuns, Diagnosis, DiagnosisTally};
 pub use marks::MarkTally;
 pub(crate) use measure::{answered_operations, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};

@@ -23,6 +23,7 @@ use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::guide::Guide;
 use quorate_lab::internal::entry_of;
+use quorate_lab::internal::{DiagnosisTally, full_text, short_text};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
     MarkTally, ReportDetail, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
@@ -154,11 +155,13 @@ fn run_many(
         if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        Ok((report.brief(), history, report.outcome.additions().observations.marks().to_vec()))
+        Ok((report.brief(), history, report.outcome.additions().observations.marks().to_vec(), DiagnosisTally::of(&report)))
     };
     let mut results = spill::accumulator(plan);
     let mut marks = MarkTally::default();
-    let add_run = |(result, history, reached): (SeedResult, Option<String>, Vec<_>)| {
+    let mut diagnoses = DiagnosisTally::default();
+    let add_run = |(result, history, reached, diagnosed): (SeedResult, Option<String>, Vec<_>, _)| {
+        diagnoses.add(diagnosed);
         marks.add_run(&reached);
         if let Some(out) = &out {
             history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
@@ -166,7 +169,7 @@ fn run_many(
         }
         results.add_run(result).map_err(spill::error)
     };
-    let has_failed = |(result, ..): &(SeedResult, _, _)| result.verdict == VerdictStatus::Failed;
+    let has_failed = |(result, ..): &(SeedResult, _, _, _)| result.verdict == VerdictStatus::Failed;
     stream_jobs(flags.threads, seed_count.into(), "seeds", run, flags.fail_fast.then_some(has_failed), add_run)?;
     let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
     if summary.seeds < u64::from(seed_count) {
@@ -177,15 +180,18 @@ fn run_many(
     let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
     let mut document = summary.to_json();
     marks.add_to_json(&mut document);
+    document["diagnoses"] = diagnoses.to_json();
     let (document, doubt) = confirmed_document(plan, document, failure);
     if let Some(out) = out {
         out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
     }
     flags.junit.iter().try_for_each(|path| write_junit(path, scenario, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {
-        true => summary.to_text_with_marks(report_style(), &marks, |_| run_command(scenario, flags, &reproduction).join(" ")),
+        true => {
+            full_text(&summary, report_style(), &marks, &diagnoses, &|_| run_command(scenario, flags, &reproduction).join(" "))
+        }
         false => {
-            summary.to_summary_with_marks(report_style(), &marks)
+            short_text(&summary, report_style(), &marks, &diagnoses)
                 + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
         }
     };

@@ -5,14 +5,16 @@ use super::{SCHEMA, expectations_json, into_map, metrics_json};
 use crate::draw::DrawnValue;
 use crate::plan::Plan;
 use crate::report::access::{self, OperationCounts};
+use crate::report::diagnoses::account_json;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::run::sides::{Period, Requests, Side, Sides};
-use crate::run::{Caveat, RunReport, answered_operations, summarise_latencies};
+use crate::run::{Caveat, Diagnosis, RunReport, answered_operations, summarise_latencies};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::{ScheduledFault, TargetSelector};
 use quorate_engine::histogram::{Histogram, WaitTimes};
+use quorate_engine::internal::retries;
 use quorate_engine::ledger::{DropCause, Ledger, LinkClass, MessageCounts};
 use quorate_engine::outcome::{ClockBound, FaultRecord, OperationOutcome, Outcome};
 use quorate_engine::time::{Nanos, Time, seconds};
@@ -48,6 +50,7 @@ impl RunReport<'_> {
             "obstacle": outcome.faults().obstacle().map(|obstacle| obstacle.to_string()),
             "metrics": metrics_json(plan, &self.metrics, &self.slices),
             "ledger": ledger_json(outcome),
+            "diagnoses": self.diagnoses().iter().map(Diagnosis::to_json).collect::<Vec<_>>(),
             "convergence": convergence_json(&outcome.convergence, plan.round_length(self.seed)),
             "operations": operations_json(plan, outcome),
             "availability": sides.periods.iter().map(period_json).collect::<Vec<_>>(),
@@ -94,6 +97,7 @@ fn ledger_json(outcome: &Outcome) -> Value {
     let (node, busiest) = &outcome.busiest;
     json!({
         "between_replicas": Value::Object(message_counts_json(&ledger.between_replicas())),
+        "account": account_json(outcome),
         "kinds": kinds_json(ledger),
         "forced_writes": ledger.forced_writes,
         "depth_max": ledger.depth_max,
@@ -156,6 +160,8 @@ fn kinds_json(ledger: &Ledger) -> Vec<Value> {
     let kind_json = |(index, (message_kind, total)): (usize, (quorate_engine::MessageKind, MessageCounts))| {
         let mut entry = into_map(json!({ "name": message_kind.name, "role": message_kind.role.name() }));
         entry.extend(message_counts_json(&total));
+        let retries = retries(ledger).of_kind(index);
+        entry.insert("retries".into(), json!({ "after_loss": retries.after_loss, "needless": retries.needless() }));
         entry.insert("links".into(), Value::Object(ledger.of(index).filter_map(link_class_entry).collect()));
         entry.into()
     };

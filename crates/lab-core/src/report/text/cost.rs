@@ -1,14 +1,17 @@
 //! Builds the "Cost" section of a report: messages, queueing times and disk writes. The counts come from the run's ledger.
 
+use crate::expect::RunResults;
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts};
+use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
+use crate::run::RunReport;
 use quorate_engine::histogram::WaitTimes;
 use quorate_engine::ledger::{DropCause, MessageCounts};
 use quorate_engine::outcome::Outcome;
 
-pub(super) fn section(outcome: &Outcome) -> Section {
-    let ledger = &outcome.ledger;
+pub(super) fn section(run: &RunReport<'_>) -> Section {
+    let (outcome, ledger) = (&run.outcome, &run.outcome.ledger);
     let mut total = MessageCounts::default();
     ledger.by_kind().for_each(|(_, counts)| total.add(&counts));
     let gets_column = |cause: &DropCause| CAUSES_ALWAYS_SHOWN.contains(cause) || total.dropped[*cause as usize] > 0;
@@ -38,6 +41,10 @@ pub(super) fn section(outcome: &Outcome) -> Section {
     } else {
         section.add_text("no messages")
     }
+    // Nobody marks the repeats of a program.
+    if !run.plan.entry().capabilities.is_opaque {
+        describe_split(|name| run.metric(name)).into_iter().for_each(|split| section.add_text(split));
+    }
     let duplicates = ledger.between_replicas().duplicated;
     if duplicates > 0 {
         section.add_text(format!("the network delivered {}", count_with_noun(duplicates, "duplicate")));
@@ -58,6 +65,7 @@ pub(super) fn section(outcome: &Outcome) -> Section {
         section.add_text(format!("the busiest host, {node}, was busy {percent} % of the time"));
     }
     add_disk_costs(&mut section, outcome);
+    run.diagnoses().iter().for_each(|diagnosis| section.add_fact(diagnosis.fact()));
     section
 }
 

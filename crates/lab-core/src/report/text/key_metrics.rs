@@ -212,9 +212,21 @@ pub(super) fn grid(metrics: &[KeyMetric]) -> String {
 /// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
 /// metrics.
 pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
-    let is_optional = ["links.", "hosts.", "disk.", "messages.relayed", "ops.unanswered", "ops.overloaded"]
-        .iter()
-        .any(|prefix| metric.starts_with(prefix));
+    let is_optional = [
+        "links.",
+        "hosts.",
+        "disk.",
+        "messages.relayed",
+        "messages.own",
+        "messages.idle",
+        "messages.after_loss",
+        "messages.needless",
+        "messages.vs_formula",
+        "ops.unanswered",
+        "ops.overloaded",
+    ]
+    .iter()
+    .any(|prefix| metric.starts_with(prefix));
     match value {
         None if is_optional || follows_window(metric) || ["ops.goodput", "ops.offered"].contains(&metric) => true,
         // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.

@@ -10,8 +10,9 @@ use crate::escape::one_line;
 use crate::expect::VerdictStatus;
 use crate::metrics::{self, Unit};
 use crate::numbers::{self, count_with_noun, format_count};
+use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
-use crate::run::{CheckSummary, MarkTally, MultiRunReport};
+use crate::run::{CheckSummary, DiagnosisTally, MarkTally, MultiRunReport};
 use crate::statistics::{Interval, MeanMethod, Summary};
 
 impl MultiRunReport<'_> {
@@ -22,11 +23,22 @@ impl MultiRunReport<'_> {
 
     /// Like [`MultiRunReport::to_text`], with a section on the marks of the runs.
     pub fn to_text_with_marks(&self, style: Style, marks: &MarkTally, replay_command: impl Fn(u64) -> String) -> String {
+        self.full_text(style, marks, &DiagnosisTally::default(), &replay_command)
+    }
+
+    pub(crate) fn full_text(
+        &self,
+        style: Style,
+        marks: &MarkTally,
+        diagnoses: &DiagnosisTally,
+        replay_command: &dyn Fn(u64) -> String,
+    ) -> String {
         let mut text = qualified_headline(style, self.verdict, self.caveat(), &self.subject(), &self.reason());
         text += &scenario_lines(self.plan, None);
         text += &self.verdicts(style);
         text.extend(self.draws_section().map(|section| section.to_text(style)));
         text.extend(marks.section().map(|section| section.to_text(style)));
+        text.extend(self.cost(diagnoses).map(|section| section.to_text(style)));
         text += &self.metrics().to_text(style);
         text += &format!("\ndigest {} over all runs in seed order\n", self.digest);
         if let Some(seed) = self.first_failed_seed {
@@ -38,6 +50,15 @@ impl MultiRunReport<'_> {
             text += &replay_line(&replay_command(seed));
         }
         text
+    }
+
+    fn cost(&self, diagnoses: &DiagnosisTally) -> Option<Section> {
+        let mut section = Section::new("Cost");
+        if !self.plan.entry().capabilities.is_opaque {
+            describe_split(|name| Some(self.summary_of(name)?.mean)).into_iter().for_each(|split| section.add_text(split));
+        }
+        diagnoses.0.iter().for_each(|runs| section.add_fact(runs.fact(self.seeds)));
+        (!section.parts.is_empty()).then_some(section)
     }
 
     /// Names the scenario and the seed range for the headline.
@@ -150,7 +171,7 @@ impl MultiRunReport<'_> {
         let pooled = self.operations.as_ref().map(window::describe_pooled);
         section.parts.extend(pooled.map(|text| Part::Paragraph("  latency  ".to_string(), text)));
         self.unanswered().into_iter().for_each(|unanswered| section.add_text(format!("each latency {unanswered}")));
-        self.window_facts().into_iter().for_each(|(label, text)| section.add_text(format!("{}: {text}", label.to_lowercase())));
+        self.window_facts().into_iter().for_each(|fact| section.add_fact(fact));
         if !footnotes.is_empty() {
             section.add_text(footnotes.join("; "));
         }

@@ -35,7 +35,7 @@ impl RunReport<'_> {
         text += &scenario_lines(self.plan, Some(self.seed));
         text.extend(super::draws::section(self.plan).map(|section| section.to_text(style)));
         text += &self.convergence().to_text(style);
-        text += &cost::section(&self.outcome).to_text(style);
+        text += &cost::section(self).to_text(style);
         text += &faults::sections(self.plan, &self.outcome).iter().map(|faults| faults.to_text(style)).collect::<String>();
         text += &self.operations().to_text(style);
         text.extend(monitoring::sections(self.sampled()).iter().map(|section| section.to_text(style)));
@@ -51,7 +51,7 @@ impl RunReport<'_> {
 
     /// Returns all sections of the report except those with the verdicts of expectations and checks.
     pub fn sections(&self) -> Vec<Section> {
-        let mut sections = vec![cost::section(&self.outcome), self.operations()];
+        let mut sections = vec![cost::section(self), self.operations()];
         sections.extend(faults::sections(self.plan, &self.outcome));
         sections.extend(monitoring::sections(self.sampled()));
         sections.extend([self.convergence(), self.metrics()]);
@@ -172,7 +172,7 @@ impl RunReport<'_> {
             let omitted = self.unanswered().map_or_else(String::new, |unanswered| format!("; {unanswered}"));
             section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}; at most {delays}{omitted}"));
         }
-        self.window_facts().into_iter().for_each(|(label, text)| section.add_text(format!("{}: {text}", label.to_lowercase())));
+        self.window_facts().into_iter().for_each(|fact| section.add_fact(fact));
         let sides = Sides::of(self.plan.nodes, &self.outcome);
         let had_disruption =
             !sides.periods.is_empty() || operations.iter().any(|operation| operation.status != OperationStatus::Ok);

@@ -11,7 +11,7 @@ use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{KeyMetric, harm_fact, key_metrics, measures_fact, shorten, without_harm};
 use crate::report::text::layout::{Style, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_mark};
-use crate::run::{CheckSummary, MarkTally, MultiRunReport, assertions};
+use crate::run::{CheckSummary, DiagnosisTally, MarkTally, MultiRunReport, assertions};
 use numbers::format_count;
 use quorate_engine::collections::CompactSort;
 
@@ -29,8 +29,13 @@ impl MultiRunReport<'_> {
 
     /// Like [`MultiRunReport::to_summary`]. For a scenario with random faults, also names the marks that no run reached.
     pub fn to_summary_with_marks(&self, style: Style, marks: &MarkTally) -> String {
+        self.short_text(style, marks, &DiagnosisTally::default())
+    }
+
+    pub(crate) fn short_text(&self, style: Style, marks: &MarkTally, diagnoses: &DiagnosisTally) -> String {
         let parts = self.part_tables();
         let mut overview = self.overview_beside(&parts);
+        overview.facts.extend(diagnoses.notable_facts(self.seeds));
         overview.facts.extend(marks.fact().filter(|_| self.plan.nemesis.is_some()));
         // The list of expectations would only repeat why several are undecided.
         if self.verdict == VerdictStatus::Undecided && matches!(self.causes()[..], [Cause { check: None, .. }, _, ..]) {

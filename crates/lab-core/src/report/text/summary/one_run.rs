@@ -12,7 +12,7 @@ use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, measures_fact, without_harm};
 use crate::report::text::layout::Style;
 use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
-use crate::run::{RunReport, assertions, status_of_check};
+use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
 use numbers::{count_with_noun, format_nanos};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
@@ -95,6 +95,7 @@ impl RunReport<'_> {
         facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
         facts.extend(refusals_fact(counts.ok as f64, counts.refused as f64));
         facts.extend(self.window_facts());
+        facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         facts.extend(monitoring::alert_facts(self.sampled()));
         facts.extend(measures_fact(self.plan, |name| Some((self.metric(name)?, 0))));
@@ -148,6 +149,7 @@ impl RunReport<'_> {
             let never = self.describe_non_convergence();
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
+                _ if convergence.live == 0 => "never: no replica is live at the end".to_string(),
                 1 if convergence.missing == 0 && self.plan.entry().capabilities.is_opaque => {
                     format!("{never}: {live_replicas} ended with more than the updates add up to")
                 }

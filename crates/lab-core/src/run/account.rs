@@ -1,0 +1,41 @@
+//! Splits the messages between replicas by why they were sent.
+
+use quorate_engine::internal::{HasAdditions, Retries};
+use quorate_engine::outcome::Outcome;
+use quorate_engine::{ClosedForm, MessagePurpose};
+
+/// `own`, `idle` and the retries add up to `messages.total`.
+pub(crate) struct MessageAccount<'r> {
+    pub(crate) own: u64,
+    pub(crate) idle: u64,
+    pub(crate) retries: Retries,
+    /// The part of `own` that no closed form covers, by kind.
+    pub(crate) uncovered: Vec<(&'static str, u64)>,
+    /// `None` unless it predicts at least one message.
+    pub(crate) closed_form: Option<&'r ClosedForm>,
+}
+
+impl MessageAccount<'_> {
+    pub(crate) fn of(outcome: &Outcome) -> MessageAccount<'_> {
+        let (retries, form) = (&outcome.additions().retries, outcome.additions().closed_form.as_ref());
+        let (mut own, mut idle, mut uncovered) = (0, 0, Vec::new());
+        for (index, (kind, counts)) in outcome.ledger.by_kind().enumerate() {
+            let first_sends = counts.sent - retries.of_kind(index).sent();
+            if kind.role == MessagePurpose::Heartbeat || form.is_some_and(|form| form.idle_kinds.contains(&kind.name)) {
+                idle += first_sends;
+            } else if kind.role != MessagePurpose::Client && first_sends > 0 {
+                own += first_sends;
+                if kind.role == MessagePurpose::Recovery || form.is_some_and(|form| form.uncovered_kinds.contains(&kind.name)) {
+                    uncovered.push((kind.name, first_sends));
+                }
+            }
+        }
+        let closed_form = form.filter(|form| form.units > 0 && form.messages_per_unit > 0.0);
+        MessageAccount { own, idle, retries: retries.total(), uncovered, closed_form }
+    }
+
+    /// The messages other than idle ones, as a multiple of the closed form.
+    pub(crate) fn over_closed_form(&self) -> Option<f64> {
+        self.closed_form.map(|form| (self.own + self.retries.sent()) as f64 / (form.messages_per_unit * form.units as f64))
+    }
+}

@@ -1,0 +1,115 @@
+//! Finds why a run was slow or costly, and the keys that decide it. `docs/costs.md` lists the thresholds.
+
+mod messages;
+mod options;
+mod resources;
+mod timeouts;
+
+use super::RunReport;
+use options::TunedOptions;
+use quorate_engine::outcome::Outcome;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Symptom {
+    FullDisk,
+    ShortTimeout,
+    DuellingCandidates,
+    BusyDisk,
+    BusyHost,
+    BusyLink,
+    AboveClosedForm,
+    /// Like `AboveClosedForm`, but no known cause accounts for the excess.
+    UnexplainedCost,
+    EarlyRepeats,
+    Reordering,
+}
+
+impl Symptom {
+    /// The name in JSON, and the label in text.
+    pub(crate) fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Symptom::FullDisk => ("full-disk", "Disk full"),
+            Symptom::ShortTimeout => ("short-timeout", "Timeout"),
+            Symptom::DuellingCandidates => ("duelling-candidates", "Elections"),
+            Symptom::BusyDisk => ("busy-disk", "Bottleneck"),
+            Symptom::BusyHost => ("busy-host", "Bottleneck"),
+            Symptom::BusyLink => ("busy-link", "Bottleneck"),
+            Symptom::AboveClosedForm => ("above-closed-form", "Cost"),
+            Symptom::UnexplainedCost => ("unexplained-cost", "Cost"),
+            Symptom::EarlyRepeats => ("early-repeats", "Retries"),
+            Symptom::Reordering => ("reordering", "Retries"),
+        }
+    }
+}
+
+/// One line of a report.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Diagnosis {
+    pub(crate) symptom: Symptom,
+    pub(crate) text: String,
+    /// The keys that the text names, with their full paths.
+    pub(crate) keys: Vec<String>,
+    /// The short report omits a cost that is to be expected: that of faults, or of the start of a very short run.
+    pub(crate) is_expected: bool,
+}
+
+impl Diagnosis {
+    fn new(symptom: Symptom, text: String, keys: Vec<String>) -> Diagnosis {
+        Diagnosis { symptom, text, keys, is_expected: false }
+    }
+}
+
+/// The runs of one plan that have a symptom.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct DiagnosedRuns {
+    pub(crate) count: u64,
+    pub(crate) first_seed: u64,
+    pub(crate) first: Diagnosis,
+}
+
+/// The diagnoses of any number of runs, in the order of the symptoms.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct DiagnosisTally(pub(crate) Vec<DiagnosedRuns>);
+
+impl DiagnosisTally {
+    /// Empty for a run of a swarm, whose seeds provoke such symptoms on purpose.
+    pub fn of(run: &RunReport<'_>) -> DiagnosisTally {
+        if run.plan.draws().is_some() || run.plan.nemesis.is_some() {
+            return DiagnosisTally::default();
+        }
+        DiagnosisTally(run.diagnoses().into_iter().map(|first| DiagnosedRuns { count: 1, first_seed: run.seed, first }).collect())
+    }
+
+    /// Adds the runs of later seeds.
+    pub fn add(&mut self, later: DiagnosisTally) {
+        let key = |runs: &DiagnosedRuns| (runs.first.symptom, runs.first.is_expected);
+        for runs in later.0 {
+            match self.0.binary_search_by_key(&key(&runs), key) {
+                Ok(index) => self.0[index].count += runs.count,
+                Err(index) => self.0.insert(index, runs),
+            }
+        }
+    }
+}
+
+impl RunReport<'_> {
+    /// Causes come before their consequences. Empty for a healthy run.
+    pub(crate) fn diagnoses(&self) -> Vec<Diagnosis> {
+        if let Some(result) = self.as_drawn(|run| run.diagnoses()) {
+            return result;
+        }
+        let options = TunedOptions::new(self.plan, self.seed);
+        let mut found = Vec::new();
+        found.extend(resources::full_disks(self, &options));
+        found.extend(timeouts::short_timeouts(self, &options).or_else(|| timeouts::duelling_candidates(self, &options)));
+        found.extend(resources::busy_disk(self, &options));
+        found.extend(resources::busy_host(self));
+        found.extend(resources::busy_link(self));
+        found.extend(messages::diagnose(self, &options));
+        found
+    }
+}
+
+fn has_faults(outcome: &Outcome) -> bool {
+    !outcome.faults().episodes().is_empty()
+}

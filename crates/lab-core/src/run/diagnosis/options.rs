@@ -1,0 +1,80 @@
+//! The options that a protocol has declared with a [`Tuning`], with their values in one run.
+
+use super::Diagnosis;
+use crate::numbers::format_nanos;
+use crate::plan::Plan;
+use crate::resolved::layout::option_text;
+use quorate_engine::Nanos;
+use quorate_harness::internal::{Schema, tunings};
+use quorate_harness::options::{IdleOption, OptionValue, Tuning, Value};
+use std::cell::OnceCell;
+
+pub(super) struct TunedOptions<'p> {
+    plan: &'p Plan,
+    seed: u64,
+    /// By the path below `[protocol.NAME]`.
+    values: Vec<(&'static str, Tuning, OptionValue)>,
+    /// Finding these needs the run's setup, which a healthy run does not pay for.
+    idle: OnceCell<Vec<IdleOption>>,
+}
+
+/// An option, and the time that it sets.
+pub(super) type Wait = (&'static str, Nanos);
+
+impl<'p> TunedOptions<'p> {
+    pub(super) fn new(plan: &'p Plan, seed: u64) -> TunedOptions<'p> {
+        let (rules, mut values) = (plan.entry().rules(), Vec::new());
+        for (path, field, value) in rules.effective_options(plan.protocol.options, &plan.options_of(seed)) {
+            let declared = tunings(rules).iter().filter(|(name, _)| *name == field.name);
+            values.extend(declared.map(|(_, tuning)| (path, *tuning, value.clone())));
+        }
+        TunedOptions { plan, seed, values, idle: OnceCell::new() }
+    }
+
+    fn with(&self, tuning: Tuning) -> impl Iterator<Item = (&'static str, &OptionValue)> {
+        self.values.iter().filter(move |(_, declared, _)| *declared == tuning).map(|(path, _, value)| (*path, value))
+    }
+
+    fn applies(&self, path: &str) -> bool {
+        let TunedOptions { plan, seed, .. } = *self;
+        let find =
+            || plan.entry().rules().idle_options(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)));
+        self.idle.get_or_init(find).iter().all(|idle| idle.path != path)
+    }
+
+    /// The durations in effect below `limit`. One of 0 turns its timer off.
+    pub(super) fn waits_below(&self, tuning: Tuning, limit: Nanos) -> Vec<Wait> {
+        let waits = self.with(tuning).filter_map(|(path, value)| match *value {
+            OptionValue::Basic(Value::Duration(wait)) if wait > 0 && wait < limit && self.applies(path) => Some((path, wait)),
+            _ => None,
+        });
+        waits.collect()
+    }
+
+    fn key(&self, path: &str) -> String {
+        format!("protocol.{}.{path}", self.plan.protocol.name)
+    }
+
+    pub(super) fn keys(&self, waits: &[Wait]) -> Vec<String> {
+        waits.iter().map(|(path, _)| self.key(path)).collect()
+    }
+
+    /// Ends the diagnosis with the setting that cures it, unless the run has that setting.
+    pub(super) fn with_cure(&self, cure: Tuning, mut diagnosis: Diagnosis) -> Diagnosis {
+        let on = OptionValue::Basic(Value::Flag(true));
+        for (path, value) in self.with(cure) {
+            let is_flag = matches!(value, OptionValue::Basic(Value::Flag(_)));
+            let better = Schema::LATEST.improved_default(self.plan.entry().rules(), path).or(is_flag.then_some(&on));
+            if let Some(better) = better.filter(|better| *better != value && self.applies(path)) {
+                diagnosis.text += &format!("; set {}={}", self.key(path), option_text(better));
+                diagnosis.keys.push(self.key(path));
+            }
+        }
+        diagnosis
+    }
+}
+
+/// Such as "election-min (150ms) and election-max (300ms)".
+pub(super) fn list_waits(waits: &[Wait]) -> String {
+    waits.iter().map(|(path, wait)| format!("{path} ({})", format_nanos(*wait))).collect::<Vec<_>>().join(" and ")
+}

@@ -1,0 +1,79 @@
+//! Finds the disks, hosts and links that limited a run.
+
+use super::options::TunedOptions;
+use super::{Diagnosis, Symptom};
+use crate::expect::RunResults;
+use crate::numbers::{format_count, format_nanos};
+use crate::run::{RunReport, busiest_queue};
+use quorate_engine::collections::CompactSort;
+use quorate_engine::fault::timeline::Impairment;
+use quorate_engine::internal::HasAdditions;
+use quorate_harness::options::Tuning;
+
+const NODES_LISTED_MAX: usize = 3;
+const UTILISATION_MIN: f64 = 0.9;
+/// Fewer jobs are a burst, and no load.
+const JOBS_MIN: u64 = 20;
+
+fn has_fault(run: &RunReport<'_>, impairment: Impairment) -> bool {
+    run.outcome.faults().episodes().iter().any(|episode| episode.impairment == impairment)
+}
+
+pub(super) fn full_disks(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
+    let mut stops: Vec<_> = run.outcome.additions().full_disk_stops.iter().collect();
+    if stops.is_empty() {
+        return None;
+    }
+    stops.compact_sort_by_key(|(_, at)| **at);
+    let listed = stops.iter().take(NODES_LISTED_MAX).map(|(node, at)| format!("{node} at {}", format_nanos(at.0)));
+    let mut text = format!("stopped {}", listed.collect::<Vec<_>>().join(", "));
+    if stops.len() > NODES_LISTED_MAX {
+        text += &format!(" and {} more", format_count((stops.len() - NODES_LISTED_MAX) as u64));
+    }
+    if run.plan.disks.iter().all(|disks| disks.capacity_bytes.is_none()) {
+        let diagnosis = Diagnosis::new(Symptom::FullDisk, text + ", after the fault full-disk", Vec::new());
+        return Some(Diagnosis { is_expected: run.plan.nemesis.is_some(), ..diagnosis });
+    }
+    text += ", for lack of disks.capacity";
+    if has_fault(run, Impairment::FullDisk) {
+        text += " or after the fault full-disk";
+    }
+    Some(options.with_cure(Tuning::FreesDisk, Diagnosis::new(Symptom::FullDisk, text, vec!["disks.capacity".into()])))
+}
+
+/// With group commit a disk is always busy and still keeps up, so only its queue shows a bottleneck.
+pub(super) fn busy_disk(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
+    let (node, disk) =
+        run.outcome.additions().slowest_disk.filter(|(_, disk)| disk.writes >= JOBS_MIN && disk.waited / 2 > disk.busy)?;
+    let [wait, time] = [disk.waited, disk.busy].map(|sum| format_nanos(sum / disk.writes));
+    let text = format!("the disk of {node}: on average, a forced write takes {time} (disks.sync) and waits {wait} for others");
+    let diagnosis = options.with_cure(Tuning::GroupCommit, Diagnosis::new(Symptom::BusyDisk, text, vec!["disks.sync".into()]));
+    Some(Diagnosis { is_expected: has_fault(run, Impairment::SlowDisk), ..diagnosis })
+}
+
+pub(super) fn busy_host(run: &RunReport<'_>) -> Option<Diagnosis> {
+    let (share, additions) = (describe_saturation(run, "hosts.utilisation")?, run.outcome.additions());
+    let loads = [(&additions.signature_load, None), (&additions.host_load, Some("hosts.service"))];
+    let queues = loads.into_iter().filter_map(|(load, key)| Some((busiest_queue(load)?, key)));
+    let (queue, key) = queues.max_by_key(|(queue, _)| queue.busy).filter(|(queue, _)| queue.served >= JOBS_MIN)?;
+    let text = match key {
+        Some(key) => format!("the host of {} {share} ({key})", queue.node),
+        None => format!("the host of {} {share} with signatures (sign-time, verify-time)", queue.node),
+    };
+    Some(Diagnosis::new(Symptom::BusyHost, text, key.into_iter().map(String::from).collect()))
+}
+
+pub(super) fn busy_link(run: &RunReport<'_>) -> Option<Diagnosis> {
+    let share = describe_saturation(run, "links.utilisation")?;
+    let queue = busiest_queue(&run.outcome.additions().link_load)?;
+    let (subject, key) = match queue.to {
+        Some(to) => (format!("the link from {} to {to}", queue.node), "network.bandwidth"),
+        None => (format!("the network interface of {}", queue.node), "hosts.egress"),
+    };
+    Some(Diagnosis::new(Symptom::BusyLink, format!("{subject} {share} ({key})"), vec![key.into()]))
+}
+
+fn describe_saturation(run: &RunReport<'_>, metric: &str) -> Option<String> {
+    let utilisation = run.metric(metric).filter(|utilisation| *utilisation >= UTILISATION_MIN)?;
+    Some(format!("is {} % busy", libm::round(utilisation * 100.0)))
+}

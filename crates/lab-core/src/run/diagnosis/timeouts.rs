@@ -1,0 +1,116 @@
+//! Compares a protocol's timeouts with the round trips that the run has measured.
+
+use super::options::{TunedOptions, Wait, list_waits};
+use super::{Diagnosis, Symptom, has_faults};
+use crate::expect::RunResults;
+use crate::numbers::format_nanos;
+use crate::run::RunReport;
+use quorate_engine::Nanos;
+use quorate_engine::fault::timeline::Impairment;
+use quorate_engine::histogram::Histogram;
+use quorate_engine::internal::HasAdditions;
+use quorate_engine::ledger::DropCause;
+use quorate_engine::outcome::Outcome;
+use quorate_harness::options::Tuning;
+
+/// Healthy elections take at most this many of the longest timeouts.
+const TIMEOUTS_PER_ELECTION_MAX: u64 = 5;
+
+/// A time that an answer takes.
+#[derive(Clone, Copy)]
+pub(super) struct RoundTrip {
+    name: &'static str,
+    time: Nanos,
+    is_exact: bool,
+}
+
+impl RoundTrip {
+    fn of(name: &'static str, delays: &Histogram, quantile: f64) -> Option<RoundTrip> {
+        let time = delays.quantile(quantile)?.saturating_mul(2);
+        if delays.quantile(0.0) == delays.quantile(1.0) {
+            return Some(RoundTrip { name, time, is_exact: true });
+        }
+        // A quantile is the end of its bucket. Two digits of the bucket's middle are all that is known.
+        let (middle, unit) = (time - time / 48, 10_u64.pow(time.max(10).ilog10() - 1));
+        Some(RoundTrip { name, time: (middle + unit / 2) / unit * unit, is_exact: false })
+    }
+
+    fn typical(outcome: &Outcome) -> Option<RoundTrip> {
+        RoundTrip::of("a round trip", &outcome.ledger.delays(), 0.5)
+    }
+
+    /// The typical round trip, and then longer ones, which explain a symptom but are none.
+    pub(super) fn all(outcome: &Outcome) -> Vec<RoundTrip> {
+        let Some(typical) = RoundTrip::typical(outcome) else { return Vec::new() };
+        let with_write = outcome.additions().slowest_disk.map(|(_, disk)| RoundTrip {
+            name: "a round trip with a forced write",
+            time: typical.time.saturating_add(disk.busy.saturating_add(disk.waited) / disk.writes),
+            ..typical
+        });
+        let slow = RoundTrip::of("a slow round trip", &outcome.ledger.delays(), 0.95);
+        [Some(typical), with_write, slow].into_iter().flatten().collect()
+    }
+
+    pub(super) fn shorter_waits(self, options: &TunedOptions<'_>, tuning: Tuning) -> Vec<Wait> {
+        options.waits_below(tuning, self.time.saturating_add(1))
+    }
+
+    fn describe(self) -> String {
+        format!("{} ({}{})", self.name, if self.is_exact { "" } else { "about " }, format_nanos(self.time))
+    }
+
+    pub(super) fn compare(self, waits: &[Wait]) -> String {
+        let verb = if waits.len() == 1 { "is" } else { "are" };
+        let relation = if waits.iter().all(|(_, wait)| *wait < self.time) { "below" } else { "not above" };
+        format!("{} {verb} {relation} {}", list_waits(waits), self.describe())
+    }
+}
+
+pub(super) fn short_timeouts(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
+    let fails_without_faults = !has_faults(&run.outcome) && run.metric("availability").is_some_and(|share| share < 0.9);
+    let round_trips = RoundTrip::all(&run.outcome).into_iter();
+    round_trips.take(if fails_without_faults { usize::MAX } else { 1 }).find_map(|round_trip| {
+        let mut waits = round_trip.shorter_waits(options, Tuning::ElectionTimeout);
+        let affects_elections = !waits.is_empty();
+        waits.extend(round_trip.shorter_waits(options, Tuning::Timeout));
+        if waits.is_empty() {
+            return None;
+        }
+        let mut diagnosis = Diagnosis::new(Symptom::ShortTimeout, round_trip.compare(&waits), options.keys(&waits));
+        if !affects_elections {
+            return Some(diagnosis);
+        }
+        if run.metric("leader.total_gap").is_some() && run.outcome.additions().first_leader.is_none() {
+            diagnosis.text += ", and no leader was elected";
+        }
+        Some(options.with_cure(Tuning::Backoff, diagnosis))
+    })
+}
+
+/// Finds a long time without a leader in which a majority was able to elect one.
+pub(super) fn duelling_candidates(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
+    run.metric("leader.total_gap")?;
+    let (outcome, messages) = (&run.outcome, run.outcome.ledger.between_replicas());
+    let episodes = outcome.faults().episodes();
+    let has_majority =
+        episodes.iter().all(|episode| episode.impairment == Impairment::Crashed) && 2 * episodes.len() < run.plan.nodes as usize;
+    let is_lossy = 20 * (messages.lost() - messages.dropped[DropCause::Down as usize]) > messages.sent;
+    let limit = outcome.leaderless.total / TIMEOUTS_PER_ELECTION_MAX / (1 + episodes.len() as u64);
+    let waits = options.waits_below(Tuning::ElectionTimeout, limit);
+    if !has_majority || is_lossy || waits.is_empty() || waits != options.waits_below(Tuning::ElectionTimeout, Nanos::MAX) {
+        return None;
+    }
+    let round_trip = RoundTrip::all(outcome).into_iter().max_by_key(|round_trip| round_trip.time)?;
+    let times = waits.iter().map(|(_, wait)| *wait);
+    // A rival must time out while a candidate waits for its votes, which is rare if the timeouts lie far apart.
+    if times.clone().max()? - times.min()? > round_trip.time.saturating_mul(run.plan.nodes.into()) {
+        return None;
+    }
+    let text = format!(
+        "no leader for {}: candidates interrupt each other, since {} leave little room for {}",
+        format_nanos(outcome.leaderless.total),
+        list_waits(&waits),
+        round_trip.describe()
+    );
+    Some(options.with_cure(Tuning::Backoff, Diagnosis::new(Symptom::DuellingCandidates, text, options.keys(&waits))))
+}
