@@ -18,9 +18,9 @@ use crate::ledger::Ledger;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RetryCause {
     AfterLoss,
-    /// Needless, and sent by a timer, or in reaction to a message from a timer or a client.
+    /// Needless, and sent by a timer.
     Early,
-    /// Needless, and sent in reaction to any other message, such as one that overtook another.
+    /// Needless, and sent in reaction to a message, such as one that overtook another.
     Prompted,
 }
 

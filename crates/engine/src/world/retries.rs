@@ -18,7 +18,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let is_faulty = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Down || !self.byzantine.is_honest(node);
             let unentitled = match depth {
                 _ if is_faulty(from) || is_faulty(to) => RetryCause::AfterLoss,
-                0..=2 => RetryCause::Early,
+                0 | 1 => RetryCause::Early,
                 _ => RetryCause::Prompted,
             };
             self.retries.classify(kind, (from, to), unentitled);

@@ -7,7 +7,8 @@ use crate::expect::RunResults;
 use crate::numbers::{format_count, format_number};
 use crate::run::{MessageAccount, RunReport};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::{ClosedForm, Nanos};
+use quorate_engine::internal::HasAdditions;
+use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;
 use std::cmp::Reverse;
 
@@ -96,7 +97,7 @@ fn explain_needless(run: &RunReport<'_>, account: &MessageAccount<'_>, options: 
     let messages = ledger.between_replicas();
     // One real gap prompts several repeats, too.
     let exceeds_losses = retries.prompted > 4 * messages.lost();
-    let reordered = if can_reorder && exceeds_losses { retries.prompted } else { 0 };
+    let reordered = if can_reorder && reacts_to_gaps(run, options) && exceeds_losses { retries.prompted } else { 0 };
     let describe = |count: u64| {
         let is_named = count as f64 >= SHARE_MIN * retries.needless() as f64;
         is_named.then(|| format!("{} of {} messages were needless", format_count(count), format_count(messages.sent)))
@@ -108,6 +109,14 @@ fn explain_needless(run: &RunReport<'_>, account: &MessageAccount<'_>, options: 
         Diagnosis { is_expected: has_faults(&run.outcome), ..options.with_cure(Tuning::Patience, diagnosis) }
     });
     early.into_iter().chain(reordering).collect()
+}
+
+/// Whether gaps prompt the protocol's repeats, and not status messages that it sends at its resend interval.
+fn reacts_to_gaps(run: &RunReport<'_>, options: &TunedOptions<'_>) -> bool {
+    let (mut kinds, retries) = (run.outcome.ledger.kinds().iter().enumerate(), &run.outcome.additions().retries);
+    let repeats_recovery =
+        kinds.any(|(index, kind)| kind.role == MessagePurpose::Recovery && retries.of_kind(index).prompted > 0);
+    repeats_recovery || options.declares(Tuning::Patience) || !options.declares(Tuning::ResendInterval)
 }
 
 fn explain_early(run: &RunReport<'_>, options: &TunedOptions<'_>, amount: &str) -> Diagnosis {

@@ -31,6 +31,10 @@ impl<'p> TunedOptions<'p> {
         TunedOptions { plan, seed, values, idle: OnceCell::new() }
     }
 
+    pub(super) fn declares(&self, tuning: Tuning) -> bool {
+        self.with(tuning).next().is_some()
+    }
+
     fn with(&self, tuning: Tuning) -> impl Iterator<Item = (&'static str, &OptionValue)> {
         self.values.iter().filter(move |(_, declared, _)| *declared == tuning).map(|(path, _, value)| (*path, value))
     }
@@ -59,16 +63,21 @@ impl<'p> TunedOptions<'p> {
         waits.iter().map(|(path, _)| self.key(path)).collect()
     }
 
-    /// Ends the diagnosis with the setting that cures it, unless the run has that setting.
-    pub(super) fn with_cure(&self, cure: Tuning, mut diagnosis: Diagnosis) -> Diagnosis {
+    /// The settings of this kind that the run lacks, as keys and values.
+    pub(super) fn cures(&self, cure: Tuning) -> Vec<(String, String)> {
         let on = OptionValue::Basic(Value::Flag(true));
-        for (path, value) in self.with(cure) {
+        let lacking = self.with(cure).filter_map(|(path, value)| {
             let is_flag = matches!(value, OptionValue::Basic(Value::Flag(_)));
-            let better = Schema::LATEST.improved_default(self.plan.entry().rules(), path).or(is_flag.then_some(&on));
-            if let Some(better) = better.filter(|better| *better != value && self.applies(path)) {
-                diagnosis.text += &format!("; set {}={}", self.key(path), option_text(better));
-                diagnosis.keys.push(self.key(path));
-            }
+            let better = Schema::LATEST.improved_default(self.plan.entry().rules(), path).or(is_flag.then_some(&on))?;
+            (better != value && self.applies(path)).then(|| (self.key(path), option_text(better)))
+        });
+        lacking.collect()
+    }
+
+    pub(super) fn with_cure(&self, cure: Tuning, mut diagnosis: Diagnosis) -> Diagnosis {
+        for (key, value) in self.cures(cure) {
+            diagnosis.text += &format!("; set {key}={value}");
+            diagnosis.keys.push(key);
         }
         diagnosis
     }

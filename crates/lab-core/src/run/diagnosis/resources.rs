@@ -8,10 +8,13 @@ use crate::run::{RunReport, busiest_queue};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::internal::HasAdditions;
+use quorate_engine::time::{Nanos, seconds};
 use quorate_harness::options::Tuning;
 
 const NODES_LISTED_MAX: usize = 3;
 const UTILISATION_MIN: f64 = 0.9;
+/// At this load, random arrivals wait twice as long as a write takes.
+const DISK_UTILISATION_MIN: f64 = 0.8;
 /// Fewer jobs are a burst, and no load.
 const JOBS_MIN: u64 = 20;
 
@@ -41,12 +44,22 @@ pub(super) fn full_disks(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Opt
     Some(options.with_cure(Tuning::FreesDisk, Diagnosis::new(Symptom::FullDisk, text, vec!["disks.capacity".into()])))
 }
 
-/// With group commit a disk is always busy and still keeps up, so only its queue shows a bottleneck.
+/// With group commit a disk is always busy and still keeps up. Without it, writes queue at the disk or within the protocol.
 pub(super) fn busy_disk(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
-    let (node, disk) =
-        run.outcome.additions().slowest_disk.filter(|(_, disk)| disk.writes >= JOBS_MIN && disk.waited / 2 > disk.busy)?;
-    let [wait, time] = [disk.waited, disk.busy].map(|sum| format_nanos(sum / disk.writes));
-    let text = format!("the disk of {node}: on average, a forced write takes {time} (disks.sync) and waits {wait} for others");
+    let additions = run.outcome.additions();
+    let (node, disk) = additions.slowest_disk.filter(|(_, disk)| disk.writes >= JOBS_MIN)?;
+    let (wait, time) = (disk.waited / disk.writes, disk.busy / disk.writes);
+    let window: Nanos = additions.host_load.periods.iter().map(|(from, until)| until.since(*from)).sum();
+    let is_saturated = window > 0 && disk.busy as f64 >= DISK_UTILISATION_MIN * window as f64;
+    let do_clients_wait = run.metric("op.latency").is_some_and(|latency| latency > 3.0 * seconds(time));
+    let detail = if wait / 2 > time {
+        format!("waits {} for others", format_nanos(wait))
+    } else if is_saturated && do_clients_wait && !options.cures(Tuning::GroupCommit).is_empty() {
+        "operations queue for one each".to_string()
+    } else {
+        return None;
+    };
+    let text = format!("the disk of {node}: a forced write takes {} (disks.sync), and {detail}", format_nanos(time));
     let diagnosis = options.with_cure(Tuning::GroupCommit, Diagnosis::new(Symptom::BusyDisk, text, vec!["disks.sync".into()]));
     Some(Diagnosis { is_expected: has_fault(run, Impairment::SlowDisk), ..diagnosis })
 }
