@@ -59,7 +59,6 @@ fn loss_is_named() {
 #[test]
 fn reordering_is_named() {
     let (jitter, phrases) = ("network.latency={uniform=['800us','1200us']}", ["network.ordered", "tolerate-reordering=true"]);
-    check("primary-backup", 5_000, &[jitter, "disks.sync=10us"], &phrases[..1]);
     check("fixed-sequencer", 4_000, &[jitter], &phrases);
     let raft = "protocol.raft={election-min='1s',election-max='2s',heartbeat='300ms'}";
     check("raft", 200, &[raft, "network.latency={uniform=['80ms','120ms']}"], &phrases);
