@@ -4,9 +4,10 @@
 
 #![warn(missing_docs)]
 
-use crate::actions::{ActionCheck, Checkers};
+use crate::actions::{ActionCheck, Checkers, CostChecks, CostModel};
 use crate::context::Context;
 use crate::convergence::UpdateGuarantee;
+use crate::disk::Retention;
 use crate::event_log::Datum;
 use crate::id::{NodeId, OpId};
 use crate::monitor::Monitor;
@@ -45,6 +46,9 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     /// The [checks of what nodes send](crate::actions): that promises are durable, and that only a leader acts as one.
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[];
 
+    /// What the protocol may send and force. A run judges only those of these checks that its scenario expects.
+    const COST_CHECKS: CostChecks<Self> = CostChecks::NONE;
+
     /// Creates the initial state. [`Actor::recover`] is called next.
     fn new(node: NodeId, nodes: u32, options: &Self::Options) -> Self;
 
@@ -62,6 +66,12 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     /// Called when a forced write completes: the first `upto` records are now durable. `upto` counts from the start of the log,
     /// so it includes the records passed to the last [`Actor::recover`].
     fn synced(&mut self, _ctx: &mut Context<'_, Self>, _upto: u64) {}
+
+    /// Tells a disk with a capacity which records are snapshots, and which records they replace. A durable snapshot frees their
+    /// space. [`Actor::recover`] still gets all records.
+    fn retention(_options: &Self::Options, _record: &Self::Record) -> Retention {
+        Retention::Forever
+    }
 
     /// Called when the disk has no room for the record with index `from` (counted from 0). The record is not in the log, and the
     /// remaining effects of the handler that appended it were discarded, so no message claims that it was written. The next
@@ -194,6 +204,15 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     #[doc(hidden)]
     fn new_checkers(_options: &Self::Options) -> Checkers<Self> {
         Checkers::declared()
+    }
+
+    /// Only the type-erased engine judges costs, so that they do not slow down the engine of a single protocol.
+    #[doc(hidden)]
+    const MAY_AUDIT_COSTS: bool = false;
+
+    #[doc(hidden)]
+    fn new_cost_model(_options: &Self::Options) -> Option<Box<dyn CostModel<Self>>> {
+        Self::COST_CHECKS.new_model.map(|new| new())
     }
 
     #[doc(hidden)]
@@ -347,7 +366,8 @@ pub enum MessagePurpose {
     Protocol,
     /// Shows only that the sender is alive.
     Heartbeat,
-    /// Repeats a message that may have been lost.
+    /// Repeats a message that may have been lost, asks for a repeat, or answers one. A message of any kind can have this role; see
+    /// [`Context::repeating`].
     Retry,
     /// Brings a node up to date.
     Recovery,

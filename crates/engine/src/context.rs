@@ -9,6 +9,7 @@
 
 mod embedding;
 mod peers;
+pub(crate) mod repeats;
 
 pub use embedding::Embeds;
 pub use peers::Peers;
@@ -89,6 +90,7 @@ pub struct Context<'a, A: Actor> {
     pub(crate) clock_bound: Option<u64>,
     pub(crate) damage: Option<Damage>,
     pub(crate) disk_is_new: bool,
+    pub(crate) is_repeating: bool,
     pub(crate) restarts: u32,
     pub(crate) inbox_len: u32,
     pub(crate) options: &'a A::Options,

@@ -1,9 +1,16 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+pub use crate::candidate_backoff::{CANDIDATE_BACKOFF, CandidateBackoff, declare_candidate_backoff};
 pub use crate::compat::hosted::{is_machine_error, machine_error};
 pub use crate::compat::inquiry::entry_outside_registry;
+pub use crate::compat::mistakes::{is_planted, join_variants};
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
 pub use crate::compat::verdict_text::finding_behind;
 pub use crate::entry::{Entry, find_entry, registered_entry};
+pub use crate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 pub use crate::judge::verdict::{WORDING, Wording};
-pub use crate::options::schemas::{Schema, improve_default, mark_added, mark_added_choice};
+pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
+pub use crate::options::tuning::tunings;
+pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};
+pub use crate::retransmission::reordering::{ReorderWindow, TOLERATE_REORDERING};
+pub use crate::retransmission::resends::{ADAPTIVE_RESEND, Resends};

@@ -5,6 +5,7 @@ mod join;
 mod rules;
 pub(crate) mod schemas;
 mod tables;
+pub(crate) mod tuning;
 mod types;
 
 use crate::draws::{DrawnValue, Draws};
@@ -20,6 +21,7 @@ pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
 use std::fmt;
 use std::sync::Arc;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
+pub use tuning::Tuning;
 pub use types::{OptionType, OptionValue};
 
 /// One option of a protocol.
@@ -362,10 +364,10 @@ pub trait Variants: Sized {
 /// # Errors
 /// If there is no mistake of this name.
 pub fn planted_mistake<M: Variants>(name: &str) -> Result<Option<M>, OptionError> {
-    if name == "right" {
-        return Ok(None);
-    }
-    M::from_name(name).map(Some).ok_or_else(|| unknown_variant(name))
+    let mistake = M::from_name(name);
+    // `M` may also list the mistakes of another enum, which actors read from their context.
+    let is_known = name == "right" || mistake.is_some() || M::VARIANTS.iter().any(|variant| variant.name == name);
+    if is_known { Ok(mistake) } else { Err(unknown_variant(name)) }
 }
 
 pub fn unknown_variant(name: &str) -> OptionError {

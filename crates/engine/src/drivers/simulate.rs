@@ -405,12 +405,17 @@ impl<A: Actor> Simulation<A, Ledger> {
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
         OutcomeAdditions {
+            cost_cases: world.finish_audit(),
             contested_answers: std::mem::take(&mut world.rivals.contested_answers),
             first_leader: world.leaders.first,
             host_load: world.hosts.finish_metering(world.now),
             signature_load: world.signatures.meter.finish(),
             link_load: world.links.meter().finish(),
             protocol_load: world.observations.queues.take().map(|mut queues| queues.meter.finish()).unwrap_or_default(),
+            slowest_disk: world.disks.slowest(),
+            full_disk_stops: std::mem::take(&mut world.disks.stops),
+            retries: std::mem::take(&mut world.retries.counts),
+            closed_form: None,
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),
             event_answers: world.finish_gathering(),

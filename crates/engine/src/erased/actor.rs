@@ -3,10 +3,11 @@
 use super::monitor::ErasedMonitor;
 use super::protocol::ErasedProtocol;
 use super::values::{Comparable, ErasedFact, ErasedMessage, ErasedTimer, ErasedValue, compare_by_value, downcast};
-use crate::actions::Checkers;
+use crate::actions::{Checkers, CostModel};
 use crate::actor::{Actor, ClientStep, FactKind, MessageKind, Timer};
 use crate::context::{Context, Embeds};
 use crate::convergence::UpdateGuarantee;
+use crate::disk::Retention;
 use crate::id::{NodeId, OpId};
 use crate::signature::SignatureCosts;
 use crate::timers::TimerSlot;
@@ -125,6 +126,7 @@ impl Actor for ErasedActor {
     type Response = ErasedValue;
     type Monitor = ErasedMonitor;
 
+    const MAY_AUDIT_COSTS: bool = true;
     const MAY_WATCH_ACTIONS: bool = true;
 
     fn new(node: NodeId, nodes: u32, protocol: &ErasedProtocol) -> ErasedActor {
@@ -220,12 +222,20 @@ impl Actor for ErasedActor {
         (protocol.new_checkers)()
     }
 
+    fn new_cost_model(protocol: &ErasedProtocol) -> Option<Box<dyn CostModel<ErasedActor>>> {
+        protocol.functions.new_cost_model()
+    }
+
     fn monitor_sees_messages(protocol: &ErasedProtocol) -> bool {
         protocol.monitor_sees_messages
     }
 
     fn forge_response_with(protocol: &ErasedProtocol, response: &ErasedValue, choice: u64) -> Option<ErasedValue> {
         protocol.functions.forge_response(response, choice)
+    }
+
+    fn retention(protocol: &ErasedProtocol, record: &ErasedValue) -> Retention {
+        protocol.functions.retention(record)
     }
 
     fn observed_value_with(protocol: &ErasedProtocol, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)> {

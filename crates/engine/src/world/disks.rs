@@ -5,10 +5,14 @@
 //! node's `incarnation` is its crash count.
 
 use super::actions::{report_durable, step};
+use super::costs::audit;
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
+use crate::actions::CostEvent;
 use crate::actor::Actor;
+use crate::additions::DiskLoad;
 use crate::description::RunDescription;
+use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::event_log::LogEntry;
 use crate::events::Occurrence;
@@ -24,6 +28,8 @@ use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
 use crate::time::{Nanos, Time};
 use crate::wire::Wire;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// These constants are hashed into a node's event digest, to distinguish the kinds of disk event.
@@ -44,6 +50,8 @@ pub(crate) struct DiskStates<R> {
     /// The queueing times of the forced writes that have started or were lost in a crash. `None` if writes take no time.
     waits: Option<WaitTimes>,
     pub(crate) totals: DiskTotals,
+    /// When a full disk first stopped each node.
+    pub(crate) stops: BTreeMap<NodeId, Time>,
     /// The replica whose `disk_full` handler is running.
     node_in_disk_full_handler: Option<NodeId>,
 }
@@ -67,7 +75,15 @@ impl<R: Wire> DiskStates<R> {
             });
         }
         let waits = kinds.iter().any(|kind| kind.sync_latency.is_some()).then(WaitTimes::default);
-        DiskStates { key, kinds: kinds.into(), by_node, waits, totals: DiskTotals::default(), node_in_disk_full_handler: None }
+        DiskStates {
+            key,
+            kinds: kinds.into(),
+            by_node,
+            waits,
+            totals: DiskTotals::default(),
+            stops: BTreeMap::new(),
+            node_in_disk_full_handler: None,
+        }
     }
 
     /// The queueing times of all forced writes up to `now`, including writes that are still queued. `None` if they take no time.
@@ -75,6 +91,11 @@ impl<R: Wire> DiskStates<R> {
         let mut waits = self.waits.clone()?;
         self.by_node.iter().flat_map(|disk| disk.wait_times(now)).for_each(|wait| waits.record(wait));
         Some(waits)
+    }
+
+    pub(crate) fn slowest(&mut self) -> Option<(NodeId, DiskLoad)> {
+        let loads = (0..).zip(&mut self.by_node).filter_map(|(node, disk)| Some((NodeId(node), disk.existing_queue()?.load)));
+        loads.filter(|(_, load)| load.writes > 0).min_by_key(|(_, load)| Reverse(load.busy.saturating_add(load.waited)))
     }
 
     /// The time of a forced write on a node's disk at normal speed; `None` if writes take no time.
@@ -108,9 +129,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn append(&mut self, id: NodeId, depth: u16, record: A::Record) {
+        audit!(self, id, CostEvent::Appended(&record));
         let bytes = frame_bytes(&record, self.links.value_size);
         let kind = self.disk(id).kind;
         let capacity = self.disks.kinds[kind as usize].capacity_bytes;
+        if capacity.is_some() {
+            self.reclaim_space(id);
+        }
         let disk = self.disk(id);
         let record_number = disk.appended_count();
         if disk.append(record, bytes, capacity) {
@@ -121,11 +146,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    #[cold]
+    fn reclaim_space(&mut self, id: NodeId) {
+        if self.run.added_option(RECLAIM_SPACE_OPTION) != Some(0) {
+            self.disks.by_node[id.index()].reclaim(|record| A::retention(&self.options, record));
+        }
+    }
+
     /// Handles a record that did not fit on the disk. Discards the handler's remaining effects, which may rely on the record.
     #[cold]
     fn handle_full_disk(&mut self, id: NodeId, depth: u16, record_number: u64) {
         self.effects.clear();
         self.multicast_recipients.clear();
+        self.retries.end_scope();
         self.disks.totals.refused += 1;
         // If the `disk_full` handler itself appends a record that does not fit, crash the node.
         if self.disks.node_in_disk_full_handler.replace(id) == Some(id) {
@@ -136,12 +169,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         if self.nodes[id.index()].status == NodeStatus::Down {
             self.disk(id).record_node_stop();
+            self.disks.stops.entry(id).or_insert(self.now);
         }
     }
 
     /// Requests a forced write of all records appended so far.
     #[inline(never)]
     pub(super) fn sync(&mut self, id: NodeId, depth: u16) {
+        audit!(self, id, CostEvent::Sync);
         let disk = self.disk(id);
         let (upto, draw_index, kind) = (disk.appended_count() as u32, disk.start_sync(), disk.kind);
         let node = &mut self.nodes[id.index()];
@@ -207,6 +242,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));
         report_durable(&mut self.monitor, &mut self.actions, &step!(self, id), disk.durable_since(durable_before));
+        if self.audits_costs() {
+            for record in &self.disks.by_node[id.index()].durable_since(durable_before).to_vec() {
+                audit!(self, id, CostEvent::Durable(record));
+            }
+        }
         self.gather(|| Occurrence::SyncEnded { node: id, requested_at });
         self.notify_triggers(id, NodeAction::Synced);
         if self.nodes[id.index()].status == NodeStatus::Paused {
@@ -223,6 +263,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if node.incarnation == incarnation {
             self.observer.on_event(&mut node.observer_state, self.now.0, SYNCED_MARK | u64::from(upto));
             self.recorder.record(|trace| trace.add_synced(self.now, id, upto));
+            audit!(self, id, CostEvent::Synced);
             self.run_handler(id, depth, |actor, ctx| actor.synced(ctx, u64::from(upto)));
         }
     }
@@ -253,6 +294,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Cuts the log down to its readable records. Returns (damage found, whether the disk was replaced since the last start).
     pub(super) fn read_disk(&mut self, id: NodeId) -> (Option<Damage>, bool) {
+        audit!(self, id, CostEvent::Restart);
         let Some(disk) = self.disks.by_node.get_mut(id.index()) else {
             self.actions.note_restart(&step!(self, id), 0);
             return (None, false);

@@ -11,6 +11,7 @@ mod branches;
 mod byzantine;
 mod clients;
 mod clocks;
+mod costs;
 mod deliver;
 mod disks;
 mod fast_send;
@@ -22,6 +23,7 @@ mod operations;
 mod populations;
 mod relay;
 mod resets;
+mod retries;
 mod sampling;
 mod send;
 mod step_log;
@@ -54,6 +56,7 @@ use crate::outcome::{DigestMismatch, FaultRecord, RunError};
 use crate::partitions::Partitions;
 use crate::queue::Key;
 use crate::random::{Permutation, Purpose, RandomStreams, StreamKey};
+use crate::retries::RetryTracker;
 use crate::rivals::RivalLeaders;
 use crate::schedule::{Event, Schedule};
 use crate::script::{ActiveScript, NodeDraw};
@@ -111,6 +114,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) convergence: Convergence,
     pub(crate) monitor: A::Monitor,
     pub(crate) actions: Actions<A>,
+    pub(crate) auditor: Option<Box<costs::Auditor<A>>>,
     pub(crate) violations: Vec<Violation>,
     pub(crate) facts: Vec<(Time, NodeId, A::Fact)>,
     /// The causal depth of each entry of `facts`.
@@ -156,6 +160,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) clock_bounds: ClockBounds,
     pub(crate) links: Links,
     unsent: UnsentMessages,
+    pub(crate) retries: RetryTracker,
     /// Relayed messages in flight, by hop number.
     hops_in_flight: HashMap<u64, RelayedMessage<A::Message>>,
     /// The number of the next hop. Always even: the following odd number is reserved for a duplicate.
@@ -304,7 +309,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             recorder: Recorder::new(None),
             convergence: Convergence::new(run.nodes, run.round, A::update_guarantee(options)),
             monitor,
-            actions: Actions::new(options),
+            actions: Actions::new(run, options),
+            auditor: costs::Auditor::new(run, options),
             violations: Vec::new(),
             facts: Vec::new(),
             fact_depths: Vec::new(),
@@ -335,6 +341,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clock_bounds: ClockBounds::new(run),
             links,
             unsent: UnsentMessages::default(),
+            retries: RetryTracker::new(A::message_kinds(options)),
             hops_in_flight: HashMap::default(),
             next_hop_number: 0,
             hosts: HostStates::new(run, A::message_kinds(options), streams.stream(Purpose::Service)),
@@ -417,6 +424,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clock_bound: self.clock_bounds.bound_of(id),
             damage: None,
             disk_is_new: false,
+            is_repeating: false,
             restarts: u32::from(node.incarnation),
             inbox_len: self.hosts.inbox_len(id),
             options: &self.options,
