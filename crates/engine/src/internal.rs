@@ -2,17 +2,19 @@
 
 pub use crate::actions::costs::{expected_costs, set_expected_costs};
 pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
+pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::send_first;
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::event_log::{
     Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact, request_event_log,
 };
 pub use crate::events::{
-    EventQueries, EventSource, EventStatus, EventValues, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection,
-    event_queries, set_event_queries,
+    EventQueries, EventSource, EventStatus, EventValues, MeasuredWait, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query,
+    Selection, WaitEnd, event_queries, set_event_queries,
 };
 pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
+pub use crate::waits::{Awaited, Delay, MessageName, Owners, Step, StepId, WaitGraph, begin_wait, end_wait, request_wait_graph};
 
 #[inline]
 pub fn planted_mistake_name<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Option<&'static str> {
@@ -31,4 +33,9 @@ pub fn traced_retry(trace: &crate::trace::Trace, message: u32) -> Option<RetryCa
 
 pub fn sampled_retries(sample: &crate::monitoring::Sample) -> &RetryCounts {
     &sample.retried
+}
+
+/// `None` unless the traced run had [`request_wait_graph`] and stayed below [`WaitGraph::STEPS_MAX`].
+pub fn wait_graph(trace: &crate::trace::Trace) -> Option<&WaitGraph> {
+    trace.wait_graph()
 }

@@ -62,6 +62,7 @@ pub mod time;
 pub mod timers;
 pub mod topology;
 pub mod trace;
+mod waits;
 pub mod wire;
 pub mod workload;
 mod world;

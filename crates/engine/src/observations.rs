@@ -9,6 +9,7 @@ use crate::id::NodeId;
 use crate::meter::ProtocolQueues;
 use crate::monitoring::ObservedValues;
 use crate::time::Time;
+use crate::waits::HoldNote;
 use crate::wire::Wire;
 
 /// A quantity that a protocol measures. Usually derived.
@@ -127,6 +128,8 @@ pub struct Observations {
     marks: Vec<(&'static str, u64)>,
     pub(crate) coverage: Option<Box<Coverage>>,
     pub(crate) queues: Option<Box<ProtocolQueues>>,
+    /// The notes of the running handler; `None` unless the run keeps a wait graph.
+    pub(crate) holds: Option<Vec<HoldNote>>,
 }
 
 impl Observations {

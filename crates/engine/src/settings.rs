@@ -81,6 +81,9 @@ pub struct Settings {
     pub faults_before_branches: Vec<Vec<ScheduledFault>>,
     /// Whether a trace also keeps the log of all events.
     pub(crate) logs_events: bool,
+    /// Whether a trace also keeps the wait graph.
+    pub(crate) records_waits: bool,
+    pub(crate) links_syncs_across_crashes: bool,
     /// The names of the checks of cost that the run judges.
     pub(crate) expected_costs: Vec<&'static str>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.

@@ -5,3 +5,4 @@ mod behaviour;
 mod outcome;
 pub(crate) mod repeats;
 pub(crate) mod setup;
+pub(crate) mod sync_causes;

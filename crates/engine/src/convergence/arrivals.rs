@@ -3,7 +3,7 @@
 
 use super::holdings::{Change, Holdings};
 use crate::collections::{ChunkMap, ChunkSet};
-use crate::events::{EventValues, Query};
+use crate::events::{EventValues, Query, WaitEnd};
 use crate::id::{NodeId, NodeSet, OpId};
 use crate::time::Time;
 use std::ops::Range;
@@ -138,12 +138,12 @@ impl Arrivals {
                 Goal::Spread(spread) => {
                     let updates = self.acknowledged.iter().map(|(_, update)| *update as usize);
                     for update in updates.filter(|update| spread.period.contains(&self.starts[*update])) {
-                        answer.add_wait(self.starts[update], spread.ends[update]);
+                        answer.add_ended_by(self.starts[update], spread.ends[update], WaitEnd::Replicated(Some(update)));
                     }
                 }
                 Goal::CatchUp(catch_up) => {
                     for (index, (start, _)) in catch_up.starts.iter().enumerate() {
-                        answer.add_wait(*start, catch_up.ends.get(index).copied());
+                        answer.add_ended_by(*start, catch_up.ends.get(index).copied(), WaitEnd::Replicated(None));
                     }
                 }
             }

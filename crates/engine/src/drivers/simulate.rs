@@ -96,6 +96,8 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let mut world = World::<A, O, TimedSchedule<A::Message>>::new(run, options, workload);
         world.recorder = Recorder::new(selection);
         world.recorder.record(|trace| trace.log = EventLog::start::<A>(&world.run, options));
+        world.recorder.record(|trace| trace.configure(&world.run.settings));
+        world.recorder.waits(|_| world.observations.holds = Some(Vec::new()));
         if size_of_val(world.nodes.as_slice()) > PREFETCH_BYTES_MIN {
             world.schedule.prefetch_from(&world.nodes);
         }

@@ -1,7 +1,7 @@
 //! Passes each event of a run to the queries that select it.
 
 use super::query::fault_kind;
-use super::{EventQueries, EventSource, EventStatus, EventValues, NodeFilter, Query, Selection};
+use super::{EventQueries, EventSource, EventStatus, EventValues, NodeFilter, Query, Selection, WaitEnd};
 use crate::actor::{FactKind, MessageKind, MessagePurpose};
 use crate::convergence::Convergence;
 use crate::fault::Fault;
@@ -42,6 +42,18 @@ pub(crate) enum Occurrence<'a> {
     Fault(&'a Fault),
 }
 
+impl Occurrence<'_> {
+    fn as_end(&self) -> WaitEnd {
+        match *self {
+            Occurrence::Message { kind, from, to, .. } => WaitEnd::Message { kind, from, to },
+            Occurrence::SyncStarted(node) | Occurrence::SyncEnded { node, .. } => WaitEnd::ForcedWrite(node),
+            Occurrence::Operation { id, .. } => WaitEnd::Operation(id),
+            Occurrence::Fact(node, kind) => WaitEnd::Fact(node, kind),
+            Occurrence::Status(..) | Occurrence::Fault(_) => WaitEnd::Fault,
+        }
+    }
+}
+
 /// An event as selections see it.
 #[derive(Clone, Copy)]
 struct Row {
@@ -55,6 +67,7 @@ struct Row {
     to: Option<NodeId>,
     bytes: u64,
     latency: Option<Nanos>,
+    end: WaitEnd,
 }
 
 impl Row {
@@ -77,14 +90,14 @@ struct Progress {
     values: EventValues,
     /// The time from which [`Query::First`] or [`Query::Last`] counts now.
     start: Option<Time>,
-    /// For [`Query::Last`], the time from `start` to the latest event.
-    latest: Option<Nanos>,
+    /// For [`Query::Last`], the latest event since `start`.
+    latest: Option<(Time, WaitEnd)>,
 }
 
 impl Progress {
     fn keep_latest(&mut self) {
-        if let Some(latest) = self.latest.take() {
-            self.values.add(latest);
+        if let (Some(start), Some((at, end))) = (self.start, self.latest.take()) {
+            self.values.add_ended_by(start, Some(at), end);
         }
     }
 }
@@ -118,6 +131,10 @@ impl Gatherer {
         })
     }
 
+    pub(crate) fn keep_waits(&mut self) {
+        self.progress.iter_mut().for_each(|progress| progress.values.waits = Some(Vec::new()));
+    }
+
     pub(crate) fn needs_messages(&self) -> bool {
         self.asked.queries.iter().flat_map(Query::selections).any(|selection| selection.source == EventSource::Messages)
     }
@@ -126,8 +143,19 @@ impl Gatherer {
     #[inline(never)]
     pub(crate) fn add(&mut self, at: Time, leader: Option<NodeId>, event: &Occurrence<'_>, convergence: &mut Convergence) {
         let status = EventStatus::Started;
-        let row =
-            |source, kind, node| Row { at, leader, source, status, kind, role: None, node, to: None, bytes: 0, latency: None };
+        let row = |source, kind, node| Row {
+            at,
+            leader,
+            source,
+            status,
+            kind,
+            role: None,
+            node,
+            to: None,
+            bytes: 0,
+            latency: None,
+            end: event.as_end(),
+        };
         let row = match *event {
             Occurrence::Message { kind, .. } if self.message_kinds[kind].role == MessagePurpose::Client => return,
             Occurrence::Message { kind, retry, from, to, bytes, delay } => Row {
@@ -168,12 +196,14 @@ impl Gatherer {
                 Query::Sizes(events) if row.is_in(events) => progress.values.add(row.bytes),
                 Query::Latencies(events) if row.is_in(events) => {
                     if let Some(latency) = row.latency {
-                        progress.values.add(latency);
+                        // A message is an event when it leaves, and the others when they end.
+                        let start = if row.source == EventSource::Messages { row.at } else { Time(row.at.0 - latency) };
+                        progress.values.add_ended_by(start, Some(start + latency), row.end);
                     }
                 }
                 Query::First { events, since } => {
                     if let Some(start) = progress.start.take_if(|_| row.is_in(events)) {
-                        progress.values.add(row.at.since(start));
+                        progress.values.add_ended_by(start, Some(row.at), row.end);
                     }
                     if since.as_ref().is_some_and(|since| row.is_in(since)) {
                         progress.start.get_or_insert(row.at);
@@ -181,7 +211,7 @@ impl Gatherer {
                 }
                 Query::Last { events, since } => {
                     if row.is_in(events) {
-                        progress.latest = progress.start.map(|start| row.at.since(start));
+                        progress.latest = Some((row.at, row.end));
                     }
                     if since.as_ref().is_some_and(|since| row.is_in(since)) {
                         progress.keep_latest();

@@ -7,7 +7,7 @@ mod values;
 
 pub(crate) use gatherer::{Gatherer, Occurrence};
 pub use query::{EventQueries, EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query, Selection};
-pub use values::EventValues;
+pub use values::{EventValues, MeasuredWait, WaitEnd};
 
 use crate::setup::Settings;
 use std::sync::Arc;

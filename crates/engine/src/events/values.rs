@@ -1,5 +1,6 @@
 //! The answer to a query.
 
+use crate::id::{NodeId, OpId};
 use crate::observations::Summary;
 use crate::time::Time;
 
@@ -12,6 +13,34 @@ pub struct EventValues {
     pub unfinished_count: u64,
     /// The start of the earliest such wait.
     pub first_unfinished: Option<Time>,
+    /// The finished waits, if the run keeps a wait graph.
+    pub waits: Option<Vec<MeasuredWait>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct MeasuredWait {
+    pub from: Time,
+    pub until: Time,
+    pub end: WaitEnd,
+}
+
+/// The event that ends a wait.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum WaitEnd {
+    /// The start or the end of an operation.
+    Operation(OpId),
+    /// The sending or the arrival of a message.
+    Message {
+        kind: usize,
+        from: NodeId,
+        to: NodeId,
+    },
+    /// The request or the completion of a forced write.
+    ForcedWrite(NodeId),
+    Fact(NodeId, usize),
+    /// Enough replicas hold the update with this index in the order of acceptance, or with `None` all that they need.
+    Replicated(Option<usize>),
+    Fault,
 }
 
 impl EventValues {
@@ -26,6 +55,14 @@ impl EventValues {
         }
         self.unfinished_count += 1;
         self.first_unfinished = Some(self.first_unfinished.map_or(start, |first| first.min(start)));
+    }
+
+    /// Like [`EventValues::add_wait`], and keeps the wait if it has finished.
+    pub(crate) fn add_ended_by(&mut self, from: Time, until: Option<Time>, end: WaitEnd) {
+        self.add_wait(from, until);
+        if let (Some(waits), Some(until)) = (&mut self.waits, until) {
+            waits.push(MeasuredWait { from, until, end });
+        }
     }
 
     /// Includes the unfinished waits.

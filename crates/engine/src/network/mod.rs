@@ -336,6 +336,11 @@ impl Links {
         Ok((transit, queueing_delay))
     }
 
+    /// How long the message that was queued last waits behind others.
+    pub(crate) fn last_queue_wait(&self) -> Nanos {
+        self.queues.last_wait
+    }
+
     /// Empties the queues of a node's network interface and of its links.
     pub(crate) fn clear_queues(&mut self, node: NodeId, now: Time) {
         self.queues.clear(node, now);

@@ -17,6 +17,8 @@ pub(super) struct Queues {
     interfaces: Vec<Option<(Bandwidth, Queue)>>,
     /// Total time that each message spent in queues.
     pub(super) waits: WaitTimes,
+    /// The latest of `waits`.
+    pub(super) last_wait: Nanos,
     pub(super) meter: Meter,
 }
 
@@ -58,7 +60,7 @@ impl Queues {
             hosts.nodes.iter().for_each(|node| interfaces[node.index()] = Some((egress, Queue::new(node, None))));
         }
         let meter = Meter::new(&run.settings.metered_periods);
-        Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default(), meter }
+        Queues { links: HashMap::default(), interfaces, waits: WaitTimes::default(), last_wait: 0, meter }
     }
 
     pub(super) fn has_interfaces(&self) -> bool {
@@ -90,6 +92,7 @@ impl Queues {
             ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
         }
         self.waits.record(total_wait);
+        self.last_wait = total_wait;
         Some(ready_at - now.0)
     }
 

@@ -43,8 +43,8 @@ pub(super) struct PendingCauses {
     message_count: u32,
     /// For each node, the last event for which a handler was called, and its time.
     last_handled: Vec<Option<(Time, Cause)>>,
-    /// The event that requested each pending sync, keyed by (node, number of records that the sync covers).
-    pub(super) sync_requests: HashMap<(NodeId, u32), Cause>,
+    /// The event that requested each pending sync, by node and by the number of records that the sync covers.
+    pub(super) sync_requests: HashMap<NodeId, HashMap<u32, Cause>>,
     /// The causes of the sends that wait while their sender signs or verifies, keyed by the number of the delayed send.
     pub(super) delayed_sends: HashMap<u64, Cause>,
 }

@@ -19,6 +19,7 @@ use crate::monitor::PropertyViolation;
 use crate::outcome::{FormerTarget, OperationStatus};
 use crate::retries::RetryCause;
 use crate::time::Time;
+use crate::waits::WaitGraph;
 use crate::wire::fields::Value;
 pub(crate) use causes::MessageKey;
 #[doc(hidden)]
@@ -218,6 +219,7 @@ struct EventDetails {
     /// When clients gave up on operations without a result.
     given_up: ChunkMap<OpId, Time>,
     log: Option<EventLog>,
+    waits: Option<WaitGraph>,
 }
 
 /// The state of a node at the start of a trace.
@@ -296,6 +298,10 @@ impl Trace {
 
     pub(crate) fn retry_cause(&self, message: u32) -> Option<RetryCause> {
         self.details.retries.get(&message).copied()
+    }
+
+    pub(crate) fn wait_graph(&self) -> Option<&WaitGraph> {
+        self.details.waits.as_ref()
     }
 
     pub(crate) fn event_log(&self) -> Option<&EventLog> {

@@ -20,7 +20,9 @@ use crate::monitor::PropertyViolation;
 use crate::network::Endpoints;
 use crate::outcome::Outcome;
 use crate::retries::RetryCause;
+use crate::setup::Settings;
 use crate::time::Time;
+use crate::waits::WaitRecorder;
 use crate::wire::Wire;
 use crate::world::ReplyBody;
 use std::fmt::{Debug, Formatter};
@@ -104,6 +106,9 @@ pub(crate) struct Recording<A: Actor> {
     lies: ChunkMap<u32, String>,
     /// Ignores `selection`.
     pub(crate) log: Option<EventLog>,
+    /// Ignores `selection`.
+    waits: Option<Box<WaitRecorder>>,
+    links_syncs_across_crashes: bool,
 }
 
 impl<A: Actor> Recorder<A> {
@@ -133,6 +138,8 @@ impl<A: Actor> Recorder<A> {
                 next_retry: None,
                 lies: ChunkMap::new(),
                 log: None,
+                waits: None,
+                links_syncs_across_crashes: false,
                 selection,
             })
         }))
@@ -158,6 +165,12 @@ impl<A: Actor> Recorder<A> {
         self.record(|recording| recording.log(add));
     }
 
+    /// Calls `add` if the run keeps a wait graph.
+    #[inline(always)]
+    pub(crate) fn waits(&mut self, add: impl FnOnce(&mut WaitRecorder)) {
+        self.record(|recording| recording.waits(add));
+    }
+
     /// The trace, if one was recorded. `texts` describes each operation.
     pub(crate) fn finish(self, nodes: u32, outcome: &Outcome, texts: Vec<OperationTexts>) -> Option<Trace> {
         self.0.map(|recording| recording.finish(nodes, outcome, texts))
@@ -170,6 +183,18 @@ impl<A: Actor> Recorder<A> {
 fn mark_branch_as_cold() {}
 
 impl<A: Actor> Recording<A> {
+    pub(crate) fn configure(&mut self, settings: &Settings) {
+        self.waits = settings.records_waits.then(WaitRecorder::new);
+        self.links_syncs_across_crashes = settings.links_syncs_across_crashes;
+    }
+
+    #[inline(always)]
+    fn waits(&mut self, add: impl FnOnce(&mut WaitRecorder)) {
+        if let Some(waits) = &mut self.waits {
+            add(waits);
+        }
+    }
+
     #[inline(always)]
     fn log(&mut self, add: impl FnOnce(&mut EventLog)) {
         if let Some(log) = &mut self.log {
@@ -245,8 +270,14 @@ impl<A: Actor> Recording<A> {
         at: Time,
         header: MessageHeader,
         fate: Result<Time, DropCause>,
-        content: impl FnOnce() -> MessageContent<A>,
+        content: impl Fn() -> MessageContent<A>,
     ) {
+        self.waits.take_if(|waits| waits.is_full());
+        self.waits(|waits| match content() {
+            MessageContent::Message(mut message) => waits.send(at, header, fate, &mut message),
+            MessageContent::Request(operation, _) => waits.send_request(at, header, fate, operation),
+            MessageContent::Response(operation, _) => waits.send_response(at, header, fate, operation),
+        });
         let MessageHeader { message: key, from, to, kind } = header;
         let (lie, retry) = (self.next_lie.take(), self.next_retry.take());
         if !self.should_store(at, from, to) {
@@ -281,6 +312,7 @@ impl<A: Actor> Recording<A> {
     /// Records that the running handler continues the work of an operation.
     #[cold]
     pub(crate) fn add_cause(&mut self, at: Time, node: NodeId, operation: OpId) {
+        self.waits(|waits| waits.resume_operation(at, node, operation));
         if let Some(handled) = self.causes.handled_event(node, at) {
             self.added_causes.add_operation(handled.index, operation);
         }
@@ -304,6 +336,7 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_copy(&mut self, at: Time, from: NodeId, original: MessageKey, copy: MessageKey, arrives: Time) {
         self.log(|log| log.add_copy(at, original, copy, arrives));
+        self.waits(|waits| waits.duplicate(original, copy, arrives));
         if !self.should_store(at, from, from) {
             return;
         }
@@ -316,6 +349,7 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_receive(&mut self, at: Time, header: MessageHeader) {
         self.log(|log| log.end_message(at, header.message, None));
+        self.waits(|waits| waits.receive(at, header));
         let MessageHeader { message: key, from, to, kind } = header;
         if self.should_store(at, to, from) {
             let sent = self.causes.sent.remove(&key);
@@ -346,6 +380,7 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_loss(&mut self, at: Time, to: NodeId, key: MessageKey, cause: DropCause) {
         self.log(|log| log.end_message(at, key, Some(cause)));
+        self.waits(|waits| waits.lose(at, to, key, cause));
         // Losses of messages that were sent before the trace begins are left out.
         if let Some((message, send_event)) = self.causes.sent.remove(&key)
             && self.should_store(at, to, to)
@@ -357,6 +392,7 @@ impl<A: Actor> Recording<A> {
     /// Makes the loss that was just recorded at the crashed `node` the cause of the message that its machine sends next.
     #[cold]
     pub(crate) fn answer_loss(&mut self, at: Time, node: NodeId) {
+        self.waits(|waits| waits.answer_loss(node));
         if let Some(loss) = self.events.last().filter(|last| (last.at, last.node) == (at, node))
             && matches!(loss.kind, TraceEventKind::Lose { .. })
         {
@@ -367,6 +403,7 @@ impl<A: Actor> Recording<A> {
 
     #[cold]
     pub(crate) fn add_timer(&mut self, at: Time, node: NodeId, timer: u8) {
+        self.waits.take_if(|waits| waits.is_full());
         if self.should_store(at, node, node) {
             let event = self.push(at, node, TraceEventKind::Timer(u32::from(timer)), None, None);
             self.causes.start_handler(node, at, event);
@@ -377,17 +414,19 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_sync_request(&mut self, at: Time, node: NodeId, upto: u32) {
         self.log(|log| log.add(at, LogEntry::SyncRequested { node, records: upto }));
+        self.waits(|waits| waits.request_write(at, node));
         if self.should_store(at, node, node) {
             let request = self.push_effect(at, node, TraceEventKind::Sync(upto));
-            self.causes.sync_requests.entry((node, upto)).or_insert(request);
+            self.causes.sync_requests.entry(node).or_default().entry(upto).or_insert(request);
         }
     }
 
     /// Adds the completion of a forced write: a node's first `upto` records are durable.
     #[cold]
     pub(crate) fn add_synced(&mut self, at: Time, node: NodeId, upto: u32) {
+        self.waits(|waits| waits.notify_of_write(at, node));
         if self.should_store(at, node, node) {
-            let request = self.causes.sync_requests.remove(&(node, upto));
+            let request = self.causes.sync_requests.get_mut(&node).and_then(|requests| requests.remove(&upto));
             let event = self.push(at, node, TraceEventKind::Synced(upto), request, None);
             self.causes.start_handler(node, at, event);
         }
@@ -395,6 +434,7 @@ impl<A: Actor> Recording<A> {
 
     #[cold]
     pub(crate) fn add_fact(&mut self, at: Time, node: NodeId, fact: &A::Fact) {
+        self.waits(|waits| waits.state_fact(node, fact.kind()));
         if !self.precedes_trace(at, node) && self.should_store(at, node, node) {
             let fact = push_detail(&mut self.facts, fact.clone());
             if self.causes.handled_event(node, at).is_some_and(|cause| cause.is_at_twin) {
@@ -443,6 +483,7 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_publication(&mut self, at: Time, node: NodeId, digest: u64) {
         self.log(|log| log.add(at, LogEntry::Published(node, digest)));
+        self.waits(|waits| waits.publish(at, node, Some(digest)));
         if self.precedes_trace(at, node) {
             self.initial_state(node).published = Some(digest);
         } else if self.should_store(at, node, node) {
@@ -478,6 +519,10 @@ impl<A: Actor> Recording<A> {
     #[cold]
     pub(crate) fn add_status(&mut self, at: Time, node: NodeId, change: TraceEventKind) {
         self.log(|log| log.add(at, LogEntry::Status(node, change)));
+        self.waits(|waits| waits.change_status(at, node, change));
+        if change == TraceEventKind::Crash && !self.links_syncs_across_crashes {
+            self.causes.sync_requests.remove(&node);
+        }
         if at < self.selection.from {
             let state = self.initial_state(node);
             match change {
@@ -539,6 +584,7 @@ impl<A: Actor> Recording<A> {
                 lies: self.lies,
                 retries: self.retries,
                 log: self.log,
+                waits: self.waits.map(|waits| waits.finish(outcome.ended)),
                 added_causes: self.added_causes.links,
             }),
         }

@@ -22,7 +22,7 @@ use crate::queue::Key;
 use crate::random::Draw;
 use crate::schedule::{Event, Schedule};
 use crate::script::NodeDraw;
-use crate::time::Nanos;
+use crate::time::{Nanos, Time};
 use crate::timers::Slots;
 
 /// Like [`take_effect`] for an effect whose variant is known, but moves only the one field that may own memory. Safe code would
@@ -161,6 +161,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Effect::Redirect(operation, to) => self.reply(id, operation, depth, ReplyBody::Redirect(to)),
             Effect::Withdraw => {
                 self.recorder.log(|log| log.add(self.now, LogEntry::Withdrew(id)));
+                self.recorder.waits(|waits| waits.publish(self.now, id, None));
                 self.convergence.crash(self.now, id);
             }
             Effect::Halt => {
@@ -185,12 +186,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn record_held_updates(&mut self, node: NodeId, origin: NodeId, first: u32, last: u32) {
         self.recorder.log(|log| log.add(self.now, LogEntry::Holds { node, origin, first, last }));
+        self.recorder
+            .waits(|waits| (first..=last).for_each(|number| waits.gain(self.now, node, Some(UpdateId { origin, number }))));
         self.convergence.record_held_updates(self.now, node, origin, first, last);
     }
 
     #[inline(never)]
     fn supersede(&mut self, node: NodeId, old: UpdateId, new: UpdateId) {
         self.recorder.log(|log| log.add(self.now, LogEntry::Superseded { node, old, new }));
+        self.recorder.waits(|waits| waits.gain(self.now, node, Some(new)));
         self.convergence.supersede(self.now, node, old, new);
     }
 
@@ -233,6 +237,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let key = Key::new(deadline, node.rank, sequence);
             self.schedule.push_timer(key, id, timer.index() as u8);
         }
+        self.recorder.waits(|waits| waits.set_timer(id, timer.index() as u8, Time(deadline)));
         self.log_step(|now| StepEntry::Wait(id, Event::Timer(timer.index() as u8), deadline - now.0, low..=high));
     }
 
@@ -241,6 +246,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn accept_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
         self.log_step(|_| StepEntry::Accepted(operation, update));
         self.recorder.log(|log| log.add(self.now, LogEntry::Accepted(id, operation, update)));
+        self.recorder.waits(|waits| waits.gain(self.now, id, Some(update)));
         if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
             let (new, old) = (operation.0, first_operation.0);
             let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");

@@ -13,6 +13,7 @@ use crate::ledger::Observer;
 use crate::outcome::{FormerTarget, OperationStatus};
 use crate::schedule::{Event, Schedule};
 use crate::time::Nanos;
+use crate::waits::Delay;
 
 /// The maximum number of redirects that a client follows in one attempt.
 const REDIRECTS_MAX: u32 = 8;
@@ -41,6 +42,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         outcome.record_invocation(self.now, event_number);
         self.recorder.log(|log| log.add(self.now, LogEntry::OperationStarted(operation, outcome.to)));
         let client = outcome.client;
+        self.recorder.waits(|waits| waits.invoke(self.now, NodeId(self.run.nodes + client), operation));
         A::prepare_request(&self.options, client, &mut self.operations.exchanges[operation.index()].0);
         self.operations.begin(operation, population);
         self.gather_operation(operation);
@@ -91,7 +93,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Handles the end of a client's wait: sends the next requests or, if replies were outstanding, retries or gives up.
     pub(super) fn handle_wait_expiry(&mut self, operation: OpId, wait_generation: u32) {
-        match self.operations.open.get(&operation).filter(|open| open.wait_generation == wait_generation).map(|open| open.phase) {
+        let phase =
+            self.operations.open.get(&operation).filter(|open| open.wait_generation == wait_generation).map(|open| open.phase);
+        if phase.is_some() {
+            self.recorder.waits(|waits| waits.end_client_wait(self.now, operation, Delay::ClientTimeout));
+        }
+        match phase {
             Some(ClientPhase::BeforeAttempt | ClientPhase::BeforeMoreRequests) => self.send_requests(operation),
             Some(ClientPhase::AwaitingReplies) => self.retry_or_give_up(operation),
             None => {} // the operation has ended, or a newer wait has replaced this one
@@ -102,6 +109,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn schedule_requests(&mut self, operation: OpId, phase: ClientPhase, delay: Nanos) {
         let open = self.operations.open.get_mut(&operation).expect("only operations in progress send requests");
         open.phase = phase;
+        self.recorder.waits(|waits| waits.back_off(operation));
         open.wait_generation += 1;
         let event = Event::WaitOver(operation, open.wait_generation);
         self.schedule_client_event(self.operations.outcomes[operation.index()].client, delay, event);
@@ -199,6 +207,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     pub(super) fn time_out_operation(&mut self, operation: OpId) {
         if self.operations.open.contains_key(&operation) {
+            self.recorder.waits(|waits| waits.end_client_wait(self.now, operation, Delay::ClientTimeout));
             self.close_operation(operation, OperationStatus::Unknown);
         }
     }
@@ -226,6 +235,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.status = status;
         self.recorder.log(|log| log.add(self.now, LogEntry::OperationEnded(operation)));
+        self.recorder.waits(|waits| waits.close_operation(operation));
         if let Some(sampler) = &mut self.sampler {
             sampler.end_operation(self.now, operation, outcome);
         }

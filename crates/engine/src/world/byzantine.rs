@@ -19,6 +19,7 @@ use crate::random::{Draw, StreamKey, lane, mix};
 use crate::schedule::{Event, Schedule};
 use crate::signature::{Addition, Forger, SeenMessages};
 use crate::time::Nanos;
+use crate::waits::Delay;
 use crate::wire::Wire;
 use crate::wire::fields::Value;
 use std::cell::RefCell;
@@ -270,6 +271,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if S::TIMED && matches!(send, DelayedSend::Message(..) | DelayedSend::UnfilteredMessage(..)) {
             self.retries.suspend(number);
         }
+        let is_signing = matches!(send, DelayedSend::UnfilteredMessage(..) | DelayedSend::UnfilteredReply(..));
+        self.recorder
+            .waits(|waits| waits.delay_send(from, number, if is_signing { Delay::Signatures } else { Delay::Byzantine }));
         self.byzantine.delayed.insert(number, (node.incarnation, send));
         // Exploration and replay choose the order of events themselves, so they ignore the delay.
         let key = Key::new((self.now + if S::TIMED { delay } else { 0 }).0, node.rank, sequence);
@@ -317,6 +321,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let delayed = if S::TIMED { sends.remove(&number) } else { sends.get(&number).cloned() };
         let (incarnation, delayed) = delayed.expect("a delayed send is released only once");
         self.recorder.record(|trace| trace.resume_send(self.now, from, number));
+        self.recorder.waits(|waits| waits.release_send(self.now, from, number));
         self.retries.resume(number);
         let node = &self.nodes[from.index()];
         match delayed {

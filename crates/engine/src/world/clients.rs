@@ -318,6 +318,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.drop_request(&path, message_number, cause);
         }
         // A directly attached client sees "connection refused", so it knows that the request had no effect.
+        self.recorder.waits(|waits| waits.refuse_connection());
         let follow_up = self.operations.follow_up_requests.remove(&message_number);
         self.record_first_reply(operation, &ReplyBody::Refusal);
         let round = follow_up.map_or(1, |(round, _)| round);

@@ -193,6 +193,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let node = &mut self.nodes[id.index()];
         self.observer.on_event(&mut node.observer_state, self.now.0, TIMER_MARK | u64::from(timer));
         let (index, timer) = (timer, A::Timer::from_index(usize::from(timer)));
+        self.recorder.waits(|waits| waits.fire_timer(self.now, id, index, A::timer_role(timer)));
         let mut depth = 0;
         match A::timer_role(timer) {
             TimerRole::Event => self.recorder.record(|trace| trace.add_timer(self.now, id, index)),

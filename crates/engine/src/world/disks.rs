@@ -141,6 +141,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if disk.append(record, bytes, capacity) {
             self.disks.totals.records += 1;
             self.disks.totals.bytes += bytes;
+            self.recorder.waits(|waits| waits.append(id));
         } else {
             self.handle_full_disk(id, depth, record_number);
         }
@@ -238,6 +239,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.start_write(id);
         }
         self.recorder.log(|log| log.add(self.now, LogEntry::SyncCompleted(id)));
+        self.recorder.waits(|waits| waits.complete_write(self.now, id));
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));

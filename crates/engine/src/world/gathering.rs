@@ -10,7 +10,8 @@ impl<A: Actor, O: Observer, S> World<A, O, S> {
     pub(crate) fn start_gathering(&mut self) {
         if let Some(asked) = &self.run.settings.event_queries {
             let (messages, facts) = (A::message_kinds(&self.options), A::fact_kinds(&self.options));
-            self.gatherer = Some(Gatherer::start(asked, messages, facts, &mut self.convergence));
+            let gatherer = self.gatherer.insert(Gatherer::start(asked, messages, facts, &mut self.convergence));
+            self.recorder.waits(|_| gatherer.keep_waits());
         }
     }
 

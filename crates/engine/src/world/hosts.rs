@@ -19,6 +19,8 @@ use crate::script::NodeDraw;
 use crate::service::Server;
 use crate::setup::{HostGroup, KindService, OverflowPolicy};
 use crate::time::{Nanos, Time};
+use crate::trace::MessageKey;
+use crate::waits::Delay;
 use std::collections::VecDeque;
 
 #[derive(Clone, Debug)]
@@ -29,6 +31,13 @@ pub(super) enum WorkItem<M> {
 }
 
 impl<M: Message> WorkItem<M> {
+    fn key(&self) -> MessageKey {
+        match self {
+            WorkItem::Request(_, number) => MessageKey::Request(*number),
+            WorkItem::Message(envelope) => envelope.key.into(),
+        }
+    }
+
     /// An index into [`HostKind::services`].
     fn service_index(&self) -> usize {
         match self {
@@ -187,6 +196,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.drop_work(id, work, DropCause::Inbox);
             return self.handle_overflow(id, overflow);
         }
+        self.recorder.waits(|waits| waits.advance(self.now, id, work.key(), Delay::HostQueue));
         host.inbox.push_back(QueuedWork { work, depth, arrived_at: self.now });
         if host.inbox.len() == 1 {
             self.start_service(id);
@@ -197,6 +207,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn start_service(&mut self, id: NodeId) {
         let host = &mut self.hosts.by_node[id.index()];
         let (Some(head), Some(kind)) = (host.inbox.front(), host.kind) else { return };
+        self.recorder.waits(|waits| waits.advance(self.now, id, head.work.key(), Delay::Processing));
         self.hosts.waits.record(self.now.since(head.arrived_at));
         self.hosts.meter.record_job(&mut host.queue_id, self.now, self.now.since(head.arrived_at));
         let service = self.hosts.kinds[kind as usize].services[head.work.service_index()].as_ref();

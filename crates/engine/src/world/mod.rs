@@ -395,6 +395,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     #[inline(always)]
     fn finish_handler(&mut self, id: NodeId, depth: u16) {
+        self.recorder.waits(|waits| waits.take_holds(self.now, id, &mut self.observations.holds));
         if !self.effects.is_empty() {
             self.apply_effects(id, depth);
         }

@@ -218,6 +218,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.record_delivery(key, class, from, relay, depth, &message);
             return self.forward(relay, origin, to, depth.saturating_add(1), message);
         }
+        self.recorder.waits(|waits| waits.relay(self.now, relay, key.into()));
         self.forward(relay, origin, to, depth.saturating_add(1), message.clone());
         self.deliver_or_enqueue(Envelope { key, class, origin, message }, relay, depth);
     }

@@ -13,6 +13,7 @@ use crate::schedule::{Event, Schedule};
 use crate::script::Fate;
 use crate::time::{Nanos, Time};
 use crate::trace::MessageKey;
+use crate::waits::Delay;
 
 /// When a message leaves its sender, and what it waits for on an ordered link.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +50,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline]
     pub(super) fn depart(&mut self, link: Endpoints, class: LinkClass, drawn: Fate, queueing_delay: Nanos) -> (Fate, Departure) {
         let mut fate = self.resolve_fate(link, drawn);
+        self.recorder.waits(|waits| {
+            waits.plan_departure(&[
+                (Delay::LinkQueue, self.links.last_queue_wait().min(queueing_delay)),
+                (Delay::Transmission, queueing_delay),
+                (Delay::Flight, fate.map_or(0, |transit| transit.delay)),
+            ])
+        });
         let previous_arrival = match &mut fate {
             Ok(transit) if S::TIMED && self.links.order.covers(class) => {
                 Some(self.links.order.hold_back(self.now, link, transit))

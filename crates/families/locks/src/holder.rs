@@ -10,6 +10,7 @@ use super::options::{Mistake, Options, Service};
 use super::renewal::RENEW;
 use quorate::machine::Response;
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 
 /// A client's update, which adds `amount` to the counter under `key`.
@@ -83,6 +84,7 @@ impl Holder {
     pub(super) fn enqueue(&mut self, ctx: &mut Ctx<'_>, increment: Increment) {
         if !self.pending_updates.contains(&increment) {
             self.pending_updates.push_back(increment);
+            begin_wait(ctx, increment.operation, Delay::Queue);
         }
         if self.phase == Phase::Idle {
             self.start_attempt(ctx);
@@ -99,6 +101,7 @@ impl Holder {
         // A hash stands in for Redlock's random value, because exhaustive exploration would branch on every random choice.
         let lease = Lease { key, id, token: (id, requested_at).wire_digest() };
         self.phase = Phase::Acquiring(Attempt { lease, requested_at, granted_by: Vec::new(), refused_by: ChunkSet::new() });
+        end_wait(ctx, operation);
         ctx.attribute_to(operation);
         ctx.fact(Fact::Requested { key, elapsed: requested_at });
         self.send_to_servers(ctx, Message::Acquire { key, id });
@@ -138,6 +141,7 @@ impl Holder {
         let Some(attempt) = self.current_attempt(id) else { return };
         attempt.refused_by.insert(from);
         if 2 * attempt.refused_by.len() >= servers_per_attempt(ctx.options()) {
+            begin_wait(ctx, self.pending_updates[0].operation, Delay::Lock);
             self.abandon_attempt(ctx);
         }
     }

@@ -5,6 +5,7 @@ use super::message::{Message, Record};
 use super::node::{Ctx, Node, Task};
 use crate::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {
@@ -62,6 +63,7 @@ impl Node {
             // Ignore the duplicate. If the vote was lost, a later ballot either recovers the vote from the acceptors or aborts.
             return;
         }
+        begin_wait(ctx, tx.operation, Delay::Lock);
         let outcome = self.resource.request_locks(tx, &work.accesses);
         self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
         match outcome {
@@ -76,6 +78,7 @@ impl Node {
 
     /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no on an overdraft.
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+        end_wait(ctx, tx.operation);
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
@@ -113,6 +116,7 @@ impl Node {
 
     /// Aborts the transaction locally, and sends the no vote once the abort is durable.
     pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
+        end_wait(ctx, tx.operation);
         self.finish_locally(ctx, tx, false);
         if tx.origin != ctx.node() {
             return self.when_durable(ctx, Task::VoteNo(tx, abort_reason));

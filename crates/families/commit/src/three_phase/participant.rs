@@ -7,6 +7,7 @@ use super::node::{Ctx, Node, Task};
 use super::options::Mistake;
 use crate::{AbortReason, CommitActor, Fact, LockOutcome, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {
@@ -83,6 +84,7 @@ impl Node {
             Some(_) => return self.send_yes_vote(ctx, tx),
             None => {}
         }
+        begin_wait(ctx, tx.operation, Delay::Lock);
         let outcome = self.resource.request_locks(tx, &work.accesses);
         self.participant_states.insert(tx, ParticipantState { work, ..ParticipantState::default() });
         match outcome {
@@ -97,6 +99,7 @@ impl Node {
 
     /// Called once a transaction holds its locks. Executes the reads and logs a yes vote, or votes no on an overdraft.
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+        end_wait(ctx, tx.operation);
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
@@ -128,6 +131,7 @@ impl Node {
 
     /// Aborts the transaction locally, and sends the no vote once the abort is durable.
     pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
+        end_wait(ctx, tx.operation);
         self.resource.outcomes.insert(tx, false);
         self.journal.append(ctx, Record::Applied { tx, commit: false });
         self.drop_transaction(ctx, tx);

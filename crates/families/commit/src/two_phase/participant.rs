@@ -9,6 +9,7 @@ use crate::{
     AbortReason, Access, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work, participant_of,
 };
 use quorate_engine::NodeId;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {
@@ -127,6 +128,7 @@ impl Node {
         let (options, me) = (ctx.options(), ctx.node());
         let is_local = |access: &&Access| participant_of(access.key, options.common.participant_count) == me;
         let accesses: Vec<Access> = state.work.accesses.iter().filter(is_local).copied().collect();
+        begin_wait(ctx, tx.operation, Delay::Lock);
         let outcome = self.resource.request_locks(tx, &accesses);
         self.participant_states.insert(tx, ParticipantState { accesses, ..state });
         match outcome {
@@ -144,6 +146,7 @@ impl Node {
     }
 
     fn handle_locks_granted(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+        end_wait(ctx, tx.operation);
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Locked(tx));
         self.timers.cancel(ctx, TimerId::LockTimeout(tx));
@@ -231,6 +234,7 @@ impl Node {
 
     /// Aborts the transaction locally and votes no.
     pub(super) fn vote_no(&mut self, ctx: Ctx<'_, '_>, tx: TxId, abort_reason: AbortReason) {
+        end_wait(ctx, tx.operation);
         let Some(state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
         let (participants, must_vote) = (state.work.participants.clone(), options.needs_decision(&state.accesses));

@@ -11,6 +11,7 @@ use super::scaling::Workers;
 use super::shutdown::Phase;
 use quorate::objects::job::Response;
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 
 /// Over 30 years. It keeps a huge job from overflowing the clock.
 const SERVICE_TIME_MAX: Nanos = 1 << 60;
@@ -82,6 +83,7 @@ impl Replica {
         if happens(ctx, service.options.failure_rate.max(group_failure_rate)) {
             task.answer(ctx, Status::Refused);
         } else {
+            begin_wait(ctx, work.operation, Delay::Queue);
             self.server.queue.push(service.options.queue, task);
         }
     }
@@ -110,6 +112,7 @@ impl Replica {
     }
 
     fn begin(&mut self, ctx: &mut Ctx<'_>, task: Task) {
+        end_wait(ctx, task.work.operation);
         let (service, now) = (own_service(ctx), self.agenda.now);
         let factor = task.work.size as f64 * service.group_at(ctx.node(), now).map_or(1.0, |group| group.slowdown);
         let recorded = ctx.recorded_service_time(task.work.operation).filter(|_| task.origin.is_none());
@@ -193,6 +196,7 @@ impl Replica {
 
 impl Task {
     fn shed(self, ctx: &mut Ctx<'_>) {
+        end_wait(ctx, self.work.operation);
         ctx.fact(Event::Shed);
         ctx.meter_drop();
         self.answer(ctx, Status::Refused);

@@ -4,6 +4,7 @@ use super::monitor::{Fact, MutualExclusionMonitor};
 use super::options::{self, Options};
 use super::{AlgorithmContext, MutexAlgorithm};
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 
 type Ctx<'a, A> = Context<'a, Node<A>>;
@@ -87,6 +88,7 @@ impl<A: MutexAlgorithm> Node<A> {
         if self.state == NodeState::Waiting && self.algorithm.may_enter(ctx.options()) {
             self.state = NodeState::InCriticalSection;
             self.algorithm.enter();
+            end_wait(ctx, self.pending_operations[0]);
             ctx.fact(Fact::Entered);
             ctx.set_timer(Timer::Leave, ctx.options().hold_duration);
         }
@@ -172,6 +174,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             Request::Enter if self.pending_operations.contains(&operation) => {}
             Request::Enter => {
                 self.pending_operations.push_back(operation);
+                begin_wait(ctx, operation, Delay::Lock);
                 self.request_and_try_enter(ctx);
             }
         }

@@ -14,6 +14,7 @@ use super::replica::Replica;
 use super::round::{Reply, Round};
 use super::row::Row;
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 use std::fmt;
 use std::rc::Rc;
@@ -88,6 +89,7 @@ fn quorum_of(ctx: &Ctx<'_>, task: Task) -> Quorum {
 impl Node {
     pub(super) fn enqueue_serial(&mut self, ctx: &mut Ctx<'_>, task: Task) {
         if let Some(queue) = self.serial_queues.get_mut(&task.request.key()) {
+            begin_wait(ctx, task.operation, Delay::Queue);
             return queue.push_back(task);
         }
         self.serial_queues.insert(task.request.key(), VecDeque::new());
@@ -106,6 +108,7 @@ impl Node {
     }
 
     pub(super) fn prepare(&mut self, ctx: &mut Ctx<'_>, task: Task, rival: Option<Ballot>) {
+        end_wait(ctx, task.operation);
         let promised = self.replica.acceptors.get(&task.request.key()).and_then(|acceptor| acceptor.promised);
         let time = ctx.wall_clock().max(rival.max(promised).map_or(i64::MIN, |highest| highest.time + 1));
         let ballot = Ballot { time, node: ctx.node(), number: self.ids.next(ctx) };

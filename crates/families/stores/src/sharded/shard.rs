@@ -9,6 +9,7 @@ use super::placement::SlotTable;
 use crate::resending::Age;
 use quorate::machine::{Access, Request, Response};
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Shard {
@@ -96,7 +97,12 @@ impl Shard {
 
     pub(super) fn handle_call(&mut self, ctx: &mut Ctx<'_>, log: &mut Log, call: ShardCall) {
         let (id, keys) = (call.id, keys_of(&call.request));
-        let answer = match self.check_locks(ctx.options(), &call, &keys).unwrap_or_else(|| self.route(ctx, &call, &keys)) {
+        let conflict = self.check_locks(ctx.options(), &call, &keys);
+        match conflict {
+            Some(Admission::Wait) => begin_wait(ctx, id.attempt.operation, Delay::Lock),
+            _ => end_wait(ctx, id.attempt.operation),
+        }
+        let answer = match conflict.unwrap_or_else(|| self.route(ctx, &call, &keys)) {
             Admission::Serve => self.serve(ctx, log, call, keys[0]),
             Admission::Wait => return drop(self.blocked.insert((id.attempt, id.slot), call)),
             Admission::Answer(answer) => answer,

@@ -5,6 +5,7 @@ use super::message::{Event, Record, Row, TimerId, Write};
 use super::options::{Mistake, Settings};
 use quorate::objects::register::Response;
 use quorate::prelude::*;
+use quorate_engine::internal::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -41,6 +42,7 @@ impl Database {
                 self.operations.insert(write.operation, false);
                 let queue = self.lock_queues.entry(write.key).or_default();
                 queue.push_back(write);
+                begin_wait(ctx, write.operation, Delay::Lock);
                 if queue.len() == 1 {
                     self.begin(ctx, io, write);
                 }
@@ -49,6 +51,7 @@ impl Database {
     }
 
     fn begin(&mut self, ctx: &mut Ctx<'_>, io: &mut Io, write: Write) {
+        end_wait(ctx, write.operation);
         let options = ctx.options();
         self.last_id += 1;
         if options.has(Mistake::PublishFirst) {

@@ -1,0 +1,68 @@
+//! Finds the operations that the fields of a message name.
+
+use crate::falsify::{ListEdit, SignedField, Signers};
+use crate::id::OpId;
+use crate::signature::Forger;
+use crate::wire::fields::DEPTH_MAX;
+use crate::wire::{FieldVisitor, WireField};
+
+/// Bounds the work for messages that share large contents.
+const FIELDS_MAX: usize = 100_000;
+
+/// Changes no field.
+pub(super) fn mentioned_operations(message: &mut dyn WireField) -> Vec<OpId> {
+    let mut finder = Finder::default();
+    finder.visit(message);
+    finder.operations
+}
+
+#[derive(Default)]
+struct Finder {
+    operations: Vec<OpId>,
+    is_in_operation_id: bool,
+    depth: usize,
+    field_count: usize,
+}
+
+impl Finder {
+    fn visit(&mut self, field: &mut dyn WireField) {
+        if self.depth < DEPTH_MAX && self.field_count < FIELDS_MAX {
+            self.field_count += 1;
+            self.depth += 1;
+            field.accept(self);
+            self.depth -= 1;
+        }
+    }
+}
+
+impl FieldVisitor for Finder {
+    fn name(&mut self, name: &'static str) {
+        self.is_in_operation_id = name == "OpId";
+    }
+
+    fn fields(&mut self, _: &[&'static str], fields: &mut [&mut dyn WireField]) {
+        self.is_in_operation_id = false;
+        fields.iter_mut().for_each(|field| self.visit(*field));
+    }
+
+    fn number(&mut self, value: i128, _: i128, _: i128) -> i128 {
+        if std::mem::take(&mut self.is_in_operation_id) {
+            self.operations.push(OpId(value as u32));
+        }
+        value
+    }
+
+    fn list(&mut self, _: usize, _: char) -> ListEdit {
+        ListEdit::Read
+    }
+
+    fn entry(&mut self, key: Option<&mut dyn WireField>, item: &mut dyn WireField) {
+        key.into_iter().for_each(|key| self.visit(key));
+        self.visit(item);
+    }
+
+    fn signed(&mut self, _: Signers<'_>, content: &mut dyn SignedField) -> Option<&Forger<'_>> {
+        self.visit(content);
+        None
+    }
+}
