@@ -7,12 +7,16 @@ pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
 pub use crate::measure::stored::may_be_derived;
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
+pub use crate::table::counted::{CountedMessages, MeasuredPart};
+pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
 
 use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
 use crate::report::cases::Case;
 use crate::run::{MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
+use crate::table::{SelectedCell, TablePlan};
+use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::internal::Entry;
 
 /// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
@@ -21,6 +25,22 @@ use quorate_harness::internal::Entry;
 /// Like [`crate::run::run_seed`].
 pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
     crate::run::run_seed_with_spread(plan, seed, verify, detail, true)
+}
+
+/// Like [`crate::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn trace_seed_as_released(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    crate::run::trace_adjusted_seed(plan, seed, selection, quorate_engine::internal::link_syncs_across_crashes)
+}
+
+/// The messages or the path that a cell measures in the run of this seed, if it measures either.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn measured_part(table: &TablePlan, cell: &SelectedCell, seed: u64) -> Result<Option<MeasuredPart>, RunFailure> {
+    table.measured_part(cell, seed)
 }
 
 /// The entry of the plan's protocol.

@@ -16,7 +16,7 @@ use quorate_engine::trace::{EVENTS_MAX, StateSummary, Trace, TraceEvent, TraceEv
 use quorate_engine::{NodeId, NodeSet, Time};
 
 /// The usual maximum number of messages in a diagram. Diagrams of many replicas may have more.
-const ARROWS_MAX: usize = 140;
+pub(crate) const ARROWS_MAX: usize = 140;
 
 /// The number of messages in a diagram of a period in which nothing remarkable happens.
 const STEADY_ARROWS: usize = 60;

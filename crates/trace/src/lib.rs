@@ -15,6 +15,8 @@ mod evidence;
 mod excerpt;
 mod facts;
 pub mod html;
+#[doc(hidden)]
+pub mod internal;
 pub mod jsonl;
 mod lanes;
 pub mod otlp;

@@ -21,7 +21,7 @@ pub(crate) struct EventMeasure {
     pub(crate) name: String,
     pub(crate) unit: Unit,
     pub(crate) query: Query,
-    statistic: EventStatistic,
+    pub(crate) statistic: EventStatistic,
 }
 
 impl EventMeasure {
@@ -38,7 +38,7 @@ impl EventMeasure {
 
 /// Combines the values of one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
-enum EventStatistic {
+pub(crate) enum EventStatistic {
     Count,
     Unfinished,
     Sum,

@@ -3,12 +3,13 @@
 use super::{RunFailure, Verify, WindowedRun, measure_run};
 use crate::plan::Plan;
 use quorate_engine::Time;
-use quorate_engine::internal::{EventLog, event_log, request_event_log};
+use quorate_engine::internal::{EventLog, Query, event_log, event_queries, request_event_log};
 use quorate_engine::outcome::Outcome;
+use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::registry::{Job, ReportDetail};
 
-/// A finished run with its event log.
+/// A finished run with its event log, or with its wait graph.
 pub struct LoggedRun<'p> {
     pub(crate) plan: &'p Plan,
     pub(crate) seed: u64,
@@ -18,6 +19,8 @@ pub struct LoggedRun<'p> {
     /// The end of the warm-up, and the start of the cool-down.
     pub(crate) margins: (Time, Time),
     pub(crate) window_periods: Vec<(Time, Time)>,
+    /// The queries that the outcome answers.
+    pub(crate) queries: Vec<Query>,
 }
 
 impl LoggedRun<'_> {
@@ -32,10 +35,15 @@ impl LoggedRun<'_> {
 /// # Errors
 /// Like [`super::run_seed`].
 pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
+    record_whole_seed(plan, seed, request_event_log)
+}
+
+/// `request` chooses what the run records.
+pub(crate) fn record_whole_seed(plan: &Plan, seed: u64, request: fn(&mut Settings)) -> Result<LoggedRun<'_>, RunFailure> {
     let mut traced = None;
     let report = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Evidence, false, |job| {
         let mut setup = job.setup.clone();
-        request_event_log(setup.settings_mut());
+        request(setup.settings_mut());
         let nothing = TraceSelection { until: Time::ZERO, ..TraceSelection::default() };
         let (report, trace) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, nothing)?;
         traced = Some((setup, trace));
@@ -43,5 +51,13 @@ pub fn log_seed(plan: &Plan, seed: u64) -> Result<LoggedRun<'_>, RunFailure> {
     })?;
     let (setup, trace) = traced.expect("a successful traced run sets the trace");
     let WindowedRun { window, periods, .. } = WindowedRun::new(plan, &setup, &report.outcome);
-    Ok(LoggedRun { plan, seed, outcome: report.outcome, trace, margins: (window.opens, window.closes), window_periods: periods })
+    Ok(LoggedRun {
+        plan,
+        seed,
+        outcome: report.outcome,
+        trace,
+        margins: (window.opens, window.closes),
+        window_periods: periods,
+        queries: event_queries(setup.settings()).to_vec(),
+    })
 }

@@ -64,7 +64,7 @@ use quorate_engine::internal::{HasAdditions, OutcomeAdditions};
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
-use quorate_engine::setup::Setup;
+use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::judge::{Finding, Status, finding_of};
 pub use quorate_harness::registry::ReportDetail;
@@ -176,9 +176,20 @@ pub(crate) fn run_seed_with_spread(
 /// # Errors
 /// Like [`run_seed`].
 pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    trace_adjusted_seed(plan, seed, selection, |_| ())
+}
+
+pub(crate) fn trace_adjusted_seed(
+    plan: &Plan,
+    seed: u64,
+    selection: TraceSelection,
+    adjust: fn(&mut Settings),
+) -> Result<(RunReport<'_>, Trace), RunFailure> {
     let (drawn, mut trace) = (plan.for_seed(seed), None);
     let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, false, |job| {
-        let (report, recorded) = (plan.protocol.trace)(job, selection)?;
+        let mut setup = job.setup.clone();
+        adjust(setup.settings_mut());
+        let (report, recorded) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, selection)?;
         trace = Some(recorded);
         Ok(report)
     })?;

@@ -62,7 +62,7 @@ impl Unanswered {
 
     /// Like [`Unanswered::affects`], by the metric's declaration if the protocol is known. A protocol that was written against a
     /// release declares no latencies, so its names still count.
-    fn affects_in(protocol: Option<&Protocol>, metric: &str) -> bool {
+    pub(crate) fn affects_in(protocol: Option<&Protocol>, metric: &str) -> bool {
         protocol.and_then(|protocol| metrics::nature_of(protocol, metric)) == Some(Nature::Latency) || Unanswered::affects(metric)
     }
 

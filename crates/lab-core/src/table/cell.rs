@@ -1,6 +1,7 @@
 //! Finds the runs behind a cell that the user names as `ROW | COLUMN`.
 
 use super::comparison::Probe;
+use super::counted::{CountedMessages, MeasuredPart};
 use super::plan::PlannedCell;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Job, MUSEUM_COLUMNS, TablePlan};
@@ -25,6 +26,8 @@ pub struct SelectedCell {
     pub measures_last_operation: bool,
     /// Whether the cell is about the first run that finds a planted bug.
     seeks_bug: bool,
+    row: usize,
+    column: usize,
 }
 
 impl TablePlan {
@@ -48,7 +51,16 @@ impl TablePlan {
         let no_runs = |reason: &str| format!("the cell {} has no runs: {reason}", quoted(&name));
         let cell = |runs: CellRuns, note: Option<String>| {
             let CellRuns { scenario, seeds, .. } = runs;
-            SelectedCell { name: name.clone(), scenario, seeds, note, measures_last_operation: false, seeks_bug: false }
+            SelectedCell {
+                name: name.clone(),
+                scenario,
+                seeds,
+                note,
+                measures_last_operation: false,
+                seeks_bug: false,
+                row,
+                column,
+            }
         };
         if let Some(comparison) = &self.table.comparison {
             let experiments = comparison.experiments(row, column);
@@ -103,6 +115,18 @@ impl TablePlan {
             }
         }
         Ok(first_seed)
+    }
+
+    pub(crate) fn measured_part(&self, cell: &SelectedCell, seed: u64) -> Result<Option<MeasuredPart>, RunFailure> {
+        let plan = &self.scenarios[cell.scenario].plan;
+        if let Some(comparison) = &self.table.comparison {
+            return comparison.measured_part(plan, Job { scenario: cell.scenario, seed }, cell.column);
+        }
+        let Some(PlannedCell::Measured(measured)) = self.cells.get(cell.row).and_then(|row| row.get(cell.column)) else {
+            return Ok(None);
+        };
+        let [metric] = &measured.measure.inputs[..] else { return Ok(None) };
+        Ok(CountedMessages::of_metric(plan, seed, metric)?.map(MeasuredPart::Messages))
     }
 
     /// The names as the text report prints them.

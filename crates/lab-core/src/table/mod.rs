@@ -13,6 +13,7 @@ mod basis;
 mod cell;
 mod closed_form;
 mod comparison;
+pub(crate) mod counted;
 mod growth;
 mod museum;
 pub(crate) mod parse;

@@ -1,6 +1,7 @@
 //! Determines which faults cause a failure. Removes each fault in turn and reruns the scenario, both with the failing seed and
 //! with other seeds. [`Inevitability`] determines when the failure became certain.
 
+pub(crate) mod bill;
 mod when;
 mod when_report;
 

@@ -4,10 +4,10 @@ use super::hash::Hash;
 use super::tree::EventTree;
 use crate::loading::programs;
 use crate::terminal::CliError;
-use quorate_engine::trace::TraceSelection;
+use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, trace_seed};
+use quorate_lab::run::{RunFailure, RunReport};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -17,6 +17,8 @@ use std::fmt::{self, Display};
 
 /// A trace omits the start-up of further nodes, without counting it.
 const NODES_MAX: u32 = 10_000;
+
+type Tracer = fn(&Plan, u64, TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure>;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -47,6 +49,7 @@ impl Results {
     pub(crate) fn of_run(
         plan: &Plan,
         seed: u64,
+        trace_seed: Tracer,
         run_error: &dyn Fn(RunFailure) -> CliError,
     ) -> Result<(Results, EventTree, VerdictStatus), CliError> {
         programs::require_repetition(plan, "a certificate")?;

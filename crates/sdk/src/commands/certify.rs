@@ -8,13 +8,14 @@ use crate::flags::CertifyFlags;
 use crate::loading::{Loader, ScenarioInput};
 use crate::terminal::{CliError, Format, Status, append_rows, print};
 use quorate_lab::run::simulate;
+use quorate_lab::run::trace_seed;
 
 pub(crate) fn certify_run(loader: &Loader, flags: &CertifyFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
     let (plan, texts) = scenario.load_with_texts()?;
     let seed = flags.seed.unwrap_or(plan.seed);
     let run_error = |failure| scenario.run_error(seed, &failure);
-    let (results, tree, verdict) = Results::of_run(&plan, seed, &run_error)?;
+    let (results, tree, verdict) = Results::of_run(&plan, seed, trace_seed, &run_error)?;
     // The certificate of a run that does not repeat would look forged.
     if simulate(&plan, seed).map_err(run_error)?.digest.to_string() != results.digest {
         return Err(CliError::System(format!(

@@ -5,13 +5,14 @@ use crate::files::write_file;
 use crate::flags::{TraceFlags, TraceFormat};
 use crate::loading::table_plan::{load_plan, select_cell};
 use crate::loading::{Loader, ScenarioInput, tables};
+use crate::running::emphasis::{counted_svg, path_svg};
 use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_packets};
 use crate::running::story::describe_run;
 use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_stderr};
 use quorate_check::visible::one_line;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_lab::internal::{entry_of, event_tables, log_seed};
+use quorate_lab::internal::{BilledRun, MeasuredPart, entry_of, event_tables, log_seed, measured_part};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
 use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, otlp, selection_for, shiviz};
@@ -20,12 +21,12 @@ use std::path::Path;
 /// Runs a seed and writes its trace. If no time range is given, a preliminary run chooses one.
 pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
-    let (plan, seed, start) = match &flags.cell {
+    let (plan, seed, start, measured) = match &flags.cell {
         Some(cell) => load_cell(scenario, cell, flags.seed)?,
         None => {
             let plan = scenario.load()?;
             let seed = flags.seed.unwrap_or(plan.seed);
-            (plan, seed, None)
+            (plan, seed, None, None)
         }
     };
     let plan = plan.for_seed(seed);
@@ -93,6 +94,17 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     if flags.epoch.is_some() && !is_otlp {
         return Err(CliError::Input("--epoch applies only to --to otlp".to_string()));
     }
+    match measured.filter(|_| output_format(flags) == TraceFormat::Svg && !selects_events(flags)) {
+        Some(MeasuredPart::Messages(counted)) => {
+            return write_output(flags, &counted_svg(&plan, seed, &counted).map_err(run_error)?);
+        }
+        Some(MeasuredPart::Path(subject)) => {
+            if let Ok(bill) = BilledRun::new(&plan, seed).map_err(run_error)?.bill(&subject) {
+                return write_output(flags, &path_svg(&plan, seed, &bill, &format!("{}: ", plan.summary)).map_err(run_error)?);
+            }
+        }
+        None => {}
+    }
     // The causal past consists of packets.
     let journalled = match output_format(flags) == TraceFormat::Svg && !flags.packets && !flags.past {
         true => run_with_journal(&plan, seed, requested.clone(), None).map_err(run_error)?,
@@ -148,13 +160,18 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     write_output(flags, &text)
 }
 
+fn selects_events(flags: &TraceFlags) -> bool {
+    flags.from.is_some() || flags.until.is_some() || flags.nodes.is_some() || flags.past || flags.packets
+}
+
 /// Where and how to write tables, if the flags ask for them.
 fn output_of_tables(flags: &TraceFlags) -> Result<Option<(&Path, Encoding)>, CliError> {
-    let selects = flags.from.is_some() || flags.until.is_some() || flags.nodes.is_some() || flags.past || flags.packets;
     let mistake = match (Encoding::of(flags.to)?, &flags.out) {
         (None, _) if flags.no_fields => "--no-fields applies only to --to parquet and --to csv",
         (None, _) => return Ok(None),
-        _ if selects => "tables always have all events of a run; remove --from, --until, --nodes, --past and --packets",
+        _ if selects_events(flags) => {
+            "tables always have all events of a run; remove --from, --until, --nodes, --past and --packets"
+        }
         _ if flags.epoch.is_some() => "--epoch applies only to --to otlp",
         (Some(_), None) => "each table is a file; name their folder, as in --out events",
         (Some(encoding), Some(folder)) => return Ok(Some((folder, encoding))),
@@ -205,8 +222,12 @@ fn output_format(flags: &TraceFlags) -> TraceFormat {
 }
 
 /// Loads the scenario of a cell, and chooses one of its seeds unless `seed` is given. Also returns the time at which the
-/// measurement starts, unless it covers the whole run.
-fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Result<(Plan, u64, Option<Time>), CliError> {
+/// measurement starts, unless it covers the whole run, and what it measures.
+fn load_cell(
+    scenario: ScenarioInput<'_>,
+    text: &str,
+    seed: Option<u64>,
+) -> Result<(Plan, u64, Option<Time>, Option<MeasuredPart>), CliError> {
     let table = load_plan(scenario.loader, &tables::resolve(scenario.path)?, scenario.sets, None)?;
     let cell = select_cell(&table, text)?;
     let run_error = |failure: RunFailure| classify_failure(&failure, format!("{}: {failure}", table.name()));
@@ -218,7 +239,7 @@ fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Resu
     let mut plan = plan.clone();
     // The summary of the file describes the scenario before the table has changed it.
     plan.summary = format!("{}: {}", table.name(), cell.name);
-    Ok((plan, seed, start))
+    Ok((plan, seed, start, measured_part(&table, &cell, seed).map_err(run_error)?))
 }
 
 #[cfg(test)]

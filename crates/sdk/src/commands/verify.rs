@@ -9,7 +9,9 @@ use crate::flags::VerifyFlags;
 use crate::loading::Loader;
 use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::trace_seed_as_released;
 use quorate_lab::report::escape::one_line;
+use quorate_lab::run::trace_seed;
 use serde_json::{Value, json};
 
 /// The text lists this many differences, and JSON all.
@@ -94,7 +96,14 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
     };
     let run_error = |failure| classify_failure(&failure, format!("{}, seed {seed}: {failure}", flags.file.to_text()));
     let plan = certificate.scenario.plan(loader, &flags.file).inspect_err(mention_version)?;
-    let (mut replayed, tree, _) = Results::of_run(&plan, seed, &run_error).inspect_err(mention_version)?;
+    let mut run = Results::of_run(&plan, seed, trace_seed, &run_error).inspect_err(mention_version)?;
+    if run.0.root != certificate.results.root && run.0.digest == certificate.results.digest {
+        let released = Results::of_run(&plan, seed, trace_seed_as_released, &run_error)?;
+        if released.0.root == certificate.results.root {
+            run = released;
+        }
+    }
+    let (mut replayed, tree, _) = run;
     let is_same_source = certificate.version.is_same_source(&current);
     let added = if is_same_source { Vec::new() } else { replayed.remove_additions(&certificate.results) };
     let differences = certificate.results.differences(&replayed);

@@ -123,7 +123,7 @@ pub(crate) enum Command {
     /// Reduce a failing run to a small scenario in which the same check fails, and describe what happens.
     #[command(arg = colour_flag("colors in error messages"))]
     Shrink(ShrinkFlags),
-    /// Show which faults of a failing run matter, or when its failure became inevitable.
+    /// Show which faults of a failing run matter, when its failure became inevitable, or what a latency consists of.
     #[command(arg = colour_flag("colors in error messages"))]
     Why(WhyFlags),
     /// Try every order of messages, timers and crashes within bounds, and write a scenario that shows a violation.

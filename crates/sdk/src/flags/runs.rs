@@ -4,6 +4,7 @@ use super::{AppearanceFlags, SummaryFlags, scenario_path};
 use crate::terminal::Format;
 use clap::{Args, ValueEnum, ValueHint};
 use quorate_engine::NodeSet;
+use quorate_lab::internal::BillSubject;
 use quorate_lab::sweep::Shard;
 use quorate_lab::units::{parse_duration, parse_node_set};
 use std::path::PathBuf;
@@ -163,8 +164,12 @@ pub(crate) struct WhyFlags {
     /// Find out when the failure became inevitable: follow the run up to many moments, and count the continuations that fail.
     #[arg(long)]
     pub(crate) when: bool,
-    /// With --when: also plot the result to this SVG file.
-    #[arg(long, value_name = "FILE", requires = "when", value_hint = ValueHint::FilePath)]
+    /// Split the latency of operations into what they waited for: an operation's number, slowest, all, or tail (the slowest
+    /// hundredth). The run need not fail.
+    #[arg(long, value_name = "WHICH", conflicts_with_all = ["when", "property", "seeds"])]
+    pub(crate) operation: Option<BillSubject>,
+    /// Also draw the critical path, or the result of --when, to this SVG file.
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) plot: Option<PathBuf>,
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Text)]

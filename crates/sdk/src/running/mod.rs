@@ -1,5 +1,6 @@
 //! Runs plans and presents their results, for more than one command.
 
+pub(crate) mod emphasis;
 mod guided;
 pub(crate) mod museum;
 pub(crate) mod overview;

@@ -1,13 +1,15 @@
 //! Decides which runs show a failure, so that the suggested commands do. One run shows a violated check or a missed bound. For a
 //! rate, the commands add the condition as an expectation of its own. Only all runs together show a standard deviation.
 
-use crate::loading::ScenarioInput;
-use crate::terminal::shell_quoted;
-use quorate_lab::expect::{Claim, Expectation, VerdictStatus};
-use quorate_lab::internal::entry_of;
+use crate::loading::{ScenarioInput, programs};
+use crate::terminal::{labelled_command, shell_quoted};
+use quorate_lab::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_lab::internal::{BillSubject, entry_of};
+use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use quorate_lab::run::MultiRunReport;
 use quorate_lab::shrink::expectation_of_one_run;
+use std::path::Path;
 
 /// The runs that show a verdict.
 pub(crate) struct Reproduction {
@@ -88,6 +90,21 @@ impl Reproduction {
         words.extend(self.property.as_deref().map(property_flag));
         (self.seeds == 1).then_some(words)
     }
+}
+
+/// The line with the command that explains the first missed bound on a time, or nothing. `verdicts` are those of the runs from
+/// `first_seed` on.
+pub(crate) fn latency_step(scenario: ScenarioInput<'_>, plan: &Plan, verdicts: &[ExpectationVerdict], first_seed: u64) -> String {
+    if scenario.path == Path::new("-") || !programs::repeats(plan) {
+        return String::new();
+    }
+    let mut missed = plan.expectations.iter().zip(verdicts).filter(|(_, verdict)| verdict.standing == VerdictStatus::Failed);
+    let words = missed.find_map(|(expectation, verdict)| {
+        BillSubject::of_expectation(plan, expectation)?;
+        let run = Reproduction::of_expectation(expectation, first_seed + verdict.first_failed.unwrap_or(0) as u64)?;
+        Some([scenario.command_words("why", run.seed), vec![property_flag(&run.property?)]].concat())
+    });
+    words.map_or_else(String::new, |words| labelled_command("Why slow", &words))
 }
 
 /// Formats `--property`, whose value may look like a flag.

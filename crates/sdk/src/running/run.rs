@@ -3,7 +3,7 @@
 
 use super::guided::run_guided;
 use super::playground;
-use super::reproduction::Reproduction;
+use super::reproduction::{Reproduction, latency_step};
 use super::verdicts::write_junit;
 use crate::built_in::planted;
 use crate::built_in::version::with_commit;
@@ -87,6 +87,7 @@ pub(crate) fn run_one(
             report.to_summary(report_style())
                 + &discovery
                 + &next_steps(scenario, flags, plan, report.verdict, &reproduction)
+                + &latency_step(scenario, plan, &report.expectations, seed)
                 + &link()
         }
     };
@@ -187,6 +188,7 @@ fn run_many(
         false => {
             summary.to_summary_with_marks(report_style(), &marks)
                 + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
+                + &latency_step(scenario, plan, &summary.expectations, first_seed)
         }
     };
     let text_with_link = || text() + &playground::link_line(scenario, flags, plan, first_seed, summary.digest);

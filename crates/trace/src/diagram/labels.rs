@@ -95,7 +95,7 @@ impl Diagram<'_> {
     }
 
     /// The positions for a label beside a message's line that lie between two lanes, clear of both.
-    fn positions_beside(&self, ((x1, y1), (x2, y2)): &Line, (width, height): (f64, f64)) -> Vec<(f64, f64)> {
+    pub(super) fn positions_beside(&self, ((x1, y1), (x2, y2)): &Line, (width, height): (f64, f64)) -> Vec<(f64, f64)> {
         let mut centres = Vec::new();
         let slope = (y2 - y1).abs() / (x2 - x1).abs().max(0.1);
         for fraction in [0.5, 0.35, 0.65, 0.25, 0.75, 0.17, 0.83] {

@@ -49,7 +49,9 @@ impl Diagram<'_> {
             self.svg.begin_tooltip_group(&self.describe_arrow(&arrow));
             self.drawn_lines.push(((x1, y1), end));
             self.arrow_lines.push((index, ((x1, y1), end)));
-            let is_faint = self.fades_messages && !arrow.had_effect && arrow.loss.is_none();
+            let is_marked = self.marked_arrows.as_ref().map(|marked| marked.contains(&index));
+            let is_faint = is_marked == Some(false) || self.fades_messages && !arrow.had_effect && arrow.loss.is_none();
+            let stroke_width = stroke_width * is_marked.map_or(1.0, |is_marked| if is_marked { 1.5 } else { 0.5 });
             let (dx, dy) = (end.0 - x1, end.1 - y1);
             let length = (dx * dx + dy * dy).sqrt().max(1.0);
             let (ux, uy) = (dx / length, dy / length);

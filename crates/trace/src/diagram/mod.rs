@@ -2,6 +2,7 @@
 //! arrow. Roles appear as bands, long gaps are compressed, and the legend counts messages by kind.
 
 mod contents;
+pub(crate) mod emphasis;
 mod faults;
 mod labels;
 mod legend;
@@ -26,6 +27,7 @@ use crate::svg::{Anchor, Svg, bold_text_width, text_width, wrap_to_width};
 use crate::twins::{original_of, with_twin_lanes};
 use crate::words::without_debug_text;
 use crate::{RunInfo, node_name, with_reported_violations};
+use emphasis::{Emphasis, align_arrows};
 pub(crate) use faults::is_drawn_elsewhere;
 use labels::{Label, TextBox};
 use nodes::StateTag;
@@ -75,6 +77,8 @@ struct Diagram<'a> {
     shows_states: bool,
     /// Whether messages that had no effect are faint.
     fades_messages: bool,
+    /// If set, all other arrows are faint.
+    marked_arrows: Option<ChunkSet<usize>>,
     /// The queued labels, which are drawn after everything else.
     labels: Vec<Label>,
     /// The queued states, which are drawn after the messages.
@@ -98,8 +102,8 @@ pub fn svg(trace: &Trace, run_info: &RunInfo) -> String {
     let trace = &*with_reported_violations(trace, run_info);
     let arrows = collect_arrows(trace);
     match select_evidence(trace, &arrows) {
-        Some(evidence) => draw(&evidence.trace, collect_arrows(&evidence.trace), run_info, Some(&evidence), None),
-        None => draw(trace, arrows, run_info, None, None),
+        Some(evidence) => draw(&evidence.trace, collect_arrows(&evidence.trace), run_info, Some(&evidence), None, None),
+        None => draw(trace, arrows, run_info, None, None, None),
     }
 }
 
@@ -111,17 +115,29 @@ fn draw(
     run_info: &RunInfo,
     evidence: Option<&Evidence>,
     view: Option<&View<'_>>,
+    emphasis: Option<&Emphasis>,
 ) -> String {
     let is_client = |node: NodeId| node.0 >= trace.nodes;
-    let has_local_clients = has_local_clients(trace, &arrows);
+    let path = emphasis.map_or(&[][..], Emphasis::segments);
+    let path_clients: ChunkSet<NodeId> =
+        path.iter().flat_map(|segment| [segment.start.0, segment.end.0]).filter(|node| is_client(*node)).collect();
+    let has_local_clients = path_clients.is_empty() && has_local_clients(trace, &arrows);
     let mut clients: ChunkSet<NodeId> = trace.operations.iter().map(|operation| NodeId(trace.nodes + operation.client)).collect();
     if has_local_clients || clients.len() > CLIENT_LANES_MAX {
         clients.clear();
         arrows.retain(|arrow| !is_client(arrow.from) && !is_client(arrow.to));
     }
+    if !path.is_empty() {
+        clients.extend(path_clients);
+        arrows.retain(|arrow| [arrow.from, arrow.to].iter().all(|node| !is_client(*node) || clients.contains(node)));
+    }
     let replicas = choose_replicas(trace, &arrows);
     arrows.retain(|arrow| [arrow.from, arrow.to].iter().all(|node| is_client(*node) || replicas.nodes.contains(node)));
-    let excerpt = view.map_or_else(|| choose_excerpt(trace, &arrows), |view| view.excerpt.clone());
+    let marked_arrows = emphasis.map(|emphasis| emphasis.select(trace, &arrows));
+    align_arrows(path, &mut arrows);
+    let marked_excerpt =
+        emphasis.zip(marked_arrows.as_ref()).and_then(|(emphasis, marked)| emphasis.excerpt(trace, &arrows, marked));
+    let excerpt = marked_excerpt.or_else(|| Some(view?.excerpt.clone())).unwrap_or_else(|| choose_excerpt(trace, &arrows));
     let partitions = partition_bars(trace, excerpt.from, excerpt.until);
     let lanes = order_lanes(trace, &clients, &replicas.nodes, partitions.first(), excerpt.from);
     let lanes = with_twin_lanes(trace, lanes, excerpt.from, excerpt.until);
@@ -139,6 +155,7 @@ fn draw(
     let shows_states = !state_labels(trace, excerpt.until).is_empty();
     let mut times = drawn_times(trace, &excerpt, &arrows, shared_line_height > 0.0);
     times.extend(view.into_iter().flat_map(View::times));
+    times.extend(path.iter().map(|segment| segment.end.1));
     let roles = view.map_or_else(|| highlighted_roles(trace, excerpt.from, excerpt.until), |view| view.leaders.clone());
     let axis = match has_programs(trace) {
         true => {
@@ -148,7 +165,8 @@ fn draw(
         false => {
             let delivered = excerpt.arrow_indices.iter().map(|index| &arrows[*index]).filter(|arrow| arrow.loss.is_none());
             let flights: Vec<Period> = delivered.map(|arrow| (arrow.sent_at, arrow.ended_at)).collect();
-            Axis::new(times, &flights, &waits(trace), left + 10.0, WIDTH - MARGIN - 10.0)
+            let waits = if path.is_empty() { waits(trace) } else { vec![(excerpt.from, excerpt.until)] };
+            Axis::new(times, &flights, &waits, left + 10.0, WIDTH - MARGIN - 10.0)
         }
     };
     let mut diagram = Diagram {
@@ -166,7 +184,8 @@ fn draw(
         left,
         svg: Svg::default(),
         shows_states,
-        fades_messages: shows_states && evidence.is_none(),
+        fades_messages: shows_states && evidence.is_none() && emphasis.is_none(),
+        marked_arrows,
         labels: Vec::new(),
         state_tags: Vec::new(),
         idle_labels: Vec::new(),
@@ -176,11 +195,15 @@ fn draw(
         unlabelled_refusals: Vec::new(),
     };
     let (mut title, mut subtitle) = diagram.describe(run_info, evidence);
+    if let Some(emphasis) = emphasis {
+        (title, subtitle) = (emphasis.title.clone(), format!("{} {subtitle}", emphasis.caption));
+    }
     subtitle.extend(view.iter().flat_map(|view| &view.scope).map(|sentence| format!(" {sentence}.")));
     subtitle.extend(replicas.note.map(|note| format!(" {note}.")));
     // Long evidence moves to the subtitle, which wraps.
     let first_part = title.split_once("; ").filter(|(headline, _)| headline.chars().count() <= TITLE_LENGTH_MAX);
-    if title.chars().count() > TITLE_LENGTH_MAX
+    if emphasis.is_none()
+        && title.chars().count() > TITLE_LENGTH_MAX
         && let Some((headline, details)) = first_part.or(title.split_once(": "))
     {
         (title, subtitle) = (headline.to_string(), format!("{}. {subtitle}", shorten(details, 3 * TITLE_LENGTH_MAX)));
@@ -202,6 +225,7 @@ fn draw(
     diagram.label_facts();
     diagram.draw_roles(&roles);
     diagram.draw_node_lines();
+    diagram.draw_path(path);
     if shared_line_height > 0.0 {
         diagram.draw_shared_client_line();
     }
@@ -218,7 +242,9 @@ fn draw(
         diagram.draw_violation(at, node, check, bottom);
     }
     diagram.mark_facts();
-    diagram.label_messages();
+    if path.is_empty() {
+        diagram.label_messages();
+    }
     diagram.draw_labels();
     let height = diagram.draw_legend(axis_bottom + 26.0, shared_line_height > 0.0);
     let height = view.map_or(height, |view| diagram.list_marks(view, height));

@@ -67,7 +67,7 @@ pub fn overview_svg(overview: &Overview, run_info: &RunInfo) -> String {
     scope.push("--packets draws the packets instead of the log".to_string());
     let excerpt = Excerpt { from, until, arrow_indices: Vec::new(), focus_name: None, choice: ArrowChoice::All };
     let view = View { excerpt, failure: overview.failure, leaders: leaders(overview, from), scope, marks };
-    draw(&trace, Vec::new(), run_info, None, Some(&view))
+    draw(&trace, Vec::new(), run_info, None, Some(&view), None)
 }
 
 /// A node leads until it resigns or crashes, even if another has been elected.

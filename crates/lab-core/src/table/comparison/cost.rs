@@ -8,10 +8,13 @@ use super::probe::WINDOW_MS;
 use super::{Mechanism, QuantityKind, TRAFFIC_CLASSES};
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, SeedResult, Verify, run_seed_with_detail, simulate};
+use crate::table::counted::{CountedMessages, MeasuredPart};
+use crate::why::bill::{BillSubject, ConvergenceStart};
+use quorate_engine::OpId;
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::{OperationStatus, Outcome};
-use quorate_engine::time::{MILLISECOND, Nanos, seconds};
+use quorate_engine::time::{MILLISECOND, Nanos, Time, seconds};
 
 /// One metric name for each of the [`TRAFFIC_CLASSES`].
 type ClassMetrics = [&'static str; TRAFFIC_CLASSES.len()];
@@ -22,6 +25,7 @@ pub(super) const ADDED_BYTES: ClassMetrics = ["added.in-zone", "added.in-region"
 pub(super) const IDLE_BYTES_PER_SECOND: ClassMetrics = ["idle.in-zone", "idle.in-region", "idle.between-regions"];
 
 /// The messages between nodes and the forced writes in some period.
+#[derive(Clone)]
 struct Traffic {
     /// One entry for each kind of message and link class.
     flows: Vec<Flow>,
@@ -30,6 +34,7 @@ struct Traffic {
 
 #[derive(Clone, Copy)]
 struct Flow {
+    kind: &'static str,
     /// An index into [`TRAFFIC_CLASSES`].
     class: usize,
     messages: u64,
@@ -39,11 +44,11 @@ struct Flow {
 impl Traffic {
     fn of(ledger: &Ledger) -> Traffic {
         let mut flows = Vec::new();
-        for (index, _) in ledger.kinds().iter().enumerate().filter(|(_, kind)| kind.role != MessagePurpose::Client) {
+        for (index, kind) in ledger.kinds().iter().enumerate().filter(|(_, kind)| kind.role != MessagePurpose::Client) {
             for (class, counts) in ledger.of(index).filter(|(class, _)| class.joins_replicas()) {
                 // Special links have their own classes, which have no price. Count them as the first class, in-zone.
                 let class = TRAFFIC_CLASSES.iter().position(|name| *name == ledger.name(class)).unwrap_or(0);
-                flows.push(Flow { class, messages: counts.sent, bytes: counts.bytes });
+                flows.push(Flow { kind: kind.name, class, messages: counts.sent, bytes: counts.bytes });
             }
         }
         Traffic { flows, forced_writes: ledger.forced_writes }
@@ -52,6 +57,7 @@ impl Traffic {
     /// Subtracts each flow separately, saturating at zero, so that a change gets no credit for postponing a heartbeat.
     fn minus(&self, other: &Traffic) -> Traffic {
         let subtract = |(flow, other): (&Flow, &Flow)| Flow {
+            kind: flow.kind,
             class: flow.class,
             messages: flow.messages.saturating_sub(other.messages),
             bytes: flow.bytes.saturating_sub(other.bytes),
@@ -78,45 +84,105 @@ pub(super) fn run(plan: &Plan, seed: u64, mechanism: &Mechanism) -> Result<SeedR
     Ok(SeedResult { metrics: metrics.into_iter().map(|(name, value)| (name, Some(value))).collect(), ..report.brief() })
 }
 
+const WINDOW: Nanos = WINDOW_MS as Nanos * MILLISECOND;
+
+/// The measured operation of a run, and the traffic around it.
+struct Change {
+    invoked: Time,
+    completed: Time,
+    delays: u16,
+    converged_at: Option<Time>,
+    idle: Traffic,
+    added: Traffic,
+    /// The traffic for which the change is charged, and the end of its period.
+    cost: Option<(Traffic, Time)>,
+}
+
+impl Change {
+    fn of(plan: &Plan, seed: u64, mechanism: &Mechanism, outcome: &Outcome) -> Result<Option<Change>, RunFailure> {
+        let Some(change) = outcome.operations.last().filter(|change| change.status == OperationStatus::Ok) else {
+            return Ok(None);
+        };
+        let (invoked, completed) = change.invoked().zip(change.completed()).expect("a successful operation has both times");
+        // The first change is only a warm-up. If it is also the last operation, it was never answered.
+        let is_second_change = invoked.0 > plan.duration / 2;
+        if !is_second_change || completed.since(invoked) >= WINDOW {
+            return Ok(None);
+        }
+        let traffic_until =
+            |duration: Nanos| simulate(&Plan { duration, ..plan.clone() }, seed).map(|run| Traffic::of(&run.ledger));
+        let start = invoked.0 - 1;
+        let before = traffic_until(start)?;
+        let idle = before.minus(&traffic_until(start - WINDOW)?);
+        let added = traffic_until(start + WINDOW)?.minus(&before).minus(&idle);
+        let convergence = &outcome.convergence;
+        let converged_at =
+            convergence.since.filter(|since| convergence.replicated && !convergence.updates.is_empty() && *since >= invoked);
+        // In a periodic mechanism a change adds no messages, so charge it for all rounds until every replica has it.
+        let cost = match (mechanism.is_periodic, converged_at) {
+            (false, _) => Some((added.clone(), Time(start + WINDOW))),
+            (true, Some(since)) => Some((traffic_until(since.0)?.minus(&before), since)),
+            (true, None) => None,
+        };
+        Ok(Some(Change { invoked, completed, delays: change.delays, converged_at, idle, added, cost }))
+    }
+}
+
 fn measure(plan: &Plan, seed: u64, mechanism: &Mechanism, outcome: &Outcome) -> Result<Vec<(&'static str, f64)>, RunFailure> {
-    let window = Nanos::from(WINDOW_MS) * MILLISECOND;
-    let Some(change) = outcome.operations.last().filter(|change| change.status == OperationStatus::Ok) else {
+    let Some(Change { invoked, completed, delays, converged_at, idle, added, cost }) =
+        Change::of(plan, seed, mechanism, outcome)?
+    else {
         return Ok(Vec::new());
     };
-    let (invoked, completed) = change.invoked().zip(change.completed()).expect("a successful operation has both times");
-    // The first change is only a warm-up. If it is also the last operation, it was never answered.
-    let is_second_change = invoked.0 > plan.duration / 2;
-    if !is_second_change || completed.since(invoked) >= window {
-        return Ok(Vec::new());
-    }
-    let traffic_until = |duration: Nanos| simulate(&Plan { duration, ..plan.clone() }, seed).map(|run| Traffic::of(&run.ledger));
-    let start = invoked.0 - 1;
-    let before = traffic_until(start)?;
-    let idle = before.minus(&traffic_until(start - window)?);
-    let added = traffic_until(start + window)?.minus(&before).minus(&idle);
-
-    let convergence = &outcome.convergence;
-    let update = convergence.updates.last().filter(|_| convergence.replicated);
-    let converged_at = update.and(convergence.since).filter(|since| *since >= invoked);
+    let update = outcome.convergence.updates.last().filter(|_| outcome.convergence.replicated);
     let mut metrics = vec![
-        (QuantityKind::MessageDelays.name(), f64::from(change.delays)),
+        (QuantityKind::MessageDelays.name(), f64::from(delays)),
         (QuantityKind::Latency.name(), seconds(completed.since(invoked))),
-        (QuantityKind::IdleMessages.name(), idle.messages() / seconds(window)),
+        (QuantityKind::IdleMessages.name(), idle.messages() / seconds(WINDOW)),
     ];
     metrics.extend(converged_at.map(|since| (QuantityKind::ConvergenceTime.name(), seconds(since.since(invoked)))));
     metrics.extend(update.map(|update| (QuantityKind::Copies.name(), f64::from(update.holders))));
     metrics.extend(ADDED_BYTES.into_iter().zip(added.bytes_by_class()));
-    metrics.extend(IDLE_BYTES_PER_SECOND.into_iter().zip(idle.bytes_by_class().map(|bytes| bytes / seconds(window))));
+    metrics.extend(IDLE_BYTES_PER_SECOND.into_iter().zip(idle.bytes_by_class().map(|bytes| bytes / seconds(WINDOW))));
     metrics.push((QuantityKind::ForcedWrites.name(), added.forced_writes as f64));
 
-    // In a periodic mechanism a change adds no messages, so charge it for all rounds until every replica has it.
-    let cost = match (mechanism.is_periodic, converged_at) {
-        (false, _) => added,
-        (true, Some(since)) => traffic_until(since.0)?.minus(&before),
-        (true, None) => return Ok(metrics),
-    };
+    let Some((cost, _)) = cost else { return Ok(metrics) };
     metrics.push((QuantityKind::Messages.name(), cost.messages()));
     metrics.push((QuantityKind::Bytes.name(), cost.bytes_by_class().iter().sum()));
     metrics.extend(CHANGE_BYTES.into_iter().zip(cost.bytes_by_class()));
     Ok(metrics)
+}
+
+pub(super) fn measured_part(
+    plan: &Plan,
+    seed: u64,
+    mechanism: &Mechanism,
+    quantity: QuantityKind,
+) -> Result<Option<MeasuredPart>, RunFailure> {
+    let outcome = simulate(plan, seed)?;
+    let Some(change) = Change::of(plan, seed, mechanism, &outcome)? else { return Ok(None) };
+    let operation = OpId(outcome.operations.len() as u32 - 1);
+    let counted = |traffic: &Traffic, period| {
+        let kinds = traffic.flows.chunk_by(|one, other| one.kind == other.kind).map(|flows| {
+            (flows[0].kind, flows.iter().map(|flow| flow.messages).sum(), flows.iter().map(|flow| flow.bytes).sum())
+        });
+        let shows_bytes = matches!(quantity, QuantityKind::Bytes | QuantityKind::MonthlyChangePrice);
+        MeasuredPart::Messages(CountedMessages {
+            period,
+            kinds: kinds.collect(),
+            operation: Some(operation),
+            shows_bytes,
+            divisor: None,
+        })
+    };
+    Ok(match quantity {
+        QuantityKind::Messages | QuantityKind::Bytes | QuantityKind::MonthlyChangePrice => {
+            change.cost.map(|(cost, until)| counted(&cost, (change.invoked, until)))
+        }
+        QuantityKind::Latency | QuantityKind::MessageDelays => Some(MeasuredPart::Path(BillSubject::operation(operation))),
+        QuantityKind::ConvergenceTime => {
+            change.converged_at.map(|_| MeasuredPart::Path(BillSubject::convergence(ConvergenceStart::Invocation)))
+        }
+        _ => None,
+    })
 }

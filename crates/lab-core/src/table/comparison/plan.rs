@@ -7,6 +7,7 @@ use crate::expect::{dimension_of, in_unit};
 use crate::plan::{Plan, PlanScope};
 use crate::run::{RunFailure, SeedResult};
 use crate::suggest::did_you_mean;
+use crate::table::counted::MeasuredPart;
 use crate::table::parse::UnparsedValue;
 use crate::table::plan::PlannedScenario;
 use crate::table::scenarios::CellRuns;
@@ -219,6 +220,16 @@ impl Comparison {
             _ => faults::run(plan, job.seed, *probe, cluster, &self.guarantees),
         };
         result.map_err(|failure| RunFailure { message: format!("{} ({})", failure.message, mechanism.name()), ..failure })
+    }
+
+    pub(in crate::table) fn measured_part(
+        &self,
+        plan: &Plan,
+        job: Job,
+        column: usize,
+    ) -> Result<Option<MeasuredPart>, RunFailure> {
+        let PlannedProbe { probe: Probe::Cost, mechanism, .. } = self.planned.probes[job.scenario] else { return Ok(None) };
+        cost::measured_part(plan, job.seed, &self.mechanisms[mechanism], self.quantities[column].kind)
     }
 
     /// The probes of a cell of the report, each with its runs.

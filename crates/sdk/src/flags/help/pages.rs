@@ -72,10 +72,11 @@ pub(crate) const GROUPS: &[Group] = &[
                 "shrink museum/raft-fig8 --set variant=commit-earlier-term --seed 1 --out small.toml"),
             example("Shrink a seed that failed", "shrink scenario.toml --seed 7 --out small.toml"),
         ]).with_notes("How it works, and how to read the result: docs/shrinking.md"),
-        page("why", "Show which faults of a failing run matter", &[
+        page("why", "Show which faults matter, or what a latency consists of", &[
             example("Try a shrunk run without each of its faults, and with 50 other seeds", "why small.toml --seeds 50"),
             example("Find the moment at which the failure became inevitable", "why scenario.toml --seed 7 --when"),
-        ]).with_notes("More: docs/shrinking.md and docs/guided-runs.md"),
+            example("Show what the slowest operation waited for", "why scenario.toml --operation slowest"),
+        ]).with_notes("More: docs/shrinking.md, docs/guided-runs.md and docs/latency.md"),
         page("explore", "Try every order of events in a small system", &[
             built_in("Try two-phase commit with one crash at any moment",
                 "explore museum/2pc-coord-forgets --crashes 1 --timers 0 --set explore.operations=1"),

@@ -1,5 +1,7 @@
 //! `quorate why`: shows which faults of a failing run matter, by removing each in turn. With `--when`, shows when the failure
-//! became inevitable.
+//! became inevitable. For a missed bound on a time, or with `--operation`, shows the critical path.
+
+mod bill;
 
 use crate::files::{check_extension, write_file};
 use crate::flags::WhyFlags;
@@ -19,20 +21,38 @@ pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Statu
     let plan = scenario.load()?;
     crate::loading::programs::require_repetition(&plan, "why")?;
     let seed = flags.seed.unwrap_or(plan.seed);
+    flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
+    if let Some(subject) = &flags.operation {
+        return bill::explain_operations(scenario, flags, &plan, seed, subject);
+    }
     if flags.when {
         return find_moment(scenario, flags, &plan, seed);
     }
-    let experiment = LeaveOneOut::new(&plan, seed, flags.property.as_deref(), flags.seeds.into())
-        .map_err(|failure| scenario.run_error(seed, &failure))?;
+    let prepare = |seed, property: Option<&str>| {
+        LeaveOneOut::new(&plan, seed, property, flags.seeds.into()).map_err(|failure| scenario.run_error(seed, &failure))
+    };
+    let experiment = prepare(seed, flags.property.as_deref()).or_else(|error| {
+        let Some((property, seed)) = bill::find_missed_bound(scenario, flags, &plan)? else {
+            return bill::refuse_plot(flags).and(Err(error));
+        };
+        prepare(seed, Some(&property))
+    })?;
     let results =
         hide_caught_panics(|| run_jobs(flags.threads, experiment.len(), "runs", |index| Ok(experiment.recurrence(index))))?;
     let influences = experiment.finish(&results.iter().map(|result| *result == Recurrence::Fails).collect::<Vec<_>>());
     let in_seed: Vec<Recurrence> = results.into_iter().step_by(flags.seeds as usize + 1).collect();
-    print_as(flags.format, || to_text(&influences, &in_seed), || to_json(&influences, &in_seed))
+    let (mut text, mut document) = (to_text(&influences, &in_seed), to_json(&influences, &in_seed));
+    if let Some((bill, key, value)) = bill::explain_bound(scenario, flags, &plan, influences.seed, &influences.property)? {
+        document[key] = value;
+        text = match influences.faults.is_empty() {
+            true => format!("{bill}\nOf {} other seeds, {} fail.\n", influences.seeds, influences.failures.in_others),
+            false => format!("{bill}\n{text}"),
+        };
+    }
+    print_as(flags.format, || text, || document)
 }
 
 fn find_moment(scenario: ScenarioInput<'_>, flags: &WhyFlags, plan: &Plan, seed: u64) -> Result<Status, CliError> {
-    flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
     let branch_count = u64::from(flags.seeds);
     check_job_count(branch_count, "continuations")?;
     let mut experiment = Inevitability::new(plan, seed, flags.property.as_deref(), branch_count)

@@ -1,0 +1,133 @@
+//! Names the items of a bill.
+
+use super::path::Item;
+use crate::numbers::count_with_noun;
+use crate::run::logged::LoggedRun;
+use quorate_engine::NodeId;
+use quorate_engine::internal::{Awaited, Delay, MessageName, WaitGraph};
+use quorate_engine::trace::{TraceEvent, TraceEventKind};
+
+/// The name in JSON, the words in text, and the word that joins those to the name of a message or timer.
+fn wording(delay: Delay) -> (&'static str, &'static str, &'static str) {
+    match delay {
+        Delay::None => ("unexplained", "unexplained", " before "),
+        Delay::LinkQueue => ("link-queue", "link queue", " for "),
+        Delay::Transmission => ("transmission", "transmission", " of "),
+        Delay::Flight => ("message", "", ""),
+        Delay::LinkOrder => ("link-order", "ordered delivery", " of "),
+        Delay::HostQueue => ("host-queue", "host queue", " for "),
+        Delay::Processing => ("processing", "processing", " of "),
+        Delay::Signatures => ("signatures", "signatures", ""),
+        Delay::Byzantine => ("byzantine", "byzantine delay", ""),
+        Delay::DiskQueue => ("disk-queue", "disk queue", ""),
+        Delay::Disk => ("disk", "disk", ""),
+        Delay::Timer => ("timer", "timer", " "),
+        Delay::Batch => ("batch", "batch", " awaiting "),
+        Delay::Lock => ("lock", "lock", ""),
+        Delay::Queue => ("queue", "queue", ""),
+        Delay::OtherMessage => ("other-message", "wait", " for "),
+        Delay::Paused => ("paused", "pause", ""),
+        Delay::Down => ("down", "downtime", ""),
+        Delay::UntilCrash => ("until-crash", "wait until the crash", ""),
+        Delay::UntilInvocation => ("until-invocation", "wait for a later operation", ""),
+        Delay::ClientTimeout => ("client-timeout", "client timeout", ""),
+        Delay::ClientBackoff => ("client-backoff", "client backoff", ""),
+        Delay::Unanswered => ("unanswered", "wait until the end of the run", ""),
+    }
+}
+
+pub(super) fn kind_name(delay: Delay) -> &'static str {
+    wording(delay).0
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Words<'r> {
+    pub(super) run: &'r LoggedRun<'r>,
+    pub(super) graph: &'r WaitGraph,
+}
+
+impl<'r> Words<'r> {
+    /// The kind of message, or the timer.
+    pub(super) fn name(self, item: &Item) -> Option<&'r str> {
+        let trace = &self.run.trace;
+        Some(match item.awaited {
+            _ if item.delay == Delay::Paused => return None,
+            Awaited::Message { name: MessageName::Protocol(kind), .. } => trace.kinds[usize::from(kind)].name,
+            Awaited::Message { name: MessageName::Request, .. } => "request",
+            Awaited::Message { name: MessageName::Response, .. } => "response",
+            Awaited::Timer(timer) => {
+                let kind = TraceEventKind::Timer(timer.into());
+                trace.text(&TraceEvent { at: item.until, node: item.node, kind, cause: None, operation: None })
+            }
+            Awaited::ForcedWrite if item.delay == Delay::Batch => "disk",
+            Awaited::ForcedWrite | Awaited::Answer { .. } | Awaited::Nothing => return None,
+        })
+    }
+
+    /// The item without its place, such as `timer Election`.
+    pub(super) fn label(self, item: &Item) -> String {
+        let (_, words, joint) = wording(item.delay);
+        self.name(item).map_or_else(|| words.to_string(), |name| format!("{words}{joint}{name}"))
+    }
+
+    /// Like [`Words::label`], with the region that a message enters.
+    pub(super) fn term(self, item: &Item) -> String {
+        let entered = match item.awaited {
+            Awaited::Message { name: MessageName::Protocol(_), from, to } if item.delay == Delay::Flight => {
+                self.region(to).filter(|region| Some(*region) != self.region(from))
+            }
+            _ => None,
+        };
+        self.label(item) + &entered.map_or_else(String::new, |region| format!(" to {region}"))
+    }
+
+    pub(super) fn describe(self, item: &Item) -> String {
+        let mut text = self.label(item);
+        text += &match (item.delay, item.awaited) {
+            (Delay::Flight | Delay::LinkQueue | Delay::Transmission | Delay::LinkOrder, Awaited::Message { from, to, .. }) => {
+                format!(" from {} to {}", self.place(from), self.place(to))
+            }
+            (Delay::Batch | Delay::OtherMessage, Awaited::Message { from, to, .. }) => {
+                format!(" from {} at {}", self.place(from), self.place(to))
+            }
+            (_, Awaited::Answer { from, loss }) => {
+                let loss = loss.map_or_else(String::new, |cause| format!(" (a message was lost: {})", cause.name()));
+                format!(" after a request to {}{loss}", self.place(from))
+            }
+            _ => format!(" at {}", self.place(item.node)),
+        };
+        let relation = match item.delay {
+            Delay::Batch | Delay::Lock | Delay::Queue => ", behind",
+            Delay::UntilInvocation => ":",
+            _ => ", caused by",
+        };
+        text.extend(item.other_operation.map(|other| format!("{relation} operation {}", other.0)));
+        let lost = Some(self.lost_messages(item)).filter(|count| *count > 0);
+        text.extend(lost.map(|count| format!(", which lost {} meanwhile", count_with_noun(count, "message"))));
+        text
+    }
+
+    /// The messages of the node that were lost while it waited for a timer.
+    pub(super) fn lost_messages(self, item: &Item) -> u64 {
+        let Some(losses) = self.graph.losses.get(&item.node).filter(|_| item.delay == Delay::Timer) else { return 0 };
+        (losses.partition_point(|at| *at < item.until) - losses.partition_point(|at| *at < item.from)) as u64
+    }
+
+    pub(super) fn node(self, node: NodeId) -> String {
+        match (node.0.checked_sub(self.run.plan.nodes), self.run.trace.program_names()) {
+            (Some(client), None) => format!("client-{client}"),
+            (Some(client), Some(_)) => format!("c{client}"),
+            (None, Some(programs)) => programs.names[node.index()].clone(),
+            (None, None) => node.to_string(),
+        }
+    }
+
+    pub(super) fn place(self, node: NodeId) -> String {
+        self.node(node) + &self.region(node).map_or_else(String::new, |region| format!(" ({region})"))
+    }
+
+    pub(super) fn region(self, node: NodeId) -> Option<&'r str> {
+        let regions = &self.run.plan.regions;
+        regions.iter().find(|region| regions.len() > 1 && region.nodes.contains(node)).map(|region| region.name.as_str())
+    }
+}

@@ -1,0 +1,3 @@
+//! What quorate's own crates share. It is not offered, and may change in any release.
+
+pub use crate::diagram::emphasis::{Emphasis, Marked, Segment, emphasised_svg};
