@@ -13,6 +13,8 @@ pub use crate::figures::sweep::source::SweepSource;
 pub use crate::measure::stored::may_be_derived;
 pub use crate::run::diagnosis::DiagnosisTally;
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
+pub use crate::table::counted::{CountedMessages, MeasuredPart};
+pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
 
 use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
@@ -20,8 +22,9 @@ use crate::plan::Plan;
 use crate::report::cases::Case;
 use crate::report::text::Style;
 use crate::run::{MarkTally, MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
-use crate::table::TablePlan;
+use crate::table::{SelectedCell, TablePlan};
 use crate::text::{Errors, Source};
+use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::internal::Entry;
 
 /// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
@@ -46,6 +49,22 @@ pub fn full_text(
     replay_command: &dyn Fn(u64) -> String,
 ) -> String {
     report.full_text(style, marks, diagnoses, replay_command)
+}
+
+/// Like [`crate::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn trace_seed_as_released(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    crate::run::trace_adjusted_seed(plan, seed, selection, quorate_engine::internal::link_syncs_across_crashes)
+}
+
+/// The messages or the path that a cell measures in the run of this seed, if it measures either.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn measured_part(table: &TablePlan, cell: &SelectedCell, seed: u64) -> Result<Option<MeasuredPart>, RunFailure> {
+    table.measured_part(cell, seed)
 }
 
 /// The entry of the plan's protocol.
