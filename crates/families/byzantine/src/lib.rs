@@ -32,6 +32,7 @@ pub mod vote;
 pub use family::FAMILY;
 use monitor::Fact;
 use options::{AddedMistake, Algorithm, Mistake, Options};
+use quorate::internal::{RECLAIM_SPACE, declare_reclaim_space};
 use quorate::judge::history_adapter;
 use quorate::machine::{Request, Response};
 use quorate::options::{Field, OptionError, OptionRules};
@@ -154,7 +155,8 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
         &[(Cases::Requests, &["agreement", "validity", "decisions-locked", "accountability", proofs::VALID_PROOFS])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = PROTOCOL_TABLE[INDEX].options;
-    const ADDED_OPTIONS: &'static [Field] = if INDEX == Algorithm::Pbft as usize { &[options::PIPELINE] } else { &[] };
+    const ADDED_OPTIONS: &'static [Field] =
+        if INDEX == Algorithm::Pbft as usize { &[options::PIPELINE, RECLAIM_SPACE] } else { &[] };
     const VARIANTS: &'static [PlantedVariant] = PROTOCOL_TABLE[INDEX].variants;
     const SCENARIOS: &'static [&'static str] = PROTOCOL_TABLE[INDEX].scenarios;
 
@@ -164,6 +166,9 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
 
     fn declare_rules(rules: &mut OptionRules) {
         promises::declare(rules);
+        if INDEX == Algorithm::Pbft as usize {
+            declare_reclaim_space(rules);
+        }
     }
 
     fn request(options: &Options, operation_index: u64, operation: &ClientOperation) -> Result<Request, String> {

@@ -1,6 +1,7 @@
 //! Options, quorum sizes and planted mistakes of PBFT and HotStuff.
 
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
+use quorate::internal::RECLAIM_SPACE;
 use quorate::judge::LINEARIZABLE;
 use quorate::machine::Object;
 use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
@@ -158,7 +159,7 @@ impl AddedMistake {
 
 impl Options {
     pub(super) const PBFT_FIELDS: &'static [Field] =
-        &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, &[PIPELINE]]);
+        &join_fields::<{ Options::FIELDS.len() + 2 }>(&[Options::FIELDS, &[PIPELINE, RECLAIM_SPACE]]);
 
     /// All options except the last one, `checkpoint-every`, because HotStuff has no checkpoints.
     pub(super) const HOTSTUFF_FIELDS: &'static [Field] = Options::FIELDS.split_at(Options::FIELDS.len() - 1).0;

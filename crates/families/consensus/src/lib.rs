@@ -5,12 +5,17 @@ extern crate quorate_harness as quorate;
 
 #[doc(hidden)]
 pub mod assumptions;
+mod election_timer;
 mod family;
 mod first_election;
+#[doc(hidden)]
+pub mod internal;
 mod log_tail;
 pub mod paxos;
 pub mod raft;
 mod reads;
+mod round_trips;
+mod tuning;
 
 pub use family::FAMILY;
 use quorate_engine::PropertyViolation;

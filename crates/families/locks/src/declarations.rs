@@ -9,6 +9,7 @@ use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants, 
 use quorate::prelude::*;
 use quorate::registry::{self, Job};
 use quorate::settings::check_first_leader;
+use quorate_consensus::internal::LogOptions;
 
 /// The mistake's entry in the protocol registry.
 const fn variant_info(mistake: Mistake) -> registry::Variant {
@@ -18,13 +19,16 @@ const fn variant_info(mistake: Mistake) -> registry::Variant {
 /// Expands to the associated items that are identical in all four `Declaration` impls, given the service's promises.
 macro_rules! common_declaration_items {
     ($declare_promises:path) => {
+        common_declaration_items!($declare_promises, &[RENEW]);
+    };
+    ($declare_promises:path, $added_options:expr) => {
         type Actor = RenewingNode;
         type Object = objects::Counter;
 
         const FAMILY: &'static str = "locks";
         const METRICS: &'static [MetricInfo] = report::METRICS;
-        const OPTIONS: &'static [Field] = &join_fields::<{ Self::FIELDS.len() + 1 }>(&[Self::FIELDS, Self::ADDED_OPTIONS]);
-        const ADDED_OPTIONS: &'static [Field] = &[RENEW];
+        const OPTIONS: &'static [Field] = &join_fields::<{ Self::FIELDS.len() + 1 }>(&[Self::FIELDS, &[RENEW]]);
+        const ADDED_OPTIONS: &'static [Field] = $added_options;
 
         fn declare_rules(rules: &mut OptionRules) {
             rules.include::<Options>();
@@ -138,8 +142,13 @@ pub(super) struct RaftLock {
     raft: RaftOptions,
 }
 
+fn declare_raft_rules(rules: &mut OptionRules) {
+    rules.include::<RaftOptions>();
+    promises::declare_raft(rules);
+}
+
 impl Declaration for RaftLock {
-    common_declaration_items!(promises::declare_raft);
+    common_declaration_items!(declare_raft_rules, &join_fields::<5>(&[&[RENEW], LogOptions::ALL.added]));
 
     const NAME: &'static str = "raft-lock";
     const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens keep increasing across leader changes";

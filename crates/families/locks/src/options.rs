@@ -6,6 +6,7 @@ use super::clocks::{Clock, MILLION};
 use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft::{embedded, options as raft};
 
 /// The options that all lock services share. Each service's declaration sets the fields marked `computed`.
@@ -188,10 +189,14 @@ impl FailoverOptions {
 }
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
+    const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         let members = limit_server_count(job.options.integer("servers") as u32, job);
         embedded::options_from(job, &[("members", Value::Integer(members.into()))]).map(RaftOptions)
+    }
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        LogOptions::ALL.declare_rules(rules);
     }
 }

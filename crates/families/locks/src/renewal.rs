@@ -13,6 +13,8 @@ use super::options::{Options, Service};
 use quorate::machine::{Request, Response};
 use quorate::options::{Default as DefaultValue, Field, FieldKind};
 use quorate::prelude::*;
+use quorate_consensus::internal::raft_retention;
+use quorate_engine::disk::Retention;
 use quorate_engine::time::SECOND;
 use std::fmt;
 
@@ -176,6 +178,10 @@ impl Actor for RenewingNode {
 
     fn reads_clocks(_: &Options) -> bool {
         true
+    }
+
+    fn retention(_: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
     }
 }
 

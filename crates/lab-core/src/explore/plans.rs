@@ -10,7 +10,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::workload::LoadModel;
 use quorate_engine::{NodeSet, Time};
-use quorate_harness::internal::{ADAPTIVE_RESEND, TOLERATE_REORDERING};
+use quorate_harness::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING};
 use quorate_harness::options::Value;
 use quorate_harness::registry::ScheduledOperation;
 use std::sync::Arc;
@@ -63,7 +63,7 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
     plan.asks = original.workload.iter().take(exploration.operations as usize).map(to_operation_entry).collect();
     plan.hosts.clear();
     // These options only postpone messages, and a search tries every timing anyway. Their measurements would keep states apart.
-    for flag in [ADAPTIVE_RESEND, TOLERATE_REORDERING] {
+    for flag in [ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING] {
         if original.protocol.options.iter().any(|field| field.name == flag.name && field.doc == flag.doc) {
             plan.options.set(flag.name, Value::Flag(false));
         }

@@ -10,6 +10,7 @@ use crate::vote::{Digest, VoteTable};
 use quorate::machine::{Machine, Request, Response};
 use quorate::prelude::{Actor, ChunkMap, Context, NodeId, OpId, Signed};
 use quorate_engine::ActionCheck;
+use quorate_engine::disk::Retention;
 use quorate_engine::{SharedContent, StateSummary};
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -224,5 +225,15 @@ impl Actor for Replica {
         let values =
             [("view", self.view.into()), ("executed", self.last_executed.into()), ("stable", self.stable_sequence().into())];
         StateSummary::new(role, values).highlighted_if(self.is_primary())
+    }
+
+    fn retention(_: &Options, record: &Record) -> Retention {
+        match record {
+            Record::Accepted(pre_prepare) => Retention::UntilSnapshot(pre_prepare.vote.sequence.into()),
+            Record::Prepared(prepared) => Retention::UntilSnapshot(prepared.pre_prepare.vote.sequence.into()),
+            Record::Committed(committed) => Retention::UntilSnapshot(committed.sequence.into()),
+            Record::Stable(checkpoint) => Retention::Snapshot(checkpoint.proof.sequence.into()),
+            Record::ViewChangeStarted(_) | Record::ViewEntered(_) => Retention::Forever,
+        }
     }
 }

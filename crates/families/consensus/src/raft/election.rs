@@ -8,6 +8,7 @@ use super::message::{Message, Timer, Vote};
 use super::monitor::Fact;
 use super::options::{Mistake, ReadMode};
 use super::server::{AfterSync, Ctx, Raft, Role};
+use crate::round_trips::CAMPAIGN;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkSet;
 
@@ -24,7 +25,7 @@ impl Raft {
     pub(super) fn handle_election_timeout(&mut self, ctx: Ctx<'_, '_>) {
         self.restart_election_timer(ctx);
         if self.first_election.outlasts_timeout() {
-            return self.repeat_vote_request(ctx);
+            return ctx.repeating(|ctx| self.repeat_vote_request(ctx));
         }
         // Forget the leader even on learners and removed servers, so that they stop redirecting clients there.
         self.leader = None;
@@ -62,6 +63,7 @@ impl Raft {
             && term == self.term
         {
             votes.insert(self.me);
+            self.round_trips.start_campaign(ctx);
             ctx.fact(Fact::Voted { term, candidate: self.me.node });
             let last = self.log.last_position();
             self.send_to_voters(ctx, Message::RequestVote { term, last, is_pre_vote: false, is_transfer });
@@ -113,7 +115,9 @@ impl Raft {
             if self.voted_for.is_none() {
                 self.set_term_and_vote(ctx, term, Some(from));
             }
-            self.restart_election_timer(ctx);
+            if self.election_timer.support(from) {
+                self.restart_election_timer(ctx);
+            }
             self.when_durable(ctx, AfterSync::Vote(term, from));
         } else {
             self.has_refused_newer_outsider |=
@@ -135,9 +139,23 @@ impl Raft {
         }
     }
 
+    pub(super) fn handle_vote(&mut self, ctx: Ctx<'_, '_>, from: NodeId, vote: &Vote) {
+        if !vote.is_pre_vote {
+            let is_current = vote.is_granted && vote.term == self.term;
+            if is_current {
+                self.round_trips.answered(ctx, from, CAMPAIGN);
+            }
+            let is_useful = is_current && matches!(self.role, Role::Candidate(_));
+            if !is_useful && self.leader.is_none() && vote.leader.is_none() {
+                self.election_timer.note_contention(vote.term);
+            }
+        }
+        if vote.is_granted { self.handle_vote_granted(ctx, from, vote) } else { self.handle_vote_refused(ctx, vote) }
+    }
+
     /// Handles a refused vote. If the response names a leader and this server knows none, redirects waiting clients there.
     /// The election continues, because a majority may have lost contact with that leader, as this server has.
-    pub(super) fn handle_vote_refused(&mut self, ctx: Ctx<'_, '_>, vote: &Vote) {
+    fn handle_vote_refused(&mut self, ctx: Ctx<'_, '_>, vote: &Vote) {
         self.observe_term(ctx, vote.term);
         if let Some(leader) = vote.leader.filter(|leader| self.leader.is_none() && *leader != self.me.node) {
             self.leader = Some(leader);
@@ -145,7 +163,7 @@ impl Raft {
         }
     }
 
-    pub(super) fn handle_vote_granted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, vote: &Vote) {
+    fn handle_vote_granted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, vote: &Vote) {
         let voter = Server { node: from, generation: vote.generation };
         match &mut self.role {
             Role::PreCandidate(votes) if vote.is_pre_vote && vote.term == self.term + 1 => votes.insert(voter),
@@ -178,7 +196,9 @@ impl Raft {
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::LeaderSilence);
-        ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
+        // If the votes needed longer timeouts, so do the first responses.
+        ctx.set_timer(Timer::QuorumCheck, self.election_timer.scale(ctx.options().election_max));
+        self.election_timer.end_backoff();
         ctx.fact(Fact::Elected(self.term));
         if ctx.options().leader_noop || self.configuration.is_joint() {
             self.append_entry(ctx, Payload::Noop);

@@ -15,6 +15,7 @@ use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId, SharedContent};
 use serde_json::{Map, Value, json};
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// A leader's volatile state (Raft paper, figure 2), reinitialised after election.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
@@ -68,6 +69,39 @@ impl std::hash::Hash for Awaited {
     fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
 }
 
+/// The entries that a follower has been sent, each by the index before it. This only labels messages, so it plays no part in the
+/// comparison of states.
+#[derive(Clone, Default)]
+pub(super) struct SentIndices(Range<Index>);
+
+impl SentIndices {
+    /// Notes an append, and returns whether it repeats an entry.
+    #[inline]
+    pub(super) fn record(&mut self, previous_index: Index, entry_count: u64) -> bool {
+        let (sent, end) = (&mut self.0, previous_index + entry_count);
+        let is_repeat = previous_index < sent.end && end > sent.start;
+        // After a probe has gone back, the leader sends entries that precede the first ones.
+        *sent = if Range::is_empty(sent) || end < sent.start {
+            previous_index..end
+        } else {
+            sent.start.min(previous_index)..sent.end.max(end)
+        };
+        is_repeat
+    }
+}
+
+impl PartialEq for SentIndices {
+    fn eq(&self, _: &SentIndices) -> bool {
+        true
+    }
+}
+
+impl Eq for SentIndices {}
+
+impl std::hash::Hash for SentIndices {
+    fn hash<H: std::hash::Hasher>(&self, _: &mut H) {}
+}
+
 /// A membership change that an operator requested.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct PendingChange {
@@ -88,6 +122,7 @@ pub(super) struct Progress {
     /// `matchIndex`: the highest index up to which the follower's log is known to match the leader's.
     pub(super) match_index: Index,
     pub(super) send_state: SendState,
+    pub(super) sent_indices: SentIndices,
     /// The latest heartbeat round (one broadcast of heartbeats) that the follower has acknowledged.
     pub(super) acked_round: u64,
     /// The first heartbeat round after the messages in flight. If the follower answers this round but not them, they were lost.
@@ -179,6 +214,7 @@ impl Progress {
             next_index: leader_last_index + 1,
             match_index: 0,
             send_state,
+            sent_indices: SentIndices::default(),
             acked_round: 0,
             round_after_send: 0,
             is_catching_up: false,
@@ -266,7 +302,14 @@ impl Progress {
     /// Called at the heartbeat that begins `round`. Returns whether to retransmit, and resets the send state if so. The leader
     /// retransmits once the follower has answered a later heartbeat, so copies cannot pile up on a slow link. It repeats a few
     /// entries without that evidence: a probe at once, and appends after a full heartbeat interval without a response.
-    pub(super) fn prepare_retransmission(&mut self, options: &Options, round: u64, last_index: Index) -> bool {
+    /// `is_overdue` may hold back the repeat of the append that left `nextIndex` just after the given index.
+    pub(super) fn prepare_retransmission(
+        &mut self,
+        options: &Options,
+        round: u64,
+        last_index: Index,
+        mut is_overdue: impl FnMut(Index) -> bool,
+    ) -> bool {
         let is_lost = self.acked_round >= self.round_after_send;
         let may_resend = |after: Index, batch_count: usize| {
             let entry_count = last_index.saturating_sub(after).min(batch_count as u64 * options.batch_max as u64);
@@ -274,10 +317,17 @@ impl Progress {
         };
         match &mut self.send_state {
             SendState::Probe { is_in_flight } => {
-                *is_in_flight &= !may_resend(self.next_index - 1, 1);
+                // A probe without entries costs no more than the heartbeat that it replaces.
+                let previous = self.next_index - 1;
+                if *is_in_flight && may_resend(previous, 1) && (previous == last_index || is_overdue(previous)) {
+                    *is_in_flight = false;
+                }
                 !*is_in_flight
             }
-            SendState::Replicate { is_stalled: true, .. } if may_resend(self.match_index, options.pipeline_max) => {
+            SendState::Replicate { is_stalled: true, in_flight }
+                if may_resend(self.match_index, options.pipeline_max)
+                    && in_flight.front().is_none_or(|last| is_overdue(*last)) =>
+            {
                 self.next_index = self.match_index + 1;
                 self.start_pipeline();
                 true

@@ -34,14 +34,17 @@ pub mod monitor;
 pub mod options;
 mod promises;
 mod reads;
+mod reordering;
 mod replication;
 mod report;
 mod schedule;
 pub mod server;
-mod snapshots;
+mod snapshot_check;
+pub(crate) mod snapshots;
 mod transfer;
 
 use crate::log_tail::SNAPSHOT_TAIL;
+use crate::tuning::LogOptions;
 use options::Options;
 use quorate::history::HistoryAdapter;
 use quorate::judge::{self, history_adapter};
@@ -49,6 +52,7 @@ use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
 use quorate::options::conditions::is_on;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
 use quorate_harness::declaration::Declaration;
@@ -117,8 +121,8 @@ impl Declaration for RaftDeclaration {
         (Cases::Facts(&["candidate", "voted"]), &["promises"]),
         (Cases::Facts(&["reconfigured"]), &["majorities-overlap"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 5 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &join_fields::<5>(&[&[SNAPSHOT_TAIL], LogOptions::ALL.added]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -185,6 +189,9 @@ impl Declaration for RaftDeclaration {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, is_on("snapshots"));
+        LogOptions::ALL.declare_rules(rules);
+        rules.require("reclaim-space", is_on("snapshots"));
+        rules.tunes("group-commit", Tuning::GroupCommit);
         promises::declare(rules);
     }
 

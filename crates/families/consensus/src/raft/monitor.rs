@@ -4,9 +4,10 @@ use super::by_index::ByIndex;
 use super::config::Configuration;
 use super::disks::Disks;
 use super::log::{Index, Payload, Position, Term};
-use super::message::Record;
+use super::message::{Record, Snapshot};
 use super::options::Options;
 use super::server::Raft;
+use super::snapshot_check::{Committed, SnapshotCheck};
 use crate::{CheckResult, ensure};
 use quorate::registry::CheckInfo;
 use quorate_derive::Fact;
@@ -126,6 +127,10 @@ pub struct Invariants {
     /// Every configuration that has reached some server's disk, keyed by the index and term of its entry.
     configurations: ChunkMap<(Index, Term), Configuration>,
     disks: Disks,
+    initial_members: Configuration,
+    snapshots: SnapshotCheck,
+    /// What is wrong with a snapshot that has become durable. The next fact reports it, at the latest that of a restart.
+    snapshot_flaw: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -168,7 +173,10 @@ impl Monitor<Raft> for Invariants {
         MAJORITIES_OVERLAP.name,
     ];
 
-    fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> CheckResult {
+    fn fact(&mut self, options: &Options, node: NodeId, fact: &Fact) -> CheckResult {
+        if matches!(fact, Fact::Started { .. }) {
+            self.initial_members.clone_from(&options.initial_members);
+        }
         self.check_fact(node, fact)
     }
 
@@ -179,8 +187,11 @@ impl Monitor<Raft> for Invariants {
             {
                 self.configurations.entry((*index, entry.term)).or_insert_with(|| configuration.clone());
             }
+            if let Record::Snapshot(snapshot) = record {
+                self.check_stored_snapshot(node, snapshot);
+            }
+            self.disks.add_record(node, record);
         }
-        self.disks.add_records(node, records);
     }
 }
 
@@ -212,7 +223,7 @@ impl Invariants {
             }
             Fact::Installed { last, digest, keeps_suffix } => self.check_installed(node, last, digest, keeps_suffix)?,
         }
-        Ok(())
+        ensure(STATE_MACHINE_SAFETY.name, self.snapshot_flaw.is_none(), || self.snapshot_flaw.take().unwrap_or_default())
     }
 
     #[inline]
@@ -226,6 +237,27 @@ impl Invariants {
     /// The configuration in the committed entry at `index`, if there is one.
     pub(super) fn committed_configuration(&self, index: Index) -> Option<&Configuration> {
         self.configurations.get(&(index, self.applied_entries.get(index)?.term))
+    }
+
+    #[cold]
+    fn check_stored_snapshot(&mut self, node: NodeId, snapshot: &Snapshot) {
+        let last = snapshot.last.index;
+        let flaw = match self.applied_entries.get(last) {
+            None => Some("includes an entry that no server has applied".to_string()),
+            Some(&AppliedEntry { term, digest, .. }) => {
+                let is_committed =
+                    |(index, term): (Index, Term)| self.applied_entries.get(index).is_some_and(|entry| entry.term == term);
+                let latest = self.configurations.range(..=(last, Term::MAX)).rev().find(|(entry, _)| is_committed(**entry));
+                let (configuration_index, configuration) =
+                    latest.map_or((0, &self.initial_members), |((index, _), members)| (*index, members));
+                let (previous_last, commands) = self.disks.replaced_by(node, snapshot.last);
+                let committed = Committed { term, digest, configuration_index, configuration };
+                self.snapshots.find_flaw(snapshot, previous_last, commands, &committed)
+            }
+        };
+        if let Some(flaw) = flaw {
+            self.snapshot_flaw.get_or_insert(format!("the snapshot of {node} up to entry {last} {flaw}"));
+        }
     }
 
     /// Checks that a leader's old and new quorums intersect, and that no learner is also a voter.
@@ -390,7 +422,8 @@ impl Invariants {
 mod tests {
     use super::*;
     use crate::raft::log::{Entry, Payload};
-    use quorate_engine::SharedContent;
+    use quorate::machine::{Command, Machine, Request};
+    use quorate_engine::{OpId, SharedContent};
 
     const TERM: Term = 1;
     const DIGEST: u64 = 7;
@@ -448,6 +481,43 @@ mod tests {
         assert_violation(&applied(2), Some(STATE_MACHINE_SAFETY));
         assert_violation(&Fact::Truncated { from: 3, term: TERM }, None);
         assert_violation(&Fact::Truncated { from: 2, term: TERM }, Some(COMMITTED_KEPT));
+    }
+
+    #[test]
+    fn every_part_of_a_stored_snapshot_is_checked() {
+        let members = Configuration::new([NodeId(0)], []);
+        let (last, machine) = (Position { term: TERM, index: 2 }, Machine::default());
+        let right = Snapshot { last, configuration: members.clone(), configuration_index: 1, machine };
+        let ending_at = |term, index| Snapshot { last: Position { term, index }, ..right.clone() };
+        let cases = [
+            (right.clone(), None),
+            (ending_at(TERM + 1, 2), Some("names term 2")),
+            (Snapshot { configuration_index: 2, ..right.clone() }, Some("from entry 2, instead of")),
+            (
+                Snapshot { configuration: Configuration::new([NodeId(0)], [NodeId(1)]), ..right.clone() },
+                Some("from entry 1, instead of"),
+            ),
+            (ending_at(TERM, 3), Some("lacks the response to the command in entry 3")),
+            (ending_at(TERM, 4), Some("differs from the state")),
+            (ending_at(TERM, 5), Some("no server has applied")),
+        ];
+        let mut monitor = Invariants::default();
+        monitor.check_fact(NodeId(0), &Fact::Configured(Box::new(members.clone()))).unwrap();
+        let read = Payload::Command(Command { operation: OpId(0), request: Request::Read(0) });
+        for (payload, index) in [Payload::Configuration(members), Payload::Noop, read, Payload::Noop].into_iter().zip(1..) {
+            monitor.durable(NodeId(0), &[Record::Entry(index, SharedContent::new(Entry { term: TERM, payload }))]);
+            let digest = right.machine.digest() ^ u64::from(index == 4);
+            monitor.check_fact(NodeId(0), &Fact::Applied { index, term: TERM, commit_term: TERM, digest }).unwrap();
+        }
+        for (snapshot, expected) in cases {
+            let mut monitor = monitor.clone();
+            monitor.durable(NodeId(0), &[Record::Snapshot(SharedContent::new(snapshot))]);
+            match (monitor.check_fact(NodeId(0), &Fact::Candidate(TERM)), expected) {
+                (Ok(()), None) => {}
+                (Err(violation), Some(words)) if violation.evidence.contains(words) => {}
+                other => panic!("{other:?}"),
+            }
+        }
     }
 
     /// Server 0 commits an entry of term 1 in term 3. Server 1 stores the entry too, but has not applied it.

@@ -11,6 +11,7 @@ use super::monitor::Fact;
 use super::options::{Mistake, Options};
 use super::server::{AfterSync, Ctx, Raft, Role};
 use quorate::machine::{Command, Request};
+use quorate_engine::internal::send_first;
 use quorate_engine::{NodeId, OpId, SharedContent};
 
 /// The most recently sent batch, as (first index, entries). Cached because the next follower probably needs the same entries.
@@ -19,7 +20,7 @@ type CachedBatch = Option<(Index, SharedContent<Entries>)>;
 impl Raft {
     /// Handles AppendEntries (figure 2).
     pub(super) fn handle_append(&mut self, ctx: Ctx<'_, '_>, from: NodeId, reason: AppendReason, append: Append) {
-        let Append { term, previous, entries, commit, round } = append;
+        let Append { term, previous, ref entries, commit, round } = append;
         let (generation, is_heartbeat) = (self.me.generation, reason == AppendReason::Heartbeat);
         let response = |term, result, round| Message::AppendResponse { term, result, is_heartbeat, round, generation };
         // 1. "Reply false if term < currentTerm."
@@ -35,14 +36,23 @@ impl Raft {
         // 2. "Reply false if log doesn't contain an entry at prevLogIndex whose term matches prevLogTerm." Entries in the
         // snapshot are committed, so the leader has them too.
         if previous.index > self.snapshot_index() && self.log.term(previous.index) != Some(previous.term) {
+            if self.hold_early_append(&append) {
+                return self.report_overdue_gap(ctx, from, round);
+            }
             let index = self.log.last_with_term_at_most(previous.term, previous.index.saturating_sub(1));
             let hint = Position { term: self.log.term(index).unwrap_or(0), index };
             let result = AppendResult::Conflicts { missing: previous.index, hint };
             return self.when_durable(ctx, AfterSync::Send(from, response(term, result, round)));
         }
         self.merge_entries(ctx, previous.index, &entries.0);
+        let mut match_index = previous.index + entries.0.len() as u64;
+        if self.early_appends.is_some() {
+            if !is_heartbeat {
+                match_index = self.merge_early_appends(ctx, match_index, reason == AppendReason::Retry);
+            }
+            self.report_overdue_gap(ctx, from, round);
+        }
         // 5. "If leaderCommit > commitIndex, set commitIndex = min(leaderCommit, index of last new entry)."
-        let match_index = previous.index + entries.0.len() as u64;
         let commit = commit_for_follower(ctx.options(), commit, match_index);
         if commit.max(self.commit_index) > self.last_applied {
             self.commit_and_apply(ctx, commit);
@@ -58,7 +68,7 @@ impl Raft {
 
     /// AppendEntries, steps 3 and 4 (figure 2): "If an existing entry conflicts with a new one (same index but different terms),
     /// delete the existing entry and all that follow it. Append any new entries not already in the log."
-    fn merge_entries(&mut self, ctx: Ctx<'_, '_>, previous_index: Index, entries: &[SharedContent<Entry>]) {
+    pub(super) fn merge_entries(&mut self, ctx: Ctx<'_, '_>, previous_index: Index, entries: &[SharedContent<Entry>]) {
         let compacted = self.snapshot_index();
         if ctx.options().has_mistake(Mistake::TruncateAlways) && (compacted..self.log.last_index()).contains(&previous_index) {
             self.truncate_log(ctx, previous_index + 1);
@@ -87,11 +97,15 @@ impl Raft {
             AppendResult::Matches(index) => {
                 let index = if ctx.options().has_mistake(Mistake::MatchFromNext) { follower.next_index - 1 } else { index };
                 follower.record_match(index);
+                if index > 0 {
+                    self.round_trips.answered_upto(ctx, from.node, index);
+                }
             }
             AppendResult::Conflicts { missing, hint } => {
                 if !follower.record_conflict(missing) {
                     return self.answer_reads(ctx);
                 }
+                self.round_trips.retain(|peer, _| peer != from.node);
                 let last_common_index = self.log.last_with_term_at_most(hint.term, hint.index);
                 follower.next_index = (last_common_index + 1).max(follower.match_index + 1);
             }
@@ -181,9 +195,11 @@ impl Raft {
         for follower in ctx.others().iter() {
             let Role::Leader(leader) = &mut self.role else { return };
             let (round, last_index) = (leader.reads.latest_round(), self.log.last_index());
-            let progress = leader.followers.get_mut(follower);
-            let must_resend = progress.is_some_and(|progress| progress.prepare_retransmission(ctx.options(), round, last_index));
-            if !(must_resend && self.send_entries(ctx, follower, AppendReason::Retry)) {
+            let Some(progress) = leader.followers.get_mut(follower) else { continue };
+            let (options, repeats_chunk) = (ctx.options(), progress.is_receiving_snapshot());
+            let is_overdue = |index| self.round_trips.try_resend(ctx, follower, index);
+            let must_resend = progress.prepare_retransmission(options, round, last_index, is_overdue);
+            if !(must_resend && ctx.repeating_if(repeats_chunk, |ctx| self.send_entries(ctx, follower, AppendReason::Retry))) {
                 self.send_heartbeat(ctx, follower, &no_entries);
             }
         }
@@ -236,10 +252,17 @@ impl Raft {
                 }
             };
             let reason = if follower.is_probing() { AppendReason::Retry } else { reason };
+            let is_repeat = follower.sent_indices.record(index, entries.0.len() as u64);
             follower.record_sent(entries.0.len() as u64, leader.reads.latest_round());
+            self.round_trips.sent(ctx, to, follower.next_index - 1);
             let append =
                 Append { term: self.term, previous, entries, commit: self.commit_index, round: leader.reads.latest_round() };
-            ctx.send(to, Message::Append(reason, append));
+            let message = Message::Append(reason, append);
+            match (reason, is_repeat) {
+                (AppendReason::New, true) => ctx.resend(to, message),
+                (AppendReason::Retry, false) => send_first(ctx, |ctx| ctx.send(to, message)),
+                _ => ctx.send(to, message),
+            }
             has_sent = true;
         }
     }

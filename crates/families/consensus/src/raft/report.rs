@@ -7,6 +7,7 @@ use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::Request;
 use quorate::measurements::{Measurements, ratio};
+use quorate::prelude::ClosedForm;
 use quorate::registry::Report;
 use quorate::run::{CONVERGES, RunView};
 use quorate_derive::metrics;
@@ -40,7 +41,23 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
     let committed_count = run.monitor.committed_count();
     report.metrics.extend(measure(run, report, &elections, committed_count));
+    report.set_closed_form(closed_form(run, committed_count));
     report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
+}
+
+/// An append and its response for each follower. If the membership changes, any node may be one.
+fn closed_form(run: &RunView<'_, Raft>, committed_count: u64) -> ClosedForm {
+    let has_changed = run.facts.iter().any(|(_, _, fact)| matches!(fact, Fact::Reconfigured(_)));
+    let member_count = if has_changed { run.job.setup.nodes } else { run.options.initial_members.members().count() as u32 };
+    ClosedForm::new("commit", 2.0 * f64::from(member_count - 1), committed_count).without(&[
+        "pre-vote",
+        "request-vote",
+        "vote",
+        "timeout-now",
+        "removed",
+        "install-snapshot",
+        "installed",
+    ])
 }
 
 #[metrics(pub(super) METRICS)]

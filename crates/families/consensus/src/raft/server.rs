@@ -8,11 +8,16 @@ use super::log::{Index, Log, Payload, Position, Term};
 use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
 use super::options::{Mistake, Options, ReadMode};
+use super::reordering::EarlyAppends;
+use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
+use crate::round_trips::RoundTrips;
+use quorate::internal::TOLERATE_REORDERING;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::disk::Retention;
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary};
 use std::collections::{BTreeSet, VecDeque};
 
@@ -54,6 +59,10 @@ pub struct Raft {
     pub(super) is_member: bool,
     pub(super) role: Role,
     pub(super) first_election: FirstElection,
+    pub(super) election_timer: ElectionTimer,
+    pub(super) round_trips: RoundTrips,
+    /// `None` without the option `tolerate-reordering`.
+    pub(super) early_appends: Option<Box<EarlyAppends>>,
     /// The presumed leader, known from that leader's messages or from a hint in a refused vote.
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from the leader within the minimum election timeout.
@@ -136,6 +145,9 @@ impl Actor for Raft {
             is_member: true,
             role: Role::Follower,
             first_election: FirstElection::default(),
+            election_timer: ElectionTimer::default(),
+            round_trips: RoundTrips::default(),
+            early_appends: None,
             leader: None,
             has_recent_leader_contact: false,
             lease_term: 0,
@@ -148,6 +160,9 @@ impl Actor for Raft {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
+        self.election_timer = ElectionTimer::of(ctx);
+        self.round_trips = RoundTrips::of(ctx, ctx.options().heartbeat_interval);
+        self.early_appends = (TOLERATE_REORDERING.added_value(ctx) != 0).then(Box::default);
         // A damaged last record may be a torn write. Damage before a readable record means that durable data was lost.
         let is_corrupt = ctx.disk_damage().is_some_and(|damage| damage.readable_after > 0);
         if is_corrupt || (ctx.disk_is_new() && !ctx.options().has_mistake(Mistake::RejoinAfterDiskLoss)) {
@@ -202,8 +217,7 @@ impl Actor for Raft {
         match message {
             Message::RequestVote { term, last, is_pre_vote: true, .. } => self.handle_pre_vote_request(ctx, from, term, last),
             Message::RequestVote { term, last, is_transfer, .. } => self.handle_vote_request(ctx, from, term, last, is_transfer),
-            Message::Vote(vote) if vote.is_granted => self.handle_vote_granted(ctx, from, &vote),
-            Message::Vote(vote) => self.handle_vote_refused(ctx, &vote),
+            Message::Vote(vote) => self.handle_vote(ctx, from, &vote),
             Message::Append(reason, append) => self.handle_append(ctx, from, reason, append),
             Message::AppendResponse { term, result, round, generation, .. } => {
                 self.handle_append_result(ctx, Server { node: from, generation }, term, result, round);
@@ -233,6 +247,10 @@ impl Actor for Raft {
             self.run_after_sync(ctx, action);
         }
         self.journal.sync_if_idle(ctx);
+    }
+
+    fn retention(_: &Options, record: &Record) -> Retention {
+        super::snapshots::retention(record)
     }
 
     fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
@@ -265,7 +283,8 @@ impl Actor for Raft {
         match message {
             Message::Vote(vote) if vote.is_granted => {
                 let may_count = !vote.is_pre_vote && matches!(self.role, Role::Candidate(_));
-                vote.term < self.term || (vote.term == self.term && !may_count)
+                let is_late = vote.term < self.term || (vote.term == self.term && !may_count);
+                is_late && !self.election_timer.has_backoff()
             }
             Message::AppendResponse { term, .. } => *term < self.term,
             _ => false,
@@ -381,7 +400,8 @@ impl Raft {
 
     #[inline]
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
-        ctx.set_timer_within(Timer::Election, ctx.options().election_min, ctx.options().election_max);
+        let (timer, options) = (&self.election_timer, ctx.options());
+        ctx.set_timer_within(Timer::Election, timer.scale(options.election_min), timer.scale(options.election_max));
     }
 
     /// Called for each message from the leader of the current term.
@@ -394,6 +414,7 @@ impl Raft {
             self.answer_transfer_request(ctx, leader);
             self.become_follower(ctx, Some(leader));
         }
+        self.election_timer.end_backoff();
         self.has_recent_leader_contact = true;
         if ctx.options().read_mode == ReadMode::Lease {
             self.lease_term = self.term;

@@ -9,7 +9,17 @@ use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapsh
 use super::monitor::Fact;
 use super::server::{AfterSync, Ctx, Raft, Role};
 use crate::log_tail::SNAPSHOT_TAIL;
+use quorate_engine::disk::Retention;
 use quorate_engine::{NodeId, SharedContent};
+
+/// Which records a snapshot replaces. The tail of the log is kept only in memory.
+pub fn retention(record: &Record) -> Retention {
+    match record {
+        Record::Entry(index, _) => Retention::UntilSnapshot(*index),
+        Record::Snapshot(snapshot) => Retention::Snapshot(snapshot.last.index),
+        Record::Term(..) | Record::NewGeneration(_) => Retention::Forever,
+    }
+}
 
 impl Raft {
     /// The index of the last entry that the snapshot includes; 0 without a snapshot.
@@ -162,6 +172,7 @@ impl Raft {
             if bytes == ctx.value_size().wire_len(snapshot) {
                 follower.start_pipeline();
                 follower.record_match(last);
+                self.round_trips.retain(|peer, _| peer != node);
             }
         }
         self.send_entries(ctx, node, AppendReason::New);

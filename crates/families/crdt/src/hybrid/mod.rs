@@ -33,6 +33,7 @@ use quorate::judge::{Cases, CasesOfChecks};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
+use quorate_consensus::internal::LogOptions;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
@@ -46,6 +47,7 @@ impl Declaration for HybridCounter {
     type Actor = HybridReplica;
     type Object = HybridCounter;
 
+    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::ALL.added;
     const NAME: &'static str = "hybrid-counter";
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str = "a counter with fast local increments, whose global value is periodically agreed by consensus";

@@ -9,10 +9,12 @@ use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
+use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::disk::Retention;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 
 pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
@@ -379,5 +381,9 @@ impl Actor for HybridReplica {
 
     fn replica_digest(&self) -> Option<u64> {
         Some(self.committed.wire_digest())
+    }
+
+    fn retention(_: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
     }
 }

@@ -3,6 +3,7 @@
 use super::monitor::INCREMENTS_KEPT;
 use quorate::options::{Field, OptionError};
 use quorate::registry::Job;
+use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft;
 use quorate_consensus::raft::embedded;
 use quorate_derive::{Choice, Options, Variant};
@@ -47,9 +48,13 @@ pub enum Mistake {
 pub struct RaftOptions(pub raft::options::Options);
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
+    const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         embedded::options_from(job, &[]).map(RaftOptions)
+    }
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        LogOptions::ALL.declare_rules(rules);
     }
 }

@@ -6,6 +6,7 @@ use quorate::options::Value as Setting;
 use quorate::options::conditions::{Condition, above, custom};
 use quorate::prelude::*;
 use quorate::settings::check_first_leader;
+use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft::{self, embedded};
 use quorate_engine::random::{Probability, StreamKey};
 use quorate_engine::workload::LoadModel;
@@ -135,7 +136,7 @@ impl Settings {
 pub(super) struct RaftOptions(pub(super) raft::options::Options);
 
 impl Options for RaftOptions {
-    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
+    const FIELDS: &'static [Field] = LogOptions::WITHOUT_SNAPSHOTS.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         // The state is the list of all commands, so a snapshot would save nothing.
@@ -145,6 +146,10 @@ impl Options for RaftOptions {
             ("members", Setting::Integer(voter_count(job)?.into())),
         ];
         embedded::options_from(job, &fixed).map(RaftOptions)
+    }
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        LogOptions::WITHOUT_SNAPSHOTS.declare_rules(rules);
     }
 }
 

@@ -26,6 +26,7 @@ use node::Process;
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
+use quorate_consensus::internal::LogOptions;
 use serde_json::json;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Process>();
@@ -37,6 +38,7 @@ impl Declaration for Process {
     type Actor = Process;
     type Object = ChannelBroadcast;
 
+    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::ALL.added;
     const NAME: &'static str = "consensus-broadcast";
     const FAMILY: &'static str = "order";
     const SUMMARY: &'static str =

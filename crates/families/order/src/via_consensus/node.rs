@@ -11,7 +11,9 @@ use crate::request::{Request, Response};
 use quorate::machine;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
+use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_engine::disk::Retention;
 
 pub(super) type Ctx<'a> = Context<'a, Process>;
 
@@ -295,5 +297,9 @@ impl Actor for Process {
             *digest = (*digest, *envelope).wire_digest();
         }
         (!self.has_lost_disk).then(|| digest_by_channel.into_iter().map(|entry| entry.wire_digest()).fold(0, u64::wrapping_add))
+    }
+
+    fn retention(_: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
     }
 }

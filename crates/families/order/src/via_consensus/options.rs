@@ -4,6 +4,7 @@ use crate::checks::ORDERED;
 use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft::{embedded, options as raft};
 
 #[derive(Clone, Debug, Options)]
@@ -30,10 +31,14 @@ pub enum Mistake {
 }
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
+    const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         // Each channel is a list in Raft's state machine.
         embedded::options_from(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
+    }
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        LogOptions::ALL.declare_rules(rules);
     }
 }

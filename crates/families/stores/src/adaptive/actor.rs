@@ -11,7 +11,9 @@ use quorate::lost_disk::is_disk_lost;
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
+use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_engine::disk::Retention;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
 
@@ -289,5 +291,9 @@ impl Actor for Node {
     fn summary(&self) -> StateSummary {
         let mode = self.modes.name(!self.pending.is_empty());
         StateSummary::new(mode, [("buffered", self.modes.buffer.len() as u64)]).highlighted_if(mode != "normal")
+    }
+
+    fn retention(_: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
     }
 }

@@ -6,6 +6,7 @@ use quorate::machine::Request;
 use quorate::options::Value;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
+use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft::{self, embedded};
 
 #[derive(Clone, Debug, Options)]
@@ -63,10 +64,14 @@ pub(super) fn key_and_amount(request: &Request) -> (u32, i64) {
 pub(super) struct RaftOptions(pub(super) raft::options::Options);
 
 impl Options for RaftOptions {
-    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
+    const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         embedded::options_from(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
+    }
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        LogOptions::ALL.declare_rules(rules);
     }
 }
 

@@ -6,6 +6,7 @@ use super::proofs::Scheme;
 use crate::streams::stream;
 use quorate::options::Value as Setting;
 use quorate::prelude::*;
+use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft::{self, embedded};
 
 const DEFAULT_COORDINATORS: u32 = 3;
@@ -123,7 +124,7 @@ impl Options for ListedValues {
 pub(super) struct RaftOptions(pub(super) raft::options::Options);
 
 impl Options for RaftOptions {
-    const FIELDS: &'static [Field] = embedded::TIMEOUTS;
+    const FIELDS: &'static [Field] = LogOptions::WITHOUT_SNAPSHOTS.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         // The state is the list of all entries, so a snapshot would save nothing.
@@ -133,6 +134,10 @@ impl Options for RaftOptions {
             ("members", Setting::Integer(coordinator_count(job)?.into())),
         ];
         embedded::options_from(job, &fixed).map(RaftOptions)
+    }
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        LogOptions::WITHOUT_SNAPSHOTS.declare_rules(rules);
     }
 }
 

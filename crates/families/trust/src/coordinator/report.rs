@@ -12,6 +12,7 @@ use quorate::measurements::mean_of;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is_zero};
 use quorate::prelude::*;
+use quorate_consensus::internal::LogOptions;
 
 /// The number of participants whose shares the evidence lists.
 const HOLDERS_SHOWN_MAX: usize = 20;
@@ -20,6 +21,7 @@ impl Declaration for Node {
     type Actor = Node;
     type Object = objects::Register;
 
+    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::WITHOUT_SNAPSHOTS.added;
     const NAME: &'static str = "global-coordinator";
     const FAMILY: &'static str = "trust";
     const SUMMARY: &'static str =

@@ -10,6 +10,7 @@ use super::options::ReadMode;
 use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
+use crate::round_trips::CAMPAIGN;
 use quorate_engine::NodeId;
 
 impl MultiPaxos {
@@ -22,7 +23,7 @@ impl MultiPaxos {
             && !candidate.has_quorum
             && self.journal.is_durable()
         {
-            ctx.broadcast(Message::Prepare(candidate.ballot, self.commit_index + 1));
+            ctx.repeating(|ctx| ctx.broadcast(Message::Prepare(candidate.ballot, self.commit_index + 1)));
         }
     }
 
@@ -43,6 +44,7 @@ impl MultiPaxos {
     pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, ballot: Ballot) {
         if self.candidate_in(ballot).is_some() {
             ctx.fact(Fact::Candidate(ballot));
+            self.round_trips.start_campaign(ctx);
             ctx.broadcast(Message::Prepare(ballot, self.commit_index + 1));
             self.promise_locally_if_quorum(ctx);
         }
@@ -71,16 +73,35 @@ impl MultiPaxos {
             return ctx.send(from, Message::Refuse { ballot, promised: previous_promise });
         }
         if ballot > previous_promise {
-            self.become_follower(ctx, None);
+            self.yield_to(ctx, ballot);
             self.log_acceptor_state(ctx, Record::Promised(ballot));
         }
-        self.restart_election_timer(ctx);
+        if self.election_timer.support(from) {
+            self.restart_election_timer(ctx);
+        }
         let now = self.time_if_proposals_expire(ctx);
         let accepted = self.acceptor.accepted_in_range(first_slot.., now).collect();
         self.when_durable(ctx, AfterSync::SendPromise(from, ballot, accepted));
     }
 
+    /// Gives way to another candidate. With backoff, only the lower of two rivals does: the higher has spoiled the lower ballot
+    /// already, so neither would win.
+    fn yield_to(&mut self, ctx: Ctx<'_, '_>, rival: Ballot) {
+        if let Role::Candidate(candidate) = &self.role {
+            if self.election_timer.has_backoff() && candidate.ballot > rival {
+                return;
+            }
+            self.election_timer.note_contention(candidate.ballot.round);
+        }
+        self.become_follower(ctx, None);
+    }
+
     pub(super) fn handle_promise(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, accepted: Proposals) {
+        if self.candidate_in(ballot).is_some() || self.leader_in(ballot).is_some() {
+            self.round_trips.answered(ctx, from, CAMPAIGN);
+        } else if self.leader.is_none() {
+            self.election_timer.note_contention(ballot.round);
+        }
         let Some(candidate) = self.candidate_in(ballot) else { return };
         candidate.promises.insert(from);
         candidate.merge_accepted(accepted);
@@ -118,7 +139,9 @@ impl MultiPaxos {
         self.has_recent_leader_contact = true;
         ctx.cancel_timer(Timer::Election);
         ctx.cancel_timer(Timer::LeaderSilence);
-        ctx.set_timer(Timer::QuorumCheck, ctx.options().election_max);
+        // If the promises needed longer timeouts, so do the first responses.
+        ctx.set_timer(Timer::QuorumCheck, self.election_timer.scale(ctx.options().election_max));
+        self.election_timer.end_backoff();
         let value_to_propose = |slot| {
             let prior = prior_proposals.get(&slot);
             ctx.reached(if prior.is_some() { marks::INHERITED_VALUE } else { marks::GAP });
@@ -145,7 +168,7 @@ impl MultiPaxos {
                 self.start_election(ctx);
             }
         } else if self.candidate_in(ballot).is_some() {
-            self.become_follower(ctx, None);
+            self.yield_to(ctx, promised);
         }
     }
 

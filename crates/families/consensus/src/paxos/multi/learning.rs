@@ -21,7 +21,10 @@ impl MultiPaxos {
             return;
         }
         self.learn_upto(ctx, ballot, leader_commit);
-        let response = self.heartbeat_response(ballot, round, self.commit_index < leader_commit);
+        let (first_missing, interval) = (self.commit_index + 1, ctx.options().heartbeat_interval);
+        let is_behind =
+            first_missing <= leader_commit && self.reorder_window.patience(ctx, first_missing, leader_commit, interval) == 0;
+        let response = self.heartbeat_response(ballot, round, is_behind);
         if ctx.options().read_mode != ReadMode::Lease {
             return ctx.send(from, response);
         }
@@ -104,7 +107,9 @@ impl MultiPaxos {
         // Do not resend values that may still be in flight, however long a slow link takes.
         let is_catch_up_over = progress.round_after_catch_up.is_some_and(|later_round| round >= later_round);
         if is_behind && (commit_index >= progress.catch_up_sent_upto || is_catch_up_over) {
-            self.send_chosen(ctx, from, ballot, commit_index);
+            // This leader has proposed the slots after the inherited ones itself, to all followers.
+            let is_repeat = commit_index < progress.catch_up_sent_upto || commit_index >= leader.inherited_upto;
+            ctx.repeating_if(is_repeat, |ctx| self.send_chosen(ctx, from, ballot, commit_index));
         }
         self.answer_reads(ctx);
     }

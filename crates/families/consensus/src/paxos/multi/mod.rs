@@ -30,6 +30,7 @@ use crate::assumptions::{elections_can_finish, unlimited_queues};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::paxos::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
+use crate::tuning::LogOptions;
 use crate::{PROGRESS, reads};
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
@@ -39,6 +40,7 @@ use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
 use quorate::options::conditions::above;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
 use quorate_harness::declaration::Declaration;
@@ -82,8 +84,9 @@ impl Declaration for MultiPaxos {
         (Cases::Facts(&["candidate"]), &["ballot-monotone"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 4 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[SNAPSHOT_TAIL, QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 8 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] =
+        &join_fields::<8>(&[&[SNAPSHOT_TAIL, QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM], LogOptions::ALL.added]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -101,6 +104,9 @@ impl Declaration for MultiPaxos {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, above("snapshot-every", 0));
+        LogOptions::ALL.declare_rules(rules);
+        rules.require("reclaim-space", above("snapshot-every", 0));
+        rules.tunes("group-commit", Tuning::GroupCommit);
         quorums::declare_rules(rules);
         reads::declare_promise(rules);
         rules.promise(PROGRESS, elections_can_finish());

@@ -13,6 +13,9 @@ use quorate::machine::{Command, Request};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId, SharedContent, Wire};
 
+/// A slow follower accepts slots that are chosen already. Its answers are measured if it lags by no more than this.
+const MEASURED_LAG_SLOTS_MAX: Slot = 256;
+
 impl MultiPaxos {
     /// Handles a client's request as the leader. A retry of an applied operation gets the cached response.
     pub(super) fn handle_client_request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
@@ -65,13 +68,18 @@ impl MultiPaxos {
         leader.in_flight_batches.push_back(leader.next_slot - 1);
         let batch = Batch { ballot, first, values: SharedContent::new(values), leader_commit: self.commit_index };
         ctx.broadcast(Message::Accept { batch: batch.clone(), is_retry: false });
+        self.round_trips.sent_to_all(ctx, first);
         self.handle_accept(ctx, self.me, batch);
     }
 
     /// Records an acceptance of `count` slots, and applies the values that a quorum has now accepted (§2.1).
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, first: Slot, count: u32) {
         let (me, commit_index, quorum) = (self.me, self.commit_index, self.quorums.phase_2(ctx.nodes()));
-        let Some(leader) = self.leader_in(ballot) else { return };
+        let leader = match &mut self.role {
+            Role::Leader(leader) if leader.ballot == ballot => leader,
+            _ => return,
+        };
+        self.round_trips.answered(ctx, from, first);
         leader.heard_from.insert(from);
         if from == me {
             leader.durable_upto = leader.durable_upto.max(first + Slot::from(count) - 1);
@@ -103,6 +111,9 @@ impl MultiPaxos {
         let followers: Vec<NodeId> = leader.followers.keys().copied().collect();
         for follower in followers {
             for (first, last) in leader.prepare_retransmission(follower) {
+                if !self.round_trips.try_resend(ctx, follower, first) {
+                    continue;
+                }
                 let last = last.min(first + ctx.options().batch_max as Slot - 1);
                 let values = leader.in_flight_proposals.range(first..=last).map(|(_, (value, _))| value.clone()).collect();
                 let batch =
@@ -111,6 +122,7 @@ impl MultiPaxos {
             }
         }
         leader.resend_upto = leader.next_slot - 1;
+        self.round_trips.retain(|_, slot| slot > self.commit_index.saturating_sub(MEASURED_LAG_SLOTS_MAX));
     }
 
     fn send_heartbeat_round(&mut self, ctx: Ctx<'_, '_>) {

@@ -5,6 +5,7 @@ use super::server::MultiPaxos;
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::Measurements;
+use quorate::prelude::ClosedForm;
 use quorate::registry::Report;
 use quorate::run::RunView;
 use quorate_derive::metrics;
@@ -20,6 +21,17 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let election_count = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
     report.metrics.extend(measure(run, report, election_count, chosen_count));
+    let closed_form = ClosedForm::new("command", 2.0 * f64::from(run.job.setup.nodes - 1), chosen_count);
+    report.set_closed_form(closed_form.without(&[
+        "prepare",
+        "promise",
+        "refuse",
+        "keeps",
+        "chosen",
+        "install-snapshot",
+        "catch-up",
+        "caught-up",
+    ]));
     report.evidence = run.details_if_requested(|| {
         let follower_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;

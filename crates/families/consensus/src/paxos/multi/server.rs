@@ -5,18 +5,22 @@ use super::leader::Leader;
 use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::{Fact, Invariants, WHOLE_LOG};
 use super::options::{Options, ReadMode};
+use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
 use crate::paxos::acceptor::{Acceptor, NO_TIMESTAMP};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
+use crate::round_trips::RoundTrips;
+use quorate::internal::ReorderWindow;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Machine, Request, Response};
 use quorate::retransmission::RepeatedRequest;
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::disk::Retention;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary};
 use std::collections::VecDeque;
 
@@ -48,6 +52,10 @@ pub struct MultiPaxos {
     after_sync: SyncQueue<AfterSync>,
     pub(super) role: Role,
     pub(super) first_election: FirstElection,
+    pub(super) election_timer: ElectionTimer,
+    pub(super) round_trips: RoundTrips,
+    /// Patience with an `Accept` that a heartbeat has overtaken.
+    pub(super) reorder_window: ReorderWindow,
     /// The presumed leader, known either directly or from another server's `LeaderHint`.
     pub(super) leader: Option<NodeId>,
     /// Whether this server has heard from a leader within the minimum election timeout. If so, and `check_quorum` is set, the
@@ -133,6 +141,9 @@ impl Actor for MultiPaxos {
             after_sync: SyncQueue::default(),
             role: Role::Follower,
             first_election: FirstElection::default(),
+            election_timer: ElectionTimer::default(),
+            round_trips: RoundTrips::default(),
+            reorder_window: ReorderWindow::default(),
             leader: None,
             has_recent_leader_contact: false,
             lease_holder: None,
@@ -145,6 +156,8 @@ impl Actor for MultiPaxos {
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.quorums = Quorums::of_actor(ctx);
         self.journal = Journal::recovered(records.len());
+        self.election_timer = ElectionTimer::of(ctx);
+        self.round_trips = RoundTrips::of(ctx, ctx.options().heartbeat_interval);
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
             ctx.fact(Fact::DiskLost);
@@ -190,7 +203,12 @@ impl Actor for MultiPaxos {
         match message {
             Message::Prepare(ballot, first) => self.handle_prepare(ctx, from, ballot, first),
             Message::Promise(ballot, accepted) => self.handle_promise(ctx, from, ballot, accepted),
-            Message::Accept { batch, .. } => self.handle_accept(ctx, from, batch),
+            Message::Accept { batch, is_retry } => {
+                if !is_retry {
+                    self.reorder_window.arrived(ctx, batch.first);
+                }
+                self.handle_accept(ctx, from, batch);
+            }
             Message::Accepted { ballot, first, count } => self.handle_accepted(ctx, from, ballot, first, count),
             Message::Refuse { ballot, promised } => self.handle_ballot_refused(ctx, ballot, promised),
             Message::Heartbeat { ballot, round, leader_commit } => self.handle_heartbeat(ctx, from, ballot, round, leader_commit),
@@ -219,6 +237,14 @@ impl Actor for MultiPaxos {
         }
         if !self.after_sync.is_empty() {
             self.journal.sync_if_idle(ctx);
+        }
+    }
+
+    fn retention(_: &Options, record: &Record) -> Retention {
+        match record {
+            Record::Accepted(slot, _) | Record::Chosen(slot, _) | Record::CommitIndex(slot) => Retention::UntilSnapshot(*slot),
+            Record::Snapshot(snapshot) => Retention::Snapshot(snapshot.last),
+            Record::Attempted(_) | Record::Promised(_) | Record::DiskLost => Retention::Forever,
         }
     }
 
@@ -352,6 +378,7 @@ impl MultiPaxos {
     pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
         if leader.is_some() {
             self.first_election.end();
+            self.election_timer.end_backoff();
         }
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
             ctx.fact(Fact::Deposed(leader.ballot));
@@ -374,7 +401,8 @@ impl MultiPaxos {
     }
 
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
-        ctx.set_timer_within(Timer::Election, ctx.options().election_min, ctx.options().election_max);
+        let (timer, options) = (&self.election_timer, ctx.options());
+        ctx.set_timer_within(Timer::Election, timer.scale(options.election_min), timer.scale(options.election_max));
     }
 
     /// The last slot that the snapshot covers, or 0 if there is no snapshot.

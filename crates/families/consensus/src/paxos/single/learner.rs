@@ -19,6 +19,7 @@ impl Paxos {
         }
         ctx.fact(Fact::Step(ProtocolStep::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
         let record_number = self.journal.append(ctx, Record::Chosen(key, command.clone()));
+        self.open_decisions.answered(ctx, self.me, key);
         self.learned_keys.push((record_number, key));
         self.machine.apply(ctx, &command, UPDATE_ORIGIN);
         self.chosen_values.insert(key, command);
@@ -70,7 +71,11 @@ impl Paxos {
         // Propose only for keys that have been undecided for a whole catch-up interval.
         let previously_undecided = std::mem::replace(&mut self.undecided_keys, undecided_keys);
         let still_undecided: Vec<u32> = previously_undecided.intersection(&self.undecided_keys).copied().collect();
-        still_undecided.into_iter().for_each(|key| self.propose(ctx, key));
+        for key in still_undecided {
+            if self.open_decisions.try_resend(ctx, self.me, key, ctx.options().catch_up_interval_max / 2) {
+                self.propose(ctx, key);
+            }
+        }
     }
 
     /// Sends a page of this node's list of learned values, starting at position `first`. Only durable values are included, so

@@ -26,11 +26,13 @@ use crate::PROGRESS;
 use crate::assumptions::{unlimited_queues, usual_time};
 use node::Paxos;
 use options::Options;
+use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, declare_candidate_backoff, enable_in_schema_2};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
 use quorate::options::conditions::custom;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_harness::declaration::Declaration;
@@ -61,8 +63,8 @@ impl Declaration for Paxos {
         (Cases::Facts(&["decided"]), &["agreement", "validity"]),
         (Cases::Facts(&["began"]), &["promise-monotone", "one-value-per-ballot"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 3 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 5 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM, ADAPTIVE_RESEND, CANDIDATE_BACKOFF];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",
@@ -79,6 +81,10 @@ impl Declaration for Paxos {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        declare_candidate_backoff(rules);
+        rules.tunes("retry-min", Tuning::ResendInterval);
+        rules.tunes("group-commit", Tuning::GroupCommit);
         quorums::declare_rules(rules);
         let outlasts_ballot = custom("retry-max above two round trips and three forced writes", |scope| {
             scope.number("retry-max") > usual_time(scope, 2, 3)

@@ -8,6 +8,7 @@ use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
+use quorate::internal::Resends;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
@@ -39,6 +40,10 @@ pub struct Paxos {
     pub(super) catch_up_cursors: ChunkMap<NodeId, u64>,
     /// Keys that had an accepted value but no known chosen value when the catch-up timer last fired.
     pub(super) undecided_keys: ChunkSet<u32>,
+    /// The phases that wait for a quorum, by key.
+    pub(super) open_phases: Resends<u32>,
+    /// The accepted values that wait for the announcement of a decision, by key.
+    pub(super) open_decisions: Resends<u32>,
     /// The state machine: one write-once register per key, which holds the chosen value.
     pub(super) machine: Machine,
     pub(super) journal: Journal,
@@ -126,6 +131,8 @@ impl Actor for Paxos {
             learned_keys: Vec::new(),
             catch_up_cursors: ChunkMap::new(),
             undecided_keys: ChunkSet::new(),
+            open_phases: Resends::default(),
+            open_decisions: Resends::default(),
             machine: Machine::default(),
             journal: Journal::recovered(0),
             after_sync: SyncQueue::default(),
@@ -262,6 +269,9 @@ impl Paxos {
         }
         if is_new {
             self.log_acceptor_state(ctx, Record::Accepted(key, proposal));
+            if !self.chosen_values.contains_key(&key) {
+                self.open_decisions.sent(ctx, self.me, key, ctx.options().catch_up_interval_max / 2);
+            }
         }
         self.when_durable(ctx, AfterSync::Accepted(from, key, ballot, digest));
     }

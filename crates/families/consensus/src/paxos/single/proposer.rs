@@ -5,9 +5,13 @@ use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
+use quorate::internal::CandidateBackoff;
 use quorate::machine::{Command, Response};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId, Wire};
+
+/// With the default `backoff-max`, the longest wait then outlasts a ballot between continents.
+const BACKOFF_DOUBLINGS_MAX: u8 = 4;
 
 /// The proposer for one key. It starts ballots until a value is chosen.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -18,6 +22,7 @@ pub(super) struct Proposer {
     /// The highest `Ballot::round` that the proposer has seen for this key.
     highest_round: u64,
     phase: Phase,
+    backoff: CandidateBackoff<BACKOFF_DOUBLINGS_MAX>,
     /// Reads that arrived before the current ballot started. If phase 1 finds no accepted value, these reads return "no value".
     reads: Vec<OpId>,
 }
@@ -45,7 +50,7 @@ impl Paxos {
         let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_slots.contains(timer_slot)) else {
             return self.waiting_keys.push_back(key);
         };
-        self.proposers.insert(key, Proposer { timer_slot, ..Proposer::default() });
+        self.proposers.insert(key, Proposer { timer_slot, backoff: CandidateBackoff::of(ctx), ..Proposer::default() });
         self.start_ballot(ctx, key);
     }
 
@@ -66,7 +71,7 @@ impl Paxos {
         self.when_durable(ctx, AfterSync::Prepare(key, ballot));
     }
 
-    /// Phase 1a: asks the other acceptors for promises.
+    /// Phase 1a: asks the other acceptors for promises. A ballot without a client only asks again for an overdue decision.
     pub(super) fn send_prepare(&mut self, ctx: Ctx<'_, '_>, key: u32, ballot: Ballot) {
         let now = self.time_if_proposals_expire(ctx);
         let acceptor = self.acceptors.entry(key).or_default();
@@ -78,7 +83,8 @@ impl Paxos {
         let own_proposal = acceptor.accepted_in_range(.., now).next().map(|(_, proposal)| proposal);
         proposer.phase = Phase::Preparing(ChunkSet::from([self.me]), own_proposal);
         ctx.fact(Fact::Step(ProtocolStep::Promised { scope: key.into(), ballot }));
-        ctx.broadcast(Message::Prepare(key, ballot));
+        self.open_phases.sent(ctx, self.me, key, ctx.options().retry_min);
+        ctx.repeating_if(!self.waiting_clients.contains_key(&key), |ctx| ctx.broadcast(Message::Prepare(key, ballot)));
         self.propose_if_quorum_promised(ctx, key);
     }
 
@@ -101,6 +107,7 @@ impl Paxos {
         if promises.len() < self.quorums.phase_1(ctx.nodes()) {
             return;
         }
+        self.open_phases.answered(ctx, self.me, key);
         let accepted = highest.take().map(|proposal| proposal.value);
         let mut waiting_clients = self.waiting_clients.get(&key).into_iter().flatten();
         let first_update = || {
@@ -113,14 +120,16 @@ impl Paxos {
         ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.retry_min, options.retry_max);
         ctx.fact(Fact::Step(ProtocolStep::Proposed { instance: key.into(), ballot, value: Some(digest) }));
         let proposal = Proposal { ballot, value };
-        ctx.broadcast(Message::Accept(key, proposal.clone()));
+        self.open_phases.sent(ctx, self.me, key, ctx.options().retry_min);
+        ctx.repeating_if(!self.waiting_clients.contains_key(&key), |ctx| ctx.broadcast(Message::Accept(key, proposal.clone())));
         self.handle_accept(ctx, self.me, key, proposal);
     }
 
     /// Returns "no value" to the reads that arrived before the ballot started, and starts a new ballot for later requests. The
     /// answer is safe: a quorum had accepted nothing and rejects lower ballots, so no value was chosen before this ballot.
     fn answer_reads_with_no_value(&mut self, ctx: Ctx<'_, '_>, key: u32) {
-        let Some(proposer) = self.proposers.get(&key) else { return };
+        let Some(proposer) = self.proposers.get_mut(&key) else { return };
+        proposer.backoff.reset();
         let waiting_clients = self.waiting_clients.entry(key).or_default();
         for (operation, _) in waiting_clients.extract_if(.., |(operation, _)| proposer.reads.contains(operation)) {
             ctx.reply(operation, Response::Value(None));
@@ -140,6 +149,7 @@ impl Paxos {
         acceptors.insert(from);
         if acceptors.len() >= self.quorums.phase_2(ctx.nodes()) {
             let value = value.clone();
+            self.open_phases.answered(ctx, self.me, key);
             ctx.fact(Fact::Decided { key });
             ctx.broadcast(Message::Chosen(key, value.clone()));
             self.learn_chosen(ctx, key, value);
@@ -153,8 +163,14 @@ impl Paxos {
         proposer.highest_round = proposer.highest_round.max(promised.round);
         if proposer.phase != Phase::Preempted {
             proposer.phase = Phase::Preempted;
-            let options = ctx.options();
-            ctx.set_timer_within(Timer::Proposer(proposer.timer_slot), options.backoff_min, options.backoff_max);
+            self.open_phases.forget(self.me, key);
+            let (options, backoff) = (ctx.options(), proposer.backoff);
+            ctx.set_timer_within(
+                Timer::Proposer(proposer.timer_slot),
+                backoff.scale(options.backoff_min),
+                backoff.scale(options.backoff_max),
+            );
+            proposer.backoff.note_contention(ballot.round);
             ctx.fact(Fact::Preempted(ballot));
         }
     }
@@ -168,10 +184,13 @@ impl Paxos {
         match &proposer.phase {
             Phase::Preempted => return self.start_ballot(ctx, key),
             Phase::PersistingPromise => {}
-            Phase::Preparing(promises, _) => ctx.multicast(silent_nodes(promises), Message::Prepare(key, proposer.ballot)),
+            _ if !self.open_phases.try_resend(ctx, self.me, key, ctx.options().retry_min) => {}
+            Phase::Preparing(promises, _) => {
+                ctx.repeating(|ctx| ctx.multicast(silent_nodes(promises), Message::Prepare(key, proposer.ballot)))
+            }
             Phase::Accepting(value, acceptors) => {
                 let proposal = Proposal { ballot: proposer.ballot, value: value.clone() };
-                ctx.multicast(silent_nodes(acceptors), Message::Accept(key, proposal));
+                ctx.repeating(|ctx| ctx.multicast(silent_nodes(acceptors), Message::Accept(key, proposal)));
             }
         }
         ctx.set_timer_within(Timer::Proposer(timer_slot), ctx.options().retry_min, ctx.options().retry_max);
@@ -196,6 +215,7 @@ impl Paxos {
     pub(super) fn stop_proposing(&mut self, ctx: Ctx<'_, '_>, key: u32) {
         self.waiting_keys.retain(|waiting_key| *waiting_key != key);
         let Some(proposer) = self.proposers.remove(&key) else { return };
+        self.open_phases.forget(self.me, key);
         ctx.cancel_timer(Timer::Proposer(proposer.timer_slot));
         if let Some(next_key) = self.waiting_keys.pop_front() {
             self.propose(ctx, next_key);

@@ -5,6 +5,7 @@ use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::Object;
 use quorate::measurements::Measurements;
+use quorate::prelude::ClosedForm;
 use quorate::registry::Report;
 use quorate::run::RunView;
 use quorate_derive::metrics;
@@ -19,6 +20,7 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
     let preempted_count = count_facts(|fact| matches!(fact, Fact::Preempted(_)));
     let decided_count = run.live().map(|(_, node)| node.chosen_values.len()).max().unwrap_or(0);
     report.metrics.extend(measure(ballot_count, preempted_count, decided_count, liveness::unanswered_metric(run, report).1));
+    report.set_closed_form(closed_form(run, ballot_count, decided_count));
     report.evidence = run.details_if_requested(|| {
         let peer_count = run.job.setup.nodes - 1;
         let ledger = &report.outcome.ledger;
@@ -47,6 +49,16 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
             },
         })
     });
+}
+
+/// Two round trips, and the announcement of the chosen value.
+fn closed_form(run: &RunView<'_, Paxos>, ballot_count: usize, decided_count: usize) -> ClosedForm {
+    let form =
+        ClosedForm::new("decision", 5.0 * f64::from(run.job.setup.nodes - 1), decided_count as u64).idle(&["ask", "learned"]);
+    if ballot_count * 10 > decided_count * 11 {
+        return form.exceeded_because("many ballots choose no new value: proposers compete for a key, clients read keys without a value, or `catch-up` is below a round trip; see `keys` and `mix` of the clients");
+    }
+    form
 }
 
 #[metrics(pub(super) METRICS)]
