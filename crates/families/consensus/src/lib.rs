@@ -5,6 +5,7 @@ extern crate quorate_harness as quorate;
 
 #[doc(hidden)]
 pub mod assumptions;
+mod costs;
 mod election_timer;
 mod family;
 mod first_election;

@@ -1,12 +1,14 @@
 //! Planted mistakes (deliberate bugs that a check must catch) and option validation, shared by single-decree and Multi-Paxos.
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT};
+use quorate::costs::Cost;
 use quorate::options::{OptionError, Options};
 use quorate::registry::Job;
 use quorate_derive::Variant;
 use quorate_engine::time::SECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = Waste)]
 pub enum Mistake {
     /// An acceptor does not raise its promised ballot when it accepts a proposal, and may later accept a lower ballot.
     #[variant(caught_by = "promise-monotone")]
@@ -24,6 +26,17 @@ pub enum Mistake {
     #[variant(caught_by = AGREEMENT)]
     #[exempt(search = "needs time to pass")]
     StateTtl,
+}
+
+/// Mistakes that break no guarantee.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+pub(super) enum Waste {
+    /// A learner forces each decision to disk, although it could learn the decision again.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForceDecisions,
+    /// A proposer waits for one acceptance more than a quorum, if there are that many acceptors.
+    #[variant(caught_by = Cost::Delays.name())]
+    WaitForExtraAcceptor,
 }
 
 /// With [`Mistake::StateTtl`]: how long an acceptor remembers a proposal, in wall-clock ns.

@@ -1,6 +1,8 @@
 //! The sizes of the quorums of both phases. Paxos is safe if every quorum of phase 1 intersects every quorum of phase 2 (Howard,
 //! Malkhi and Spiegelman, "Flexible Paxos: quorum intersection revisited", 2016). Majorities are one such choice.
 
+use super::options::Waste;
+use quorate::internal::is_planted;
 use quorate::options::conditions::{custom, is_zero};
 use quorate::options::{Field, OptionError, OptionRules};
 use quorate::registry::Job;
@@ -48,6 +50,11 @@ impl Quorums {
 
     pub(super) fn phase_1(self, acceptor_count: u32) -> usize {
         size_or_majority(self.phase_1, acceptor_count)
+    }
+
+    /// The number of acceptances for which a proposer waits.
+    pub(super) fn awaited_acceptances<A: Actor>(self, ctx: &Context<'_, A>) -> usize {
+        (self.phase_2(ctx.nodes()) + usize::from(is_planted(ctx, Waste::WaitForExtraAcceptor))).min(ctx.nodes() as usize)
     }
 
     pub(super) fn phase_2(self, acceptor_count: u32) -> usize {

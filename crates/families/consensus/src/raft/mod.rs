@@ -21,6 +21,7 @@ mod by_index;
 #[cfg(test)]
 mod cases;
 pub mod config;
+mod costs;
 mod disks;
 mod election;
 pub mod embedded;
@@ -184,6 +185,9 @@ impl Declaration for RaftDeclaration {
         "museum/raft-vote-amnesia.toml",
         "museum/raft-vote-no-uptodate.toml",
         "course/booking.toml",
+        "raft/cost-swarm.toml",
+        "raft/recovery-cost-swarm.toml",
+        "raft/distance-cost-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

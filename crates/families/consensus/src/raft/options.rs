@@ -4,6 +4,7 @@
 use super::config::Configuration;
 use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, STATE_MACHINE_SAFETY, TERM_AND_VOTE};
 use crate::reads::lease_duration_ns;
+use quorate::costs::Cost;
 use quorate::judge::LINEARIZABLE;
 use quorate::liveness::LONGEST_GAP;
 use quorate::machine::Object;
@@ -120,6 +121,7 @@ pub enum Membership {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = Waste)]
 pub enum Mistake {
     /// An entry of an earlier term counts as committed once a majority stores it (figure 8 of the paper).
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
@@ -189,6 +191,20 @@ pub enum Mistake {
     /// A leadership transfer never times out, and the leader appends no commands until it ends.
     #[variant(caught_by = LONGEST_GAP)]
     EndlessTransfer,
+}
+
+/// Mistakes that break no guarantee.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+pub(super) enum Waste {
+    /// A leader sends waiting entries one by one, whatever `batch` allows.
+    #[variant(caught_by = Cost::Messages.name())]
+    OneEntryPerAppend,
+    /// A snapshot discards the whole log, so a follower that lags slightly needs the snapshot.
+    #[variant(caught_by = Cost::Bytes.name())]
+    CompactWithoutTail,
+    /// A leader sends heartbeats at twice the configured rate.
+    #[variant(caught_by = Cost::Idle.name())]
+    DoubleHeartbeats,
 }
 
 impl Options {

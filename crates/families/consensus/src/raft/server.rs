@@ -12,6 +12,7 @@ use super::reordering::EarlyAppends;
 use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
 use crate::round_trips::RoundTrips;
+use quorate::costs::CostChecks;
 use quorate::internal::TOLERATE_REORDERING;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
@@ -113,6 +114,7 @@ impl Actor for Raft {
     type Monitor = super::monitor::Invariants;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let role = match self.role {

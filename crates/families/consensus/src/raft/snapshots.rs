@@ -7,8 +7,10 @@ use super::log::{Index, Log, Position};
 use super::marks;
 use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapshot};
 use super::monitor::Fact;
+use super::options::Waste;
 use super::server::{AfterSync, Ctx, Raft, Role};
 use crate::log_tail::SNAPSHOT_TAIL;
+use quorate::internal::is_planted;
 use quorate_engine::disk::Retention;
 use quorate_engine::{NodeId, SharedContent};
 
@@ -47,7 +49,8 @@ impl Raft {
     /// after its snapshot transfer, for as long as they are smaller than another snapshot.
     pub(super) fn compact_log(&mut self, ctx: Ctx<'_, '_>) {
         let Some(snapshot) = &self.snapshot else { return };
-        let before_tail = snapshot.last.index.saturating_sub(SNAPSHOT_TAIL.added_value(ctx));
+        let tail = if is_planted(ctx, Waste::CompactWithoutTail) { 0 } else { SNAPSHOT_TAIL.added_value(ctx) };
+        let before_tail = snapshot.last.index.saturating_sub(tail);
         let mut upto = before_tail;
         if let Role::Leader(leader) = &mut self.role {
             // One entry stands for the size of all.

@@ -10,6 +10,8 @@ use super::server::{AfterSync, Ctx, MultiPaxos, Role};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
+use crate::paxos::options::Waste;
+use quorate::internal::is_planted;
 use quorate::machine::{Command, UPDATE_ORIGIN};
 use quorate::retransmission::RepeatedRequest;
 use quorate_engine::{NodeId, SharedContent};
@@ -73,6 +75,9 @@ impl MultiPaxos {
     /// learn the chosen values again.
     pub(super) fn log_commit_and_compact(&mut self, ctx: Ctx<'_, '_>) {
         self.journal.append(ctx, Record::CommitIndex(self.commit_index));
+        if is_planted(ctx, Waste::ForceDecisions) {
+            self.journal.sync_if_idle(ctx);
+        }
         ctx.report_digest(self.machine.digest());
         let snapshot_interval = ctx.options().snapshot_every;
         if snapshot_interval > 0 && self.commit_index - self.snapshot_last_slot() >= snapshot_interval {

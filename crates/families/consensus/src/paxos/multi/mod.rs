@@ -15,6 +15,7 @@
 
 mod actions;
 mod catch_up;
+mod costs;
 mod election;
 mod leader;
 mod learning;
@@ -99,6 +100,9 @@ impl Declaration for MultiPaxos {
         "paxos/once-swarm.toml",
         "paxos/lost-disk-swarm.toml",
         "paxos/multi-flexible-swarm.toml",
+        "paxos/multi-cost-swarm.toml",
+        "paxos/multi-recovery-cost-swarm.toml",
+        "paxos/multi-distance-cost-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

@@ -13,6 +13,7 @@ use crate::paxos::monitor::{Digest, ProtocolStep};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
 use crate::round_trips::RoundTrips;
+use quorate::costs::CostChecks;
 use quorate::internal::ReorderWindow;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
@@ -114,6 +115,7 @@ impl Actor for MultiPaxos {
     type Monitor = Invariants;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let (role, round) = match &self.role {

@@ -4,11 +4,13 @@
 use super::message::{Message, Page, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
 use crate::paxos::monitor::ProtocolStep;
+use crate::paxos::options::Waste;
+use quorate::internal::is_planted;
 use quorate::machine::{Command, Request, Response, UPDATE_ORIGIN};
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// Maximum number of chosen values in one `CatchUpResponse` message.
-const VALUES_PER_MESSAGE_MAX: usize = 64;
+pub(super) const VALUES_PER_MESSAGE_MAX: usize = 64;
 
 impl Paxos {
     /// Stores and applies a chosen value, answers the waiting clients, and stops the key's proposer. The log record needs no
@@ -19,6 +21,9 @@ impl Paxos {
         }
         ctx.fact(Fact::Step(ProtocolStep::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
         let record_number = self.journal.append(ctx, Record::Chosen(key, command.clone()));
+        if is_planted(ctx, Waste::ForceDecisions) {
+            self.journal.sync_if_idle(ctx);
+        }
         self.open_decisions.answered(ctx, self.me, key);
         self.learned_keys.push((record_number, key));
         self.machine.apply(ctx, &command, UPDATE_ORIGIN);

@@ -13,6 +13,7 @@
 //! Learners that missed chosen values fetch them from other learners in batches.
 
 mod actions;
+mod costs;
 mod learner;
 pub mod message;
 pub mod node;
@@ -77,6 +78,9 @@ impl Declaration for Paxos {
         "museum/paxos-state-ttl.toml",
         "course/number.toml",
         "course/duel.toml",
+        "paxos/cost-swarm.toml",
+        "paxos/recovery-cost-swarm.toml",
+        "paxos/distance-cost-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

@@ -8,6 +8,7 @@ use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
+use quorate::costs::CostChecks;
 use quorate::internal::Resends;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
@@ -110,6 +111,7 @@ impl Actor for Paxos {
     type Monitor = ConsensusMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let chosen = ("chosen", self.chosen_values.len() as u64);

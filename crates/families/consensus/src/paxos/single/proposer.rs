@@ -147,7 +147,7 @@ impl Paxos {
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         let Phase::Accepting(value, acceptors) = &mut proposer.phase else { return };
         acceptors.insert(from);
-        if acceptors.len() >= self.quorums.phase_2(ctx.nodes()) {
+        if acceptors.len() >= self.quorums.awaited_acceptances(ctx) {
             let value = value.clone();
             self.open_phases.answered(ctx, self.me, key);
             ctx.fact(Fact::Decided { key });
