@@ -10,6 +10,8 @@ use super::server::{AfterSync, Ctx, MultiPaxos, Role};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
+use crate::paxos::options::Waste;
+use quorate::internal::is_planted;
 use quorate::machine::{Command, UPDATE_ORIGIN};
 use quorate::retransmission::RepeatedRequest;
 use quorate_engine::{NodeId, SharedContent};
@@ -21,7 +23,10 @@ impl MultiPaxos {
             return;
         }
         self.learn_upto(ctx, ballot, leader_commit);
-        let response = self.heartbeat_response(ballot, round, self.commit_index < leader_commit);
+        let (first_missing, interval) = (self.commit_index + 1, ctx.options().heartbeat_interval);
+        let is_behind =
+            first_missing <= leader_commit && self.reorder_window.patience(ctx, first_missing, leader_commit, interval) == 0;
+        let response = self.heartbeat_response(ballot, round, is_behind);
         if ctx.options().read_mode != ReadMode::Lease {
             return ctx.send(from, response);
         }
@@ -70,6 +75,9 @@ impl MultiPaxos {
     /// learn the chosen values again.
     pub(super) fn log_commit_and_compact(&mut self, ctx: Ctx<'_, '_>) {
         self.journal.append(ctx, Record::CommitIndex(self.commit_index));
+        if is_planted(ctx, Waste::ForceDecisions) {
+            self.journal.sync_if_idle(ctx);
+        }
         ctx.report_digest(self.machine.digest());
         let snapshot_interval = ctx.options().snapshot_every;
         if snapshot_interval > 0 && self.commit_index - self.snapshot_last_slot() >= snapshot_interval {
@@ -104,7 +112,9 @@ impl MultiPaxos {
         // Do not resend values that may still be in flight, however long a slow link takes.
         let is_catch_up_over = progress.round_after_catch_up.is_some_and(|later_round| round >= later_round);
         if is_behind && (commit_index >= progress.catch_up_sent_upto || is_catch_up_over) {
-            self.send_chosen(ctx, from, ballot, commit_index);
+            // This leader has proposed the slots after the inherited ones itself, to all followers.
+            let is_repeat = commit_index < progress.catch_up_sent_upto || commit_index >= leader.inherited_upto;
+            ctx.repeating_if(is_repeat, |ctx| self.send_chosen(ctx, from, ballot, commit_index));
         }
         self.answer_reads(ctx);
     }
