@@ -92,6 +92,10 @@ pub(crate) fn measure<A: BroadcastActor<Monitor = DeliveryMonitor>>(
     number!("broadcast.forced_writes", per_broadcast(ledger.forced_writes));
 }
 
+pub(crate) fn closed_form<A: Actor<Monitor = DeliveryMonitor>>(run: &RunView<'_, A>, messages: f64) -> ClosedForm {
+    ClosedForm::new("broadcast", messages, run.monitor.broadcasts.len() as u64)
+}
+
 /// The metrics as JSON for the report, which lists the forced writes before the delays.
 pub(crate) fn measured_as_json(report: &Report) -> Map<String, Value> {
     let mut metrics = report.metrics.clone();

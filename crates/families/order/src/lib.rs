@@ -28,6 +28,7 @@ pub mod mutex;
 pub mod point_to_point;
 mod promises;
 pub mod request;
+mod resending;
 pub mod ring;
 pub mod sequencer;
 pub mod via_consensus;

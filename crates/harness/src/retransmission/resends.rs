@@ -81,6 +81,15 @@ impl<K: Ord + Copy> Resends<K> {
         is_due
     }
 
+    /// Like [`Resends::try_resend`], but an unknown request counts as sent for the first time.
+    pub fn try_send<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K, least: Nanos) -> bool {
+        if self.known_peer(peer).is_some_and(|peer| peer.open.contains_key(&key)) {
+            return self.try_resend(ctx, peer, key, least);
+        }
+        self.sent(ctx, peer, key, least);
+        true
+    }
+
     /// How long to wait for an answer of `peer`.
     pub fn timeout<A: Actor>(&self, ctx: &Context<'_, A>, peer: NodeId, least: Nanos) -> Nanos {
         if !self.is_enabled(ctx) {

@@ -49,6 +49,11 @@ impl AckTracker {
         }
     }
 
+    /// Whether the message is tracked, and awaits an acknowledgement from `node`.
+    pub(super) fn may_lack(&self, id: MessageId, node: NodeId) -> bool {
+        self.tracked_by_id.get(&id).is_some_and(|tracked| !tracked.holders.contains(&node)) && !self.withdrawn.contains(&node)
+    }
+
     /// The number of other processes known to hold the message.
     pub(super) fn holder_count(&self, id: MessageId) -> u32 {
         self.tracked_by_id.get(&id).map_or(0, |tracked| tracked.holders.len() as u32)
@@ -75,8 +80,13 @@ impl AckTracker {
     }
 
     /// Runs one round. Returns the messages to retransmit, each with its receivers, ordered by origin and then oldest first. A
-    /// process that has been silent since the last round may be down, so it gets at most one message.
-    pub(super) fn next_retransmission_round(&mut self, others: impl Iterator<Item = NodeId>) -> Vec<(MessageId, Vec<NodeId>)> {
+    /// process that has been silent since the last round may be down, so it gets at most one message. `try_resend` may hold
+    /// a message back.
+    pub(super) fn next_retransmission_round(
+        &mut self,
+        others: impl Iterator<Item = NodeId>,
+        mut try_resend: impl FnMut(MessageId, NodeId) -> bool,
+    ) -> Vec<(MessageId, Vec<NodeId>)> {
         let recently_heard_from = std::mem::take(&mut self.recently_heard_from);
         let with_budget = |node: NodeId| (node, if recently_heard_from.contains(&node) { RETRANSMIT_BATCH_MAX } else { 1 });
         // How many more messages each receiver may get in this round.
@@ -90,7 +100,7 @@ impl AckTracker {
             }
             let mut receivers = Vec::new();
             for (node, budget) in &mut budget_by_node {
-                if *budget > 0 && !tracked.holders.contains(node) {
+                if *budget > 0 && !tracked.holders.contains(node) && try_resend(*id, *node) {
                     *budget -= 1;
                     receivers.push(*node);
                 }

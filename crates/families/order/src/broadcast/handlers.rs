@@ -35,6 +35,8 @@ impl Process {
         if ctx.options().guarantee == Guarantee::Total {
             let announcement = Announcement { timestamp: envelope.timestamp, broadcast_count: id.number };
             self.hold_back_queue.record_announcement(id.origin, announcement, contiguous_count);
+            self.measure_clock(ctx, id.origin);
+            self.await_clocks(ctx, &envelope);
         }
         self.record_holder(ctx, id, from);
         // The origin is a holder too, because it logged the message before sending it.
@@ -56,6 +58,7 @@ impl Process {
     pub(super) fn record_holder(&mut self, ctx: &mut Ctx<'_>, id: MessageId, node: NodeId) {
         if node != ctx.node() {
             self.ack_tracker.record_holder(id, node);
+            self.waits.of(ctx, id).acks.answered(ctx, node, id);
             self.stop_tracking_if_held_by_all(ctx, id);
         }
     }
@@ -174,6 +177,7 @@ impl Process {
         ctx.broadcast(message);
         if !ctx.options().assumes_lossless_links() {
             self.ack_tracker.start_retransmitting(id);
+            self.await_acks(ctx, id);
             self.stop_tracking_if_held_by_all(ctx, id);
         }
     }
@@ -185,11 +189,17 @@ impl Process {
 
     /// Retransmits unacknowledged messages. Under total order, also requests the clocks that the next delivery is waiting for.
     pub(super) fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
-        for (id, receivers) in self.ack_tracker.next_retransmission_round(ctx.others().iter()) {
+        for awaited in self.waits.both() {
+            awaited.acks.retain(|peer, id| self.ack_tracker.may_lack(id, peer));
+        }
+        let (others, interval) = (ctx.others().iter(), ctx.options().resend_interval);
+        let try_resend = |id, peer| self.waits.of(ctx, id).acks.try_resend(ctx, peer, id, interval);
+        for (id, receivers) in self.ack_tracker.next_retransmission_round(others, try_resend) {
             ctx.multicast(receivers, Message::Retransmission(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {
-            ctx.multicast(self.hold_back_queue.blocking_processes(ctx.others().iter()), Message::RequestClock);
+            let overdue = self.overdue_clocks(ctx);
+            ctx.multicast(overdue, Message::RequestClock);
         }
     }
 

@@ -66,13 +66,16 @@ impl HoldBackQueue {
         }
     }
 
-    /// The processes that block the oldest waiting message, because they may still send a message with a lower timestamp.
-    pub(super) fn blocking_processes(&self, others: impl Iterator<Item = NodeId>) -> Vec<NodeId> {
-        let Some((timestamp, _)) = self.queue.first().copied() else { return Vec::new() };
-        others.filter(|node| !self.is_complete_upto(*node, timestamp)).collect()
+    /// The waiting message with the lowest timestamp.
+    pub(super) fn oldest(&self) -> Option<(u64, MessageId)> {
+        self.queue.first().copied()
     }
 
-    fn is_complete_upto(&self, node: NodeId, timestamp: u64) -> bool {
+    pub(super) fn complete_upto(&self, node: NodeId) -> Option<u64> {
+        self.complete_upto.get(&node).copied()
+    }
+
+    pub(super) fn is_complete_upto(&self, node: NodeId, timestamp: u64) -> bool {
         self.complete_upto.get(&node).is_some_and(|complete_upto| *complete_upto >= timestamp)
     }
 }

@@ -31,15 +31,18 @@ pub mod message;
 pub mod node;
 pub mod options;
 mod report;
+mod waits;
 
 use crate::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::promises;
 use crate::request::ChannelBroadcast;
+use crate::resending;
 use node::Process;
 use options::{Guarantee, Mistake, Options};
+use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
-use quorate::options::{Field, OptionError, Options as _};
+use quorate::options::{Field, OptionError};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
 use quorate::run::DIGESTS_MATCH_STATES;
@@ -82,7 +85,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         name: "reliable-broadcast",
         summary: "if one correct process delivers a message, all do; messages are relayed always or when the sender is suspected",
         source: DEFAULT_SOURCE,
-        options: Options::FIELDS,
+        options: Options::RELAY_OPTIONS,
         variants: &[Mistake::NoRelay.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-reliable.toml", "order/reliable-swarm.toml"],
     },
@@ -100,7 +103,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         name: "fifo-broadcast",
         summary: "reliable broadcast that delivers each sender's messages in the order in which they were sent",
         source: DEFAULT_SOURCE,
-        options: Options::FIELDS,
+        options: Options::RELAY_OPTIONS,
         variants: &[Mistake::FifoSkipsHoldBack.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-fifo.toml", "order/fifo-swarm.toml"],
     },
@@ -109,7 +112,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         name: "causal-broadcast",
         summary: "reliable broadcast with vector clocks: a message is delivered after everything that its sender had delivered",
         source: DEFAULT_SOURCE,
-        options: Options::FIELDS,
+        options: Options::RELAY_OPTIONS,
         variants: &[Mistake::CausalIgnoresOtherSenders.variant_info(), Mistake::ForgetsDelivered.variant_info()],
         scenarios: &["order/broadcast-causal.toml", "order/causal-swarm.toml"],
     },
@@ -154,6 +157,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OPTIONS: &'static [Field] = Self::INFO.options;
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const VARIANTS: &'static [Variant] = Self::INFO.variants;
     const SCENARIOS: &'static [&'static str] = Self::INFO.scenarios;
 
@@ -163,6 +167,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        resending::declare(rules, "resend");
         let liveness: &[&str] = if Self::CONVERGES { &["agreement", "converges"] } else { &["validity"] };
         rules.promise(liveness, promises::messages_arrive());
         match Self::INFO.guarantee {

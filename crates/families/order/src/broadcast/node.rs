@@ -8,6 +8,7 @@ use super::handlers::extend_digest;
 use super::hold_back_queue::{Announcement, HoldBackQueue};
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
+use super::waits::Waits;
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
@@ -52,6 +53,7 @@ pub struct Process {
     /// Per origin: the message number up to which all processes have every message, as reported in the origin's heartbeats.
     pub(super) held_by_all_upto: ChunkMap<NodeId, u32>,
     pub(super) resend_timer: ResendTimer,
+    pub(super) waits: Waits,
 }
 
 /// What reads and digests need of a delivered message.
@@ -151,6 +153,7 @@ impl Process {
         self.message_by_operation.insert(operation, id);
         self.add_message(&envelope);
         self.track_holders(ctx, id);
+        self.await_clocks(ctx, &envelope);
         self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Broadcast(id));
         self.make_progress(ctx);
     }
@@ -226,6 +229,7 @@ impl Actor for Process {
             Message::Clock { timestamp, broadcast_count } => {
                 let contiguous_count = self.update_contiguous_count(from);
                 self.hold_back_queue.record_announcement(from, Announcement { timestamp, broadcast_count }, contiguous_count);
+                self.measure_clock(ctx, from);
             }
             Message::RequestClock => ctx.send(from, self.clock_message()),
             Message::Heartbeat(held_by_all_upto) => self.handle_heartbeat(from, held_by_all_upto),

@@ -1,7 +1,8 @@
 //! Options of the broadcast protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
-use quorate::options::{Field, OptionError, Options as _, Values, Variants};
+use quorate::internal::ADAPTIVE_RESEND;
+use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
 
@@ -101,14 +102,21 @@ impl Mistake {
 }
 
 impl Options {
-    /// The first two options, `links` and `resend`, for the protocols that have no `relay` option.
-    pub(super) const LINK_OPTIONS: &'static [Field] = Options::FIELDS.split_at(2).0;
+    /// `links`, `resend` and `adaptive-resend`, for the protocols that have no `relay` option.
+    pub(super) const LINK_OPTIONS: &'static [Field] = &join_fields::<3>(&[Options::FIELDS.split_at(2).0, &[ADAPTIVE_RESEND]]);
+    pub(super) const RELAY_OPTIONS: &'static [Field] =
+        &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, &[ADAPTIVE_RESEND]]);
 
     /// Reads a protocol's options. Options that the protocol does not expose get their defaults.
     pub(super) fn for_guarantee(job: &Job<'_>, guarantee: Guarantee) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
         job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
         Ok(Options { guarantee, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
+    }
+
+    /// `None` if the protocol never relays.
+    pub(super) fn relay_policy(&self) -> Option<Relay> {
+        (!matches!(self.guarantee, Guarantee::BestEffort | Guarantee::Total)).then_some(self.relay)
     }
 
     /// Whether links are assumed lossless, so that messages are neither acknowledged nor retransmitted.

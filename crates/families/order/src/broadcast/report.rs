@@ -39,6 +39,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     }
     let timelines = MessageTimelines::collect(run);
     report.metrics.extend(measure(run, report, &timelines));
+    report.set_closed_form(closed_form(run));
     report.evidence = run.details_if_requested(|| {
         json!({
             "promised": describe_guarantee(options), // the guarantee, in words
@@ -72,12 +73,31 @@ fn describe_guarantee(options: &Options) -> &'static str {
 }
 
 /// The messages and message delays that one broadcast needs in theory, over lossless links and without concurrent broadcasts.
-fn theoretical_cost(options: &Options, node_count: u64) -> Value {
-    let (messages, delays) = match (options.guarantee, options.relay) {
+fn published_cost(options: &Options, node_count: u64) -> (u64, u64) {
+    match (options.guarantee, options.relay) {
         (Guarantee::Uniform | Guarantee::Total, _) => (node_count * (node_count - 1), 2),
         (Guarantee::BestEffort, _) | (_, Relay::Lazy) => (node_count - 1, 1),
         (_, Relay::Eager) => (node_count * (node_count - 1), 1),
+    }
+}
+
+/// Over lossy links, a process acknowledges each copy that it does not relay.
+fn closed_form(run: &RunView<'_, Process>) -> ClosedForm {
+    let others = u64::from(run.job.setup.nodes) - 1;
+    let acks = match run.options.relay_policy() {
+        _ if run.options.assumes_lossless_links() => 0,
+        Some(Relay::Eager) => others * others,
+        _ => others,
     };
+    let form = costs::closed_form(run, (published_cost(run.options, others + 1).0 + acks) as f64);
+    if run.facts.iter().any(|(.., fact)| matches!(fact, Fact::Suspected(_))) {
+        return form.exceeded_because("processes suspected a sender, and relayed its messages; see `patience` and `heartbeat`");
+    }
+    form
+}
+
+fn theoretical_cost(options: &Options, node_count: u64) -> Value {
+    let (messages, delays) = published_cost(options, node_count);
     let messages = if options.assumes_lossless_links() { Value::from(messages) } else { Value::Null };
     json!({ "messages": messages, "delays": delays })
 }

@@ -34,10 +34,14 @@ pub mod options;
 mod report;
 pub mod snowflake;
 
+use crate::resending;
 use message::{Request, Response};
 use monitor::ISSUED_ONCE;
 use node::Node;
+use options::Options;
 use quorate::history;
+use quorate::internal::ADAPTIVE_RESEND;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::run::unsupported_message;
 
@@ -58,7 +62,14 @@ impl Declaration for UniqueIds {
         &[CheckInfo::new(ISSUED_ONCE, "no id is ever issued twice, by the same node or by different nodes")];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["gave"]), &["given-once"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &["order/ids.toml", "order/ids-clock-step.toml", "order/ids-swarm.toml"];
+
+    fn declare_rules(rules: &mut OptionRules) {
+        rules.include::<Options>();
+        resending::declare(rules, "resend");
+    }
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         report::report(run, report);

@@ -8,6 +8,7 @@ use super::monitor::{Fact, UniquenessMonitor};
 use super::options::{Mistake, Options, Scheme};
 use super::snowflake::{self, SnowflakeGenerator, WaitReason};
 use crate::log::is_disk_lost;
+use quorate::internal::Resends;
 use quorate::prelude::*;
 use quorate::retransmission::is_resend_due;
 use quorate_engine::time::MILLISECOND;
@@ -34,6 +35,7 @@ pub struct Node {
     waiting_clients: VecDeque<OpId>,
     /// Unanswered requests to the allocator, each with its age in resend intervals.
     pending_requests: ChunkMap<AllocationRequest, u32>,
+    resends: Resends<AllocationRequest>,
     /// Number of ids returned to clients since the last restart.
     issued_count: u64,
     /// Set if the disk was replaced or damaged. The node then stops issuing ids.
@@ -65,6 +67,7 @@ impl Node {
             self.handle_allocate(ctx, ctx.node(), request);
         } else {
             ctx.send(ALLOCATOR, Message::Allocate { request, is_retry: false });
+            self.resends.sent(ctx, ALLOCATOR, request, ctx.options().resend_interval);
         }
     }
 
@@ -95,6 +98,7 @@ impl Node {
         if self.pending_requests.remove(&request).is_none() {
             return;
         }
+        self.resends.answered(ctx, ALLOCATOR, request);
         match request {
             AllocationRequest::Id(operation) => self.reply_with_id(ctx, operation, first_id),
             AllocationRequest::Block { .. } => {
@@ -204,16 +208,17 @@ impl Actor for Node {
         match timer {
             Timer::ClockCatchUp => self.issue_ids(ctx),
             Timer::Resend => {
+                let interval = ctx.options().resend_interval;
                 for (request, age_in_intervals) in &mut self.pending_requests {
                     *age_in_intervals += 1;
                     let is_due = is_resend_due(u64::from(*age_in_intervals), BACKOFF_INTERVALS_MAX);
                     // The allocator's requests to itself bypass the network and need no retry.
-                    if is_due && ctx.node() != ALLOCATOR {
+                    if is_due && ctx.node() != ALLOCATOR && self.resends.try_resend(ctx, ALLOCATOR, *request, interval) {
                         ctx.send(ALLOCATOR, Message::Allocate { request: *request, is_retry: true });
                     }
                 }
                 if !self.pending_requests.is_empty() {
-                    ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
+                    ctx.set_timer(Timer::Resend, interval);
                 }
             }
         }

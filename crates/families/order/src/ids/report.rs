@@ -40,6 +40,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let clock_wait_ns: Nanos = sum_facts(run, |fact| if let Fact::Waited(duration) = fact { Some(*duration) } else { None });
     let out_of_order_count = count_out_of_order(&received);
     report.metrics.extend(measure(ledger, received_count, wasted_count, clock_wait_ns, out_of_order_count));
+    report.set_closed_form(closed_form(run));
     let nodes_without_disk: Vec<u32> =
         run.facts.iter().filter(|(_, _, fact)| *fact == Fact::LostDisk).map(|(_, node, _)| node.0).collect();
     report.evidence = run.details_if_requested(|| {
@@ -66,6 +67,22 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "first_ids": received.iter().take(IDS_SHOWN_MAX).map(|entry| describe_id(scheme, entry.id)).collect::<Vec<Value>>(),
         })
     });
+}
+
+/// A request and a grant for each id, or for each block that a node other than the allocator has begun.
+fn closed_form(run: &RunView<'_, Node>) -> ClosedForm {
+    let issuers = &run.monitor.issuer_by_id;
+    let id_count = issuers.len() as u64;
+    let messages = match run.options.scheme {
+        Scheme::CounterService => 2.0,
+        Scheme::Blocks => {
+            let remote_ids = issuers.iter().filter(|(_, issuer)| **issuer != ALLOCATOR);
+            let blocks: ChunkSet<u64> = remote_ids.map(|(id, _)| id.div_ceil(run.options.block_size)).collect();
+            ratio(2 * blocks.len() as u64, id_count).unwrap_or(0.0)
+        }
+        Scheme::Snowflake => 0.0,
+    };
+    ClosedForm::new("id", messages, id_count)
 }
 
 #[metrics(pub(super) METRICS)]

@@ -29,12 +29,14 @@ mod report;
 pub mod ricart_agrawala;
 pub mod suzuki_kasami;
 
+use crate::resending;
 use monitor::MUTUAL_EXCLUSION;
 use node::{Node, Request, Response};
 use options::Options;
 use quorate::history;
-use quorate::options::OptionRules;
+use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::Variants;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::run::unsupported_message;
 use std::collections::VecDeque;
@@ -121,6 +123,9 @@ pub struct Timestamp {
     pub node: NodeId,
 }
 
+/// The options do not depend on the planted mistakes.
+const FIELDS: &[Field] = Options::<lamport::Mistake>::FIELDS;
+
 const SECTIONS_DISJOINT: &str = "sections-apart";
 const NO_STARVATION: &str = "served";
 
@@ -145,10 +150,13 @@ impl<A: MutexAlgorithm> Declaration for Node<A> {
         (Cases::Facts(&["asked"]), &["served"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] = &join_fields::<{ FIELDS.len() + 1 }>(&[FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options<A::Mistake>>();
+        resending::declare(rules, "resend");
         rules.promise(&[NO_STARVATION], crate::promises::messages_arrive());
     }
 

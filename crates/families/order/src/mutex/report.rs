@@ -4,7 +4,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::Links;
 use super::{MutexAlgorithm, NO_STARVATION, SECTIONS_DISJOINT};
-use quorate::measurements::{count_sent, ratio};
+use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;
@@ -85,7 +85,9 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     report.judge(SECTIONS_DISJOINT, verdict);
     report.judge(NO_STARVATION, check_no_starvation(run, report, &timeline));
     let entry_count = timeline.sections.len();
-    let messages_per_entry = ratio(count_sent(&report.outcome.ledger, MessagePurpose::Protocol), entry_count as u64);
+    let algorithm_kinds = report.outcome.ledger.by_kind().skip(LinkKinds::KINDS.len());
+    let first_sends = algorithm_kinds.filter(|(kind, _)| kind.role == MessagePurpose::Protocol).map(|(_, counts)| counts.sent);
+    let messages_per_entry = ratio(first_sends.sum(), entry_count as u64);
     report.metrics.extend(measure(&timeline, messages_per_entry));
     report.evidence = run.details_if_requested(|| {
         let describe_durations =

@@ -27,10 +27,12 @@ mod report;
 
 use crate::checks::{NO_CREATION_CHECK, NO_DUPLICATION_CHECK};
 use crate::request::ChannelBroadcast;
+use crate::resending;
 use node::Node;
 use options::Options;
-use quorate::options::OptionRules;
+use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::conditions::custom;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -49,6 +51,8 @@ impl Declaration for Node {
         (Cases::Facts(&["sent"]), &["arrives", invariants::WINDOW_KEPT]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &["order/delivery.toml", "order/delivery-cost.toml", "order/delivery-swarm.toml"];
 
     /// Filters out every request: a read returns only the contacted node's deliveries, so a client history cannot be checked.
@@ -58,6 +62,7 @@ impl Declaration for Node {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        resending::declare(rules, "resend");
         // Nothing else bounds the delay of a copy.
         let remembers =
             custom("remember at least as long as the run", |scope| scope.number("remember") >= scope.job.setup.duration as f64);

@@ -8,6 +8,7 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
+use quorate::internal::Resends;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
 
@@ -29,6 +30,7 @@ pub struct Node {
     /// Number of messages sent with fire and forget since the last start.
     fire_and_forget_count: u32,
     resend_timer: ResendTimer,
+    resends: Resends<u32>,
 }
 
 /// An action deferred until its log record is durable.
@@ -120,6 +122,7 @@ impl Node {
         for outgoing in queue.window_mut(ctx.options().window_size).filter(|outgoing| outgoing.state == SendState::Queued) {
             outgoing.state = SendState::RecentlySent;
             ctx.send(to, Message::Data(outgoing.envelope));
+            self.resends.sent(ctx, to, outgoing.envelope.number, ctx.options().resend_interval);
         }
     }
 
@@ -159,6 +162,7 @@ impl Node {
     /// Replies to the client and sends any messages that now fit in the window.
     fn handle_ack(&mut self, ctx: &mut Ctx<'_>, from: NodeId, number: u32) {
         let Some(outgoing) = self.remove_acked(from, number) else { return };
+        self.resends.answered(ctx, from, number);
         self.log.append_unforced(ctx, Record::Acknowledged { receiver: from, number });
         ctx.fact(Fact::Acknowledged(outgoing.envelope.id));
         ctx.reply(outgoing.operation, Response::Done);
@@ -256,12 +260,15 @@ impl Actor for Node {
     /// Retransmits the messages that were not acknowledged for a whole resend interval.
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         self.resend_timer.fired();
+        let interval = ctx.options().resend_interval;
         for (to, queue) in &mut self.send_queues {
             for outgoing in queue.window_mut(ctx.options().window_size) {
                 match outgoing.state {
                     SendState::RecentlySent => outgoing.state = SendState::Overdue,
-                    SendState::Overdue => ctx.send(*to, Message::Retransmission(outgoing.envelope)),
-                    SendState::Logging | SendState::Queued => {}
+                    SendState::Overdue if self.resends.try_resend(ctx, *to, outgoing.envelope.number, interval) => {
+                        ctx.send(*to, Message::Retransmission(outgoing.envelope));
+                    }
+                    SendState::Logging | SendState::Queued | SendState::Overdue => {}
                 }
             }
         }

@@ -31,6 +31,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     checks::add_to_report(run, report);
     let timelines = collect_timelines(run);
     report.judge(ARRIVAL_CHECK, check_arrival(run, &timelines));
+    report.set_closed_form(ClosedForm::new("delivery", if run.options.uses_acks() { 2.0 } else { 1.0 }, timelines.len() as u64));
     let count_messages =
         |condition: fn(&MessageTimeline) -> bool| timelines.values().filter(|timeline| condition(timeline)).count();
     let dropped_duplicate_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::DuplicateDropped(_))).count();

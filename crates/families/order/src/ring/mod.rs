@@ -46,12 +46,14 @@ mod total_order;
 use super::checks;
 use super::request::ChannelBroadcast;
 use crate::promises::{self, hop_time, lost_node_count};
+use crate::resending;
 use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Options, SequencingMode};
+use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::OptionError;
-use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is};
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{Job, concat_arrays};
 
@@ -78,11 +80,15 @@ impl Declaration for TokenRing {
         (Cases::Facts(&["numbered"]), &["numbered-once", invariants::TOKEN_RULES]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] =
         &["order/token-ring.toml", "order/token-wait.toml", "order/token-loss.toml", "order/token-ring-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        resending::declare(rules, "ack-timeout");
+        rules.tunes("token-timeout", Tuning::Timeout);
         let loses_none = custom("all nodes up at the end, with their disks", |scope| lost_node_count(scope) == 0);
         rules
             .promise(&["agreement", "converges"], loses_none.or(is("regeneration", "quorum").and(promises::majority_survives())));
@@ -119,6 +125,8 @@ impl Declaration for MovingSequencer {
     const CHECKS: &'static [CheckInfo] = TokenRing::CHECKS;
     const CASES: &'static [CasesOfChecks] = TokenRing::CASES;
     const METRICS: &'static [MetricInfo] = TokenRing::METRICS;
+    const OPTIONS: &'static [Field] = TokenRing::OPTIONS;
+    const ADDED_OPTIONS: &'static [Field] = TokenRing::ADDED_OPTIONS;
     const SCENARIOS: &'static [&'static str] = &["order/moving-sequencer.toml", "order/moving-sequencer-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {

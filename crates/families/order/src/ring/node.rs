@@ -13,6 +13,7 @@ use crate::MessageId;
 use crate::log::{Log, is_disk_lost};
 use crate::request::{Request, Response};
 use crate::sequencer::epoch::Epoch;
+use quorate::internal::Resends;
 use quorate::prelude::*;
 use quorate_engine::trace::list_briefly;
 
@@ -48,6 +49,8 @@ pub struct Process {
     pub(super) held_token: Option<HeldToken>,
     /// The token that this process has passed on, until the receiver acknowledges it.
     pub(super) passed_token: Option<PassedToken>,
+    /// The last hand-over. It stays open after the process has given up, so that a late acknowledgement lengthens the timeout.
+    pub(super) hand_overs: Resends<TokenPosition>,
     /// Pending requests to join the ring: the requester's (restart count, promised epoch).
     pub(super) join_requests: ChunkMap<NodeId, (u32, Epoch)>,
     /// Whether the token was seen within the last `Options::token_timeout`.
@@ -214,7 +217,10 @@ impl Actor for Process {
                 }
             }
             Message::Token(token) | Message::TokenRetransmission(token) => self.handle_token(ctx, from, token),
-            Message::TokenAck(position) => self.handle_token_ack(ctx, position),
+            Message::TokenAck(position) => {
+                self.hand_overs.answered(ctx, from, position);
+                self.handle_token_ack(ctx, position);
+            }
             Message::Rejected { position, promised } => self.handle_rejected(ctx, position, promised),
             Message::Join { restarts, promised } => {
                 self.join_requests.insert(from, (restarts, promised));

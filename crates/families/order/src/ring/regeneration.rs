@@ -204,7 +204,7 @@ impl Process {
             }
             Some(Regeneration::Logging { .. }) | None => return,
         };
-        ctx.multicast(unanswered, request);
+        ctx.repeating(|ctx| ctx.multicast(unanswered, request));
         ctx.set_timer(Timer::ResendProbeOrSeal, ctx.options().ack_timeout);
     }
 

@@ -54,6 +54,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let timeline = collect_timeline(run);
     let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<ChunkSet<&MessageId>>().len();
     report.metrics.extend(measure(run, report, &timeline, sequenced_count));
+    report.set_closed_form(closed_form(run, report, &timeline));
     let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
     let last_position = run.live().map(|(_, process)| process.last_seen_position).max();
     report.evidence = run.details_if_requested(|| json!({
@@ -82,6 +83,17 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         "numbers_given": run.monitor.assigned_counts.iter().map(|(node, count)| (node.to_string(), json!(count))).collect::<serde_json::Map<_, _>>(),
         "out": run.live().filter(|(_, process)| process.has_lost_disk).map(|(node, _)| node).collect::<Vec<u32>>(), // withdrawn
     }));
+}
+
+/// The token circulates with or without broadcasts.
+fn closed_form(run: &RunView<'_, Process>, report: &Report, timeline: &Timeline) -> ClosedForm {
+    let rounds = if run.options.sequencing == SequencingMode::MovingSequencer { 2 } else { 1 };
+    let messages = f64::from(rounds * (run.job.setup.nodes - 1));
+    let form = ClosedForm::new("broadcast", messages, timeline.durable_at.len() as u64).idle(&["token", "taken"]);
+    if report.outcome.ledger.by_kind().any(|(kind, counts)| kind.name == "probe" && counts.sent > 0) {
+        return form.exceeded_because("processes searched for the token; `token-timeout` must exceed a rotation");
+    }
+    form
 }
 
 #[metrics(pub(super) METRICS)]

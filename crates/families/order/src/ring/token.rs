@@ -293,7 +293,10 @@ impl Process {
         let successor = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
         let Some(to) = successor.map(|member| member.node) else { return };
         ctx.send(to, Message::Token(token.clone()));
-        ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
+        let least = ctx.options().ack_timeout;
+        self.hand_overs.retain(|_, _| false);
+        self.hand_overs.sent(ctx, to, token.position, least);
+        ctx.set_timer(Timer::ResendToken, self.hand_overs.timeout(ctx, to, least));
         self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
@@ -309,7 +312,9 @@ impl Process {
         }
         passed_token.send_attempts += 1;
         ctx.send(passed_token.to, Message::TokenRetransmission(passed_token.token.clone()));
-        ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
+        let least = ctx.options().ack_timeout;
+        self.hand_overs.repeated(ctx, passed_token.to, passed_token.token.position, least);
+        ctx.set_timer(Timer::ResendToken, self.hand_overs.timeout(ctx, passed_token.to, least));
     }
 
     /// Stops retransmitting the token. Called for `TokenAck` and for any other evidence that the token reached `position`.

@@ -3,6 +3,7 @@
 
 use super::epoch::{Epoch, OnGap};
 use super::message::{Entry, Envelope, Progress};
+use super::waits::Waits;
 use crate::MessageId;
 use quorate::prelude::*;
 
@@ -37,6 +38,7 @@ pub(super) struct Channel {
     /// Heartbeat intervals since the last message from the sequencer.
     pub(super) missed_heartbeats: u32,
     pub(super) role: Role,
+    pub(super) waits: Waits,
 }
 
 /// A message that has a sequence number but is not delivered yet.
@@ -202,6 +204,7 @@ impl Channel {
         self.durable_at_last_heartbeat = 0;
         self.highest_known_number = self.last_delivered();
         self.numbers_awaiting_body.clear();
+        self.waits.restart();
     }
 
     pub(super) fn sequencer_state_mut(&mut self) -> Option<&mut SequencerState> {

@@ -34,7 +34,14 @@ impl Process {
     }
 
     /// Accepts `messages` under consecutive sequence numbers starting at `first`.
-    pub(super) fn handle_sequenced(&mut self, ctx: &mut Ctx<'_>, from: NodeId, first: Slot, messages: &[Envelope]) {
+    pub(super) fn handle_sequenced(
+        &mut self,
+        ctx: &mut Ctx<'_>,
+        from: NodeId,
+        first: Slot,
+        messages: &[Envelope],
+        is_retry: bool,
+    ) {
         let Slot { channel, epoch, number: first_number } = first;
         if !self.adopt_or_reject_epoch(ctx, from, channel, epoch) {
             return;
@@ -44,6 +51,9 @@ impl Process {
         }
         for (number, envelope) in (first_number..).zip(messages) {
             if self.channel_mut(channel).can_accept(number, epoch) {
+                if !is_retry {
+                    self.channel_mut(channel).waits.reordering.arrived(ctx, number);
+                }
                 self.accept_message(ctx, number, epoch, *envelope);
             }
         }
@@ -61,6 +71,7 @@ impl Process {
         let mut matched = Vec::new();
         for (number, id) in (first_number..).zip(ids) {
             if channel_state.can_accept(number, epoch) {
+                channel_state.waits.reordering.arrived(ctx, number);
                 match channel_state.unsequenced_bodies.get(id) {
                     Some(envelope) => matched.push((number, *envelope)),
                     // The body may still be in flight. If it never arrives, `request_missing` fetches it.
@@ -118,10 +129,16 @@ impl Process {
         let previously_durable_upto = std::mem::replace(&mut channel_state.durable_at_last_heartbeat, durable_upto);
         self.handle_stable(ctx, from, progress);
         // If messages that were durable a heartbeat ago are still not stable, the acknowledgement may have been lost. Repeat it.
-        if progress.stable_upto < previously_durable_upto {
-            self.acknowledge_and_deliver(ctx, channel);
+        if progress.stable_upto < previously_durable_upto && self.try_repeat_ack(ctx, channel) {
+            ctx.repeating(|ctx| self.acknowledge_and_deliver(ctx, channel));
         }
         self.request_missing(ctx, channel);
+    }
+
+    fn try_repeat_ack(&mut self, ctx: &mut Ctx<'_>, channel: u32) -> bool {
+        let channel_state = self.channel_mut(channel);
+        let upto = channel_state.durable_upto(channel_state.epoch);
+        channel_state.waits.try_repeat_ack(ctx, upto)
     }
 
     /// Advances the highest stable sequence number, and delivers the messages up to that number.
@@ -134,6 +151,7 @@ impl Process {
         channel_state.missed_heartbeats = 0;
         channel_state.highest_known_number = channel_state.highest_known_number.max(durable_upto);
         channel_state.stable_upto = channel_state.stable_upto.max(stable_upto);
+        channel_state.waits.confirmed(ctx, stable_upto);
         self.deliver_ready(ctx, channel, epoch);
     }
 
@@ -142,12 +160,16 @@ impl Process {
         let channel_state = self.channel_mut(channel);
         let (epoch, highest_known_number) = (channel_state.epoch, channel_state.highest_known_number);
         let first_missing = channel_state.accepted_upto(epoch) + 1;
+        channel_state.waits.received_upto(ctx, first_missing - 1);
         // A message counts as missing only if a later message has arrived or the sequencer has announced the message's number.
         // Any other message may still be in flight.
         let next_accepted = channel_state.accepted.range(first_missing..).find(|(_, accepted)| accepted.epoch == epoch);
         let gap_end = next_accepted.map_or(highest_known_number + 1, |(number, _)| *number);
         let last_missing = gap_end.min(highest_known_number + 1) - 1;
         if epoch.node == ctx.node() || last_missing < first_missing || channel_state.requested_upto >= last_missing {
+            return;
+        }
+        if !channel_state.waits.try_request(ctx, first_missing, highest_known_number) {
             return;
         }
         channel_state.requested_upto = last_missing;
@@ -165,6 +187,7 @@ impl Process {
                 self.handle_ack(ctx, me, channel, epoch, upto);
             } else if epoch.node != me {
                 ctx.send(epoch.node, Message::Ack { channel, epoch, upto });
+                channel_state.waits.acknowledged(ctx, upto);
             }
         }
         self.deliver_ready(ctx, channel, epoch);

@@ -37,22 +37,31 @@ pub mod placement;
 mod recovery;
 mod report;
 mod takeover;
+mod waits;
 
 use super::checks;
 use super::request::ChannelBroadcast;
 use crate::promises::{self, hop_time, lost_node_count};
+use crate::resending;
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
+use quorate::internal::{ADAPTIVE_RESEND, TOLERATE_REORDERING, enable_in_schema_2};
 use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
-use quorate::options::{Field, OptionError, OptionRules, Options as _};
+use quorate::options::{Field, OptionError, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use std::rc::Rc;
 
 pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
 pub const PER_CHANNEL: Protocol = Protocol::on_shared_engine::<SequencerPerChannel>();
+
+fn declare_waits(rules: &mut OptionRules) {
+    resending::declare(rules, "resend");
+    rules.tunes("heartbeat", Tuning::ResendInterval);
+    enable_in_schema_2(rules, &TOLERATE_REORDERING);
+}
 
 fn promise_progress(rules: &mut OptionRules, majority_survives: Condition) {
     let loses_none = custom("all nodes up at the end, with their disks", |scope| lost_node_count(scope) == 0);
@@ -80,6 +89,8 @@ impl Declaration for FixedSequencer {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 2 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING];
     const SCENARIOS: &'static [&'static str] = &[
         "order/fixed-sequencer.toml",
         "order/sequencer-failover.toml",
@@ -94,6 +105,7 @@ impl Declaration for FixedSequencer {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        declare_waits(rules);
         promise_progress(rules, promises::majority_survives());
     }
 
@@ -124,7 +136,9 @@ impl Declaration for SequencerPerChannel {
     const METRICS: &'static [MetricInfo] = FixedSequencer::METRICS;
     const SCENARIOS: &'static [&'static str] =
         &["order/channels.toml", "order/channel-failover.toml", "order/channels-load.toml", "order/channels-swarm.toml"];
-    const OPTIONS: &'static [Field] = PerChannelOptions::FIELDS;
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ PerChannelOptions::FIELDS.len() + 2 }>(&[PerChannelOptions::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = FixedSequencer::ADDED_OPTIONS;
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let PerChannelOptions { placement_options, common } = PerChannelOptions::from_job(job)?;
@@ -133,6 +147,7 @@ impl Declaration for SequencerPerChannel {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<PerChannelOptions>();
+        declare_waits(rules);
         // A sequencer's capacity decides where further channels go, and which node takes over.
         rules.require("slack", above("channels", 1).or(is("takeover", "quorum")));
         let majority_survives =

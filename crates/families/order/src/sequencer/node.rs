@@ -12,6 +12,7 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::Log;
 use crate::request::{Request, Response};
+use quorate::internal::Resends;
 use quorate::prelude::*;
 use std::rc::Rc;
 
@@ -29,6 +30,8 @@ pub struct Process {
     pub(super) broadcast_count: u32,
     /// Messages that this process has broadcast but not yet delivered.
     pub(super) own_undelivered: ChunkMap<MessageId, OwnMessage>,
+    /// Measures the time from a submission to its delivery, separately for each channel's first sequencer.
+    submissions: Resends<MessageId>,
     /// The message of each client operation that is awaiting delivery.
     message_by_operation: ChunkMap<OpId, MessageId>,
     /// The inverse of `message_by_operation`.
@@ -60,7 +63,7 @@ pub(super) enum AfterSync {
     /// Submit a message of this process for the first time.
     Submit(Envelope, OpId),
     /// Send to one node, which may be this one.
-    Send(NodeId, Message),
+    Send { to: NodeId, message: Message, is_repeat: bool },
     /// Send to the other receivers of a channel.
     SendToChannel(u32, Message),
     /// Mark an accepted message as durable, unless a message from another epoch has replaced it.
@@ -146,10 +149,12 @@ impl Process {
                     }
                     ctx.fact(Fact::Broadcast(envelope));
                     self.own_undelivered.insert(envelope.id, OwnMessage { envelope, was_sent_recently: true });
+                    self.submissions.sent(ctx, first_sequencer(ctx, envelope), envelope.id, ctx.options().resend_interval);
                     let is_retry = false;
                     self.submit(ctx, envelope, is_retry);
                 }
-                AfterSync::Send(to, message) => self.send_or_handle(ctx, to, message),
+                AfterSync::Send { to, message, is_repeat: true } if to != ctx.node() => ctx.resend(to, message),
+                AfterSync::Send { to, message, .. } => self.send_or_handle(ctx, to, message),
                 AfterSync::SendToChannel(channel, message) => Process::send_to_channel(ctx, channel, message),
                 AfterSync::MarkDurable { channel, number, epoch } => {
                     let accepted = self.channel_mut(channel).accepted.get_mut(&number);
@@ -180,7 +185,9 @@ impl Process {
             channel_state.durable_delivery_count += 1;
             self.add_to_digest(envelope);
             ctx.fact(Fact::Delivered { number, envelope });
-            self.own_undelivered.remove(&envelope.id);
+            if self.own_undelivered.remove(&envelope.id).is_some() {
+                self.submissions.answered(ctx, first_sequencer(ctx, envelope), envelope.id);
+            }
             if ctx.options().placement.all_nodes_deliver() {
                 ctx.report_applied(envelope.id);
             }
@@ -228,11 +235,17 @@ impl Process {
     /// Resubmits this process's messages that have stayed undelivered for a whole resend interval.
     fn handle_resend_timer(&mut self, ctx: &mut Ctx<'_>) {
         let envelope_if_overdue = |own: &mut OwnMessage| (!std::mem::take(&mut own.was_sent_recently)).then_some(own.envelope);
-        let overdue = self.own_undelivered.values_mut().filter_map(envelope_if_overdue).collect();
+        let mut overdue: Vec<Envelope> = self.own_undelivered.values_mut().filter_map(envelope_if_overdue).collect();
+        let interval = ctx.options().resend_interval;
+        overdue.retain(|envelope| self.submissions.try_resend(ctx, first_sequencer(ctx, *envelope), envelope.id, interval));
         self.resubmit(ctx, overdue);
         self.run_durable_actions(ctx);
-        ctx.set_timer(Timer::Resend, ctx.options().resend_interval);
+        ctx.set_timer(Timer::Resend, interval);
     }
+}
+
+fn first_sequencer(ctx: &Ctx<'_>, envelope: Envelope) -> NodeId {
+    ctx.options().placement.replicas(envelope.channel)[0]
 }
 
 /// Extends the order-dependent digest of a channel by one delivery.
@@ -290,8 +303,8 @@ impl Actor for Process {
             Message::Body { envelope, .. } => self.handle_body(ctx, envelope),
             Message::RequestNumber { channel, id, .. } => self.handle_request_number(ctx, from, channel, id),
             Message::Grant { channel, epoch, number, id } => self.handle_grant(ctx, from, Slot { channel, epoch, number }, id),
-            Message::Sequenced { channel, epoch, first, messages, .. } => {
-                self.handle_sequenced(ctx, from, Slot { channel, epoch, number: first }, &messages)
+            Message::Sequenced { channel, epoch, first, messages, is_retry } => {
+                self.handle_sequenced(ctx, from, Slot { channel, epoch, number: first }, &messages, is_retry)
             }
             Message::SequenceNumbers { channel, epoch, first, ids } => {
                 self.handle_sequence_numbers(ctx, from, Slot { channel, epoch, number: first }, &ids)

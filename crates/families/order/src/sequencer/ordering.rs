@@ -68,6 +68,7 @@ impl Process {
     /// Stores a message under its sequence number and appends it to the log.
     pub(super) fn accept_message(&mut self, ctx: &mut Ctx<'_>, number: u64, epoch: Epoch, envelope: Envelope) {
         self.channel_mut(envelope.channel).insert_accepted(number, AcceptedMessage { epoch, envelope, is_durable: false });
+        self.channel_mut(envelope.channel).waits.grants.answered(ctx, envelope.id.origin, number);
         let record = Record::Accepted(Entry { number, epoch: Some(epoch), envelope });
         self.log.append_and_defer(ctx, record, AfterSync::MarkDurable { channel: envelope.channel, number, epoch });
         self.log.force_if_needed(ctx);
@@ -83,11 +84,17 @@ impl Process {
         let earlier_grant = sequencer.unused_grants.get(&id).copied();
         let number = earlier_grant.unwrap_or(sequencer.next_number);
         sequencer.record_grant(id, number);
+        let (grants, interval) = (&mut self.channel_mut(channel).waits.grants, ctx.options().heartbeat_interval);
+        match earlier_grant {
+            None => grants.sent(ctx, from, number, interval),
+            Some(_) => grants.repeated(ctx, from, number, interval),
+        }
         // If no other node may take over, the sequencer resumes its epoch after a restart, so log the grant.
         if earlier_grant.is_none() && !ctx.options().allows_takeover() {
             self.log.append(ctx, Record::Granted { channel, number, id });
         }
-        self.log.defer_until_durable(AfterSync::Send(from, Message::Grant { channel, epoch, number, id }));
+        let grant = Message::Grant { channel, epoch, number, id };
+        self.log.defer_until_durable(AfterSync::Send { to: from, message: grant, is_repeat: earlier_grant.is_some() });
         self.log.force_if_needed(ctx);
     }
 

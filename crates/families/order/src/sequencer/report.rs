@@ -5,6 +5,7 @@ use super::epoch::Epoch;
 use super::fact::Fact;
 use super::message::Envelope;
 use super::node::Process;
+use super::options::MessagePattern;
 use crate::MessageId;
 use crate::costs::{self, MessageTimelines};
 use crate::{checks, request};
@@ -63,6 +64,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
     let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
     report.metrics.extend(measure(run, report, &takeovers, moved_channel_count, &assigned_by_node, &longest_waits));
+    report.set_closed_form(closed_form(run, &takeovers));
     let describe_takeover = |Takeover { channel, at, epoch }: &Takeover| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
     report.evidence = run.details_if_requested(|| json!({
         "channels": placement.channel_count(),
@@ -74,6 +76,28 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         "channels_moved": moved_channel_count,
         "behind_at_the_end": describe_lagging_nodes(run).take(LIST_LENGTH_MAX).collect::<Vec<Value>>(),
     }));
+}
+
+/// The mean over all broadcasts, without batches and cumulative acknowledgements.
+fn closed_form(run: &RunView<'_, Process>, takeovers: &[Takeover]) -> ClosedForm {
+    let options = run.options;
+    let messages_in = |channel: u32| {
+        let others = options.placement.receivers(channel).len() as u64 - 1;
+        let ordering = match options.pattern {
+            MessagePattern::UnicastBroadcast => 1 + others,
+            MessagePattern::BroadcastBroadcast => 2 * others,
+            MessagePattern::UnicastUnicastBroadcast => 2 + others,
+        };
+        let acks = options.placement.replicas(channel).len() as u64 - 1;
+        ordering + if options.allows_takeover() { acks + others } else { 0 }
+    };
+    let broadcasts = &run.monitor.broadcasts;
+    let total = broadcasts.values().map(|(channel, _)| messages_in(*channel)).sum();
+    let form = costs::closed_form(run, ratio(total, broadcasts.len() as u64).unwrap_or(0.0));
+    if takeovers.is_empty() {
+        return form;
+    }
+    form.exceeded_because("a sequencer was replaced; `patience` times `heartbeat` must exceed a round trip")
 }
 
 #[metrics(pub(super) METRICS)]

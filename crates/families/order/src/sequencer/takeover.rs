@@ -26,7 +26,7 @@ impl Process {
                 if takeover.elapsed_intervals > 2 * timeout_intervals {
                     channel_state.role = Role::Follower;
                 } else {
-                    self.send_seal(ctx, channel);
+                    ctx.repeating(|ctx| self.send_seal(ctx, channel));
                 }
             }
             Role::Follower => {
@@ -58,8 +58,12 @@ impl Process {
             self.start_takeover(ctx, channel);
         } else if stalled_intervals > 0 {
             for (id, number) in sequencer.unused_grants.clone() {
+                if !self.channel_mut(channel).waits.grants.try_resend(ctx, id.origin, number, ctx.options().heartbeat_interval) {
+                    continue;
+                }
+                let grant = Message::Grant { channel, epoch, number, id };
                 // Wait until the grant is durable: a sequencer that forgets a granted number would assign it to another message.
-                self.log.defer_until_durable(AfterSync::Send(id.origin, Message::Grant { channel, epoch, number, id }));
+                self.log.defer_until_durable(AfterSync::Send { to: id.origin, message: grant, is_repeat: true });
             }
         }
     }

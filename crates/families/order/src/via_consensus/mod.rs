@@ -63,6 +63,7 @@ impl Declaration for Process {
             scope.number("election-min") > scope.number("heartbeat") + 2.0 * promises::hop_time(scope)
         });
         rules.promise(&["agreement", "converges"], keeps_leader);
+        rules.tunes("retry", Tuning::ResendInterval);
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
@@ -70,6 +71,8 @@ impl Declaration for Process {
         let timelines = MessageTimelines::collect(run);
         report.metrics.extend(costs::measure(run, report, &timelines, &ELECTION_KINDS));
         let node_count = run.job.setup.nodes;
+        // A proposal, and an append with its answer for each follower.
+        report.set_closed_form(costs::closed_form(run, f64::from(2 * node_count - 1)).without(&ELECTION_KINDS));
         report.evidence = run.details_if_requested(|| {
             json!({
                 "promised": "all processes deliver the same messages in the same order, as long as a majority is up",

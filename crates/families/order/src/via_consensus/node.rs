@@ -8,6 +8,7 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
+use quorate::internal::Resends;
 use quorate::machine;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
@@ -38,6 +39,8 @@ pub struct Process {
     /// Per channel: (count, running digest) of the durable deliveries.
     digest_by_channel: ChunkMap<u32, (u64, u64)>,
     retry_timer: ResendTimer,
+    /// Measures the time from a proposal to its delivery, whoever leads.
+    proposals: Resends<u32>,
 }
 
 /// An action deferred until its log record is durable.
@@ -84,6 +87,7 @@ impl Process {
         self.delivered.push(envelope);
         if envelope.id.origin == ctx.node() {
             self.own_undelivered.remove(&envelope.id.number);
+            self.proposals.answered(ctx, ctx.node(), envelope.id.number);
         }
         let (count, digest) = self.digest_by_channel.entry(envelope.channel).or_default();
         *count += 1;
@@ -115,11 +119,12 @@ impl Process {
 
     /// Forwards one of this process's messages to the Raft leader. `to_message` is `Message::Propose` or `Message::ProposeRetry`.
     fn propose(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, to_message: fn(Envelope) -> Message) {
-        match self.raft.server().leader() {
-            Some(leader) if leader == ctx.node() => self.submit_to_raft(ctx, envelope),
-            Some(leader) => ctx.send(leader, to_message(envelope)),
-            // No leader is known: the retry timer proposes the message again.
-            None => {}
+        // If no leader is known, the retry timer proposes the message again.
+        let Some(leader) = self.raft.server().leader() else { return };
+        if leader == ctx.node() {
+            self.submit_to_raft(ctx, envelope);
+        } else if self.proposals.try_send(ctx, ctx.node(), envelope.id.number, ctx.options().retry_interval) {
+            ctx.send(leader, to_message(envelope));
         }
     }
 
@@ -218,6 +223,7 @@ impl Actor for Process {
             delivered: Vec::new(),
             digest_by_channel: ChunkMap::new(),
             retry_timer: ResendTimer::default(),
+            proposals: Resends::default(),
         }
     }
 

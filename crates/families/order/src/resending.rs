@@ -1,0 +1,18 @@
+//! The options with which the family's protocols repeat messages.
+
+use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
+use quorate::options::OptionRules;
+use quorate::prelude::*;
+
+/// Declares `adaptive-resend`, which applies whenever the option `interval` does.
+pub(crate) fn declare(rules: &mut OptionRules, interval: &'static str) {
+    enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+    rules.tunes(interval, Tuning::ResendInterval);
+    if let Some(condition) = rules.condition(interval).cloned() {
+        rules.require(ADAPTIVE_RESEND.name, condition);
+    }
+}
+
+pub(crate) fn is_adaptive<A: Actor>(ctx: &Context<'_, A>) -> bool {
+    ADAPTIVE_RESEND.added_value(ctx) != 0
+}

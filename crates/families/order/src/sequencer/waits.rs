@@ -1,0 +1,59 @@
+//! When a process repeats an acknowledgement, a grant or a request for missing messages. Without `adaptive-resend` and
+//! `tolerate-reordering`, it does so at every opportunity.
+
+use super::node::Ctx;
+use crate::resending::is_adaptive;
+use quorate::internal::{ReorderWindow, Resends};
+
+/// What a process awaits in one channel, by sequence number.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+pub(super) struct Waits {
+    pub(super) reordering: ReorderWindow,
+    /// The message under the granted number answers a grant.
+    pub(super) grants: Resends<u64>,
+    /// These two name this process as the peer, so that their estimates outlast a takeover.
+    requests: Resends<u64>,
+    acks: Resends<u64>,
+    /// With `adaptive-resend`: the highest number that this epoch's sequencer has called stable.
+    confirmed_upto: u64,
+}
+
+impl Waits {
+    /// A new epoch gives the numbers a new meaning.
+    pub(super) fn restart(&mut self) {
+        self.reordering.restart();
+        for resends in [&mut self.grants, &mut self.requests, &mut self.acks] {
+            resends.retain(|_, _| false);
+        }
+        self.confirmed_upto = 0;
+    }
+
+    pub(super) fn acknowledged(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        if upto > self.confirmed_upto {
+            self.acks.sent(ctx, ctx.node(), upto, ctx.options().heartbeat_interval);
+        }
+    }
+
+    pub(super) fn confirmed(&mut self, ctx: &mut Ctx<'_>, stable_upto: u64) {
+        if is_adaptive(ctx) {
+            self.confirmed_upto = self.confirmed_upto.max(stable_upto);
+            self.acks.answered_upto(ctx, ctx.node(), stable_upto);
+        }
+    }
+
+    pub(super) fn try_repeat_ack(&mut self, ctx: &mut Ctx<'_>, upto: u64) -> bool {
+        !is_adaptive(ctx)
+            || upto > self.confirmed_upto && self.acks.try_send(ctx, ctx.node(), upto, ctx.options().heartbeat_interval)
+    }
+
+    pub(super) fn received_upto(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        self.requests.answered_upto(ctx, ctx.node(), upto);
+    }
+
+    /// A gap needs no timer, because each later message and each heartbeat ask again.
+    pub(super) fn try_request(&mut self, ctx: &mut Ctx<'_>, first_missing: u64, highest_known: u64) -> bool {
+        let interval = ctx.options().heartbeat_interval;
+        self.reordering.patience(ctx, first_missing, highest_known, interval) == 0
+            && self.requests.try_send(ctx, ctx.node(), first_missing, interval)
+    }
+}
