@@ -23,6 +23,7 @@ pub mod checks;
 mod costs;
 mod family;
 pub mod ids;
+mod limits;
 mod log;
 pub mod mutex;
 pub mod point_to_point;
@@ -31,6 +32,7 @@ pub mod request;
 mod resending;
 pub mod ring;
 pub mod sequencer;
+mod stored_by_majority;
 pub mod via_consensus;
 
 pub use family::FAMILY;

@@ -3,11 +3,13 @@
 
 use super::fact::Fact;
 use super::hold_back_queue::Announcement;
+use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Delivery, Process};
 use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
+use quorate::internal::is_planted;
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// Adds a delivery to a digest. Only under total order (nonzero timestamps) does the digest depend on the order of deliveries.
@@ -195,6 +197,7 @@ impl Process {
         let (others, interval) = (ctx.others().iter(), ctx.options().resend_interval);
         let try_resend = |id, peer| self.waits.of(ctx, id).acks.try_resend(ctx, peer, id, interval);
         for (id, receivers) in self.ack_tracker.next_retransmission_round(others, try_resend) {
+            let receivers = if is_planted(ctx, Waste::ResendsToAll) { ctx.others().iter().collect() } else { receivers };
             ctx.multicast(receivers, Message::Retransmission(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {

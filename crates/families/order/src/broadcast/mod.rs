@@ -27,6 +27,7 @@ pub mod fact;
 mod handlers;
 mod hold_back_queue;
 mod invariants;
+mod limits;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -37,6 +38,7 @@ use crate::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_C
 use crate::promises;
 use crate::request::ChannelBroadcast;
 use crate::resending;
+use limits::Waste;
 use node::Process;
 use options::{Guarantee, Mistake, Options};
 use quorate::internal::ADAPTIVE_RESEND;
@@ -77,8 +79,13 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "the sender sends its message to all processes; some may miss it if the sender crashes",
         source: DEFAULT_SOURCE,
         options: Options::LINK_OPTIONS,
-        variants: &[Mistake::ForgetsDelivered.variant_info()],
-        scenarios: &["order/broadcast-best-effort.toml", "order/best-effort-swarm.toml", "order/broadcast-cost.toml"],
+        variants: &[Mistake::ForgetsDelivered.variant_info(), Waste::ResendsToAll.variant_info()],
+        scenarios: &[
+            "order/broadcast-best-effort.toml",
+            "order/best-effort-swarm.toml",
+            "order/best-effort-cost-swarm.toml",
+            "order/broadcast-cost.toml",
+        ],
     },
     ProtocolInfo {
         guarantee: Guarantee::Reliable,
@@ -86,8 +93,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "if one correct process delivers a message, all do; messages are relayed always or when the sender is suspected",
         source: DEFAULT_SOURCE,
         options: Options::RELAY_OPTIONS,
-        variants: &[Mistake::NoRelay.variant_info(), Mistake::ForgetsDelivered.variant_info()],
-        scenarios: &["order/broadcast-reliable.toml", "order/reliable-swarm.toml"],
+        variants: &[
+            Mistake::NoRelay.variant_info(),
+            Mistake::ForgetsDelivered.variant_info(),
+            Waste::ResendsToAll.variant_info(),
+        ],
+        scenarios: &["order/broadcast-reliable.toml", "order/reliable-swarm.toml", "order/reliable-cost-swarm.toml"],
     },
     ProtocolInfo {
         guarantee: Guarantee::Uniform,
@@ -95,8 +106,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "if any process delivers a message, all correct ones do; delivery waits until a majority stores the message",
         source: DEFAULT_SOURCE,
         options: Options::LINK_OPTIONS,
-        variants: &[Mistake::DeliversBeforeMajority.variant_info(), Mistake::ForgetsDelivered.variant_info()],
-        scenarios: &["order/broadcast-uniform.toml", "order/uniform-swarm.toml"],
+        variants: &[
+            Mistake::DeliversBeforeMajority.variant_info(),
+            Mistake::ForgetsDelivered.variant_info(),
+            Waste::ResendsToAll.variant_info(),
+        ],
+        scenarios: &["order/broadcast-uniform.toml", "order/uniform-swarm.toml", "order/uniform-cost-swarm.toml"],
     },
     ProtocolInfo {
         guarantee: Guarantee::Fifo,
@@ -104,8 +119,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "reliable broadcast that delivers each sender's messages in the order in which they were sent",
         source: DEFAULT_SOURCE,
         options: Options::RELAY_OPTIONS,
-        variants: &[Mistake::FifoSkipsHoldBack.variant_info(), Mistake::ForgetsDelivered.variant_info()],
-        scenarios: &["order/broadcast-fifo.toml", "order/fifo-swarm.toml"],
+        variants: &[
+            Mistake::FifoSkipsHoldBack.variant_info(),
+            Mistake::ForgetsDelivered.variant_info(),
+            Waste::NeedlessVectorClock.variant_info(),
+        ],
+        scenarios: &["order/broadcast-fifo.toml", "order/fifo-swarm.toml", "order/fifo-cost-swarm.toml"],
     },
     ProtocolInfo {
         guarantee: Guarantee::Causal,
@@ -113,8 +132,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "reliable broadcast with vector clocks: a message is delivered after everything that its sender had delivered",
         source: DEFAULT_SOURCE,
         options: Options::RELAY_OPTIONS,
-        variants: &[Mistake::CausalIgnoresOtherSenders.variant_info(), Mistake::ForgetsDelivered.variant_info()],
-        scenarios: &["order/broadcast-causal.toml", "order/causal-swarm.toml"],
+        variants: &[
+            Mistake::CausalIgnoresOtherSenders.variant_info(),
+            Mistake::ForgetsDelivered.variant_info(),
+            Waste::ResendsToAll.variant_info(),
+        ],
+        scenarios: &["order/broadcast-causal.toml", "order/causal-swarm.toml", "order/causal-cost-swarm.toml"],
     },
     ProtocolInfo {
         guarantee: Guarantee::Total,
@@ -122,8 +145,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "total order by Lamport timestamps: a message is held back until every process has announced a later timestamp",
         source: "Lamport 1978; Hadzilacos and Toueg 1994; Défago, Schiper and Urbán 2004, §4.4",
         options: Options::LINK_OPTIONS,
-        variants: &[Mistake::LamportSkipsWait.variant_info(), Mistake::ForgetsDelivered.variant_info()],
-        scenarios: &["order/broadcast-lamport.toml", "order/lamport-swarm.toml"],
+        variants: &[
+            Mistake::LamportSkipsWait.variant_info(),
+            Mistake::ForgetsDelivered.variant_info(),
+            Waste::ResendsToAll.variant_info(),
+        ],
+        scenarios: &["order/broadcast-lamport.toml", "order/lamport-swarm.toml", "order/lamport-cost-swarm.toml"],
     },
 ];
 

@@ -6,6 +6,7 @@ use super::detector::FailureDetector;
 use super::fact::Fact;
 use super::handlers::extend_digest;
 use super::hold_back_queue::{Announcement, HoldBackQueue};
+use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
 use super::waits::Waits;
@@ -13,6 +14,8 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
+use quorate::costs::CostChecks;
+use quorate::internal::is_planted;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
 use quorate_engine::convergence::UpdateGuarantee;
@@ -147,8 +150,8 @@ impl Process {
         let id = MessageId { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
         let guarantee = ctx.options().guarantee;
         let timestamp = if guarantee == Guarantee::Total { self.lamport_clock + 1 } else { 0 };
-        let vector_clock =
-            if guarantee == Guarantee::Causal { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
+        let has_vector_clock = guarantee == Guarantee::Causal || is_planted(ctx, Waste::NeedlessVectorClock);
+        let vector_clock = if has_vector_clock { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
         let envelope = Envelope { id, operation, channel, value, timestamp, vector_clock };
         self.message_by_operation.insert(operation, id);
         self.add_message(&envelope);
@@ -184,6 +187,7 @@ impl Actor for Process {
     type Monitor = DeliveryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let delivered_count = self.delivered.len() as u64;

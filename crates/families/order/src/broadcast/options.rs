@@ -68,6 +68,7 @@ pub enum Relay {
 
 /// The planted mistakes. Every protocol has [`Mistake::ForgetsDelivered`], and all but best effort have one more.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// No process relays messages: some processes miss the last messages of a sender that crashed.
     #[variant(caught_by = AGREEMENT)]

@@ -27,6 +27,7 @@
 mod actions;
 mod allocator;
 mod high_water_mark;
+mod limits;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -64,7 +65,8 @@ impl Declaration for UniqueIds {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] = &["order/ids.toml", "order/ids-clock-step.toml", "order/ids-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["order/ids.toml", "order/ids-clock-step.toml", "order/ids-swarm.toml", "order/ids-cost-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();

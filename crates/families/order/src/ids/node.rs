@@ -8,6 +8,7 @@ use super::monitor::{Fact, UniquenessMonitor};
 use super::options::{Mistake, Options, Scheme};
 use super::snowflake::{self, SnowflakeGenerator, WaitReason};
 use crate::log::is_disk_lost;
+use quorate::costs::CostChecks;
 use quorate::internal::Resends;
 use quorate::prelude::*;
 use quorate::retransmission::is_resend_due;
@@ -175,6 +176,7 @@ impl Actor for Node {
     type Monitor = UniquenessMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let role = if self.allocator.is_some() { "allocator" } else { "" };

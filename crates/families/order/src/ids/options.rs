@@ -40,6 +40,7 @@ pub enum Scheme {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// The allocator issues ids that are not reserved on disk yet, and issues them again after a crash.
     #[variant("counter-not-forced", caught_by = ISSUED_ONCE)]

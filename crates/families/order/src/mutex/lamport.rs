@@ -19,6 +19,7 @@ use quorate::prelude::*;
 use serde_json::json;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// Links may reorder messages, so a reply can overtake an older request.
     #[variant("lamport-mutex-nofifo", caught_by = MUTUAL_EXCLUSION)]
@@ -73,6 +74,7 @@ impl MutexAlgorithm for Lamport {
         "order/mutex-lamport.toml",
         "order/mutex-lamport-crash.toml",
         "order/mutex-lamport-swarm.toml",
+        "order/mutex-lamport-cost-swarm.toml",
         "order/mutex-nofifo.toml",
         "order/mutex-cost.toml",
         "order/mutex-handover.toml",

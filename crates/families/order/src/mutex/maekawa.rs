@@ -23,6 +23,7 @@ use quorate::prelude::*;
 use serde_json::json;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// Voters never ask for their votes back, so nodes that each hold some of the votes deadlock.
     #[variant(caught_by = NO_STARVATION)]
@@ -165,8 +166,12 @@ impl MutexAlgorithm for Maekawa {
     const SUMMARY: &'static str =
         "mutual exclusion by votes from a quorum of about 2√n nodes; voters recall votes to prevent deadlock";
     const SOURCE: &'static str = "Maekawa, A square root n algorithm for mutual exclusion in decentralized systems, ACM TOCS 3(2), 1985; Sanders, ACM TOCS 5(3), 1987";
-    const SCENARIOS: &'static [&'static str] =
-        &["order/mutex-maekawa.toml", "order/mutex-maekawa-crash.toml", "order/mutex-maekawa-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/mutex-maekawa.toml",
+        "order/mutex-maekawa-crash.toml",
+        "order/mutex-maekawa-swarm.toml",
+        "order/mutex-maekawa-cost-swarm.toml",
+    ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::Maekawa>()];
 
     fn theoretical_cost(node_count: u32) -> serde_json::Value {

@@ -20,6 +20,7 @@
 
 mod invariants;
 pub mod lamport;
+mod limits;
 pub mod maekawa;
 pub mod monitor;
 pub mod node;

@@ -1,8 +1,11 @@
 //! The actor shared by all mutual exclusion algorithms. It serves client requests for the critical section one at a time.
 
+use super::limits::Waste;
 use super::monitor::{Fact, MutualExclusionMonitor};
 use super::options::{self, Options};
 use super::{AlgorithmContext, MutexAlgorithm};
+use quorate::costs::CostChecks;
+use quorate::internal::is_planted;
 use quorate::prelude::*;
 use std::collections::VecDeque;
 
@@ -54,11 +57,12 @@ pub struct Node<A: MutexAlgorithm> {
 }
 
 impl<A: MutexAlgorithm> Node<A> {
-    fn link_options(options: &Options<A::Mistake>) -> LinkOptions<Timer> {
+    fn link_options(ctx: &Ctx<'_, A>) -> LinkOptions<Timer> {
+        let options = ctx.options();
         LinkOptions {
             uses_acks: options.links == options::Links::Lossy,
             is_fifo: A::has_fifo_links(options),
-            resend_interval: options.resend_interval,
+            resend_interval: options.resend_interval / if is_planted(ctx, Waste::ResendsTooSoon) { 4 } else { 1 },
             timer: Timer::Resend,
         }
     }
@@ -72,7 +76,7 @@ impl<A: MutexAlgorithm> Node<A> {
             if to == node {
                 self.algorithm.handle_message(&mut algorithm_ctx, node, message);
             } else {
-                self.links.send(ctx, &Self::link_options(options), to, message);
+                self.links.send(ctx, &Self::link_options(ctx), to, message);
             }
         }
     }
@@ -114,6 +118,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
     type Monitor = MutualExclusionMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = A::ACTION_CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::checks();
 
     fn summary(&self) -> StateSummary {
         let role = match self.state {
@@ -148,7 +153,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
         if self.state == NodeState::Withdrawn {
             return;
         }
-        for message in self.links.receive(ctx, &Self::link_options(ctx.options()), from, packet) {
+        for message in self.links.receive(ctx, &Self::link_options(ctx), from, packet) {
             self.run_algorithm(ctx, |algorithm, algorithm_ctx| algorithm.handle_message(algorithm_ctx, from, message));
             self.request_and_try_enter(ctx);
         }
@@ -156,7 +161,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
 
     fn timer(&mut self, ctx: &mut Ctx<'_, A>, timer: Timer) {
         match timer {
-            Timer::Resend => self.links.resend(ctx, &Self::link_options(ctx.options())),
+            Timer::Resend => self.links.resend(ctx, &Self::link_options(ctx)),
             Timer::Leave => {
                 self.leave(ctx);
                 self.request_and_try_enter(ctx);

@@ -89,6 +89,9 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     let first_sends = algorithm_kinds.filter(|(kind, _)| kind.role == MessagePurpose::Protocol).map(|(_, counts)| counts.sent);
     let messages_per_entry = ratio(first_sends.sum(), entry_count as u64);
     report.metrics.extend(measure(&timeline, messages_per_entry));
+    if let Some(form) = super::limits::closed_form(run, (entry_count + timeline.waiting_since.len()) as u64) {
+        report.set_closed_form(form);
+    }
     report.evidence = run.details_if_requested(|| {
         let describe_durations =
             |durations: &[Nanos]| json!({ "mean": mean_seconds(durations), "most": durations.iter().copied().max().map(seconds) });

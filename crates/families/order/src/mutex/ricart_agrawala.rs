@@ -20,6 +20,7 @@ use quorate::prelude::*;
 use serde_json::json;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// A node defers replies only inside the critical section. While it is waiting, it replies at once even if its own request is
     /// older.
@@ -74,8 +75,12 @@ impl MutexAlgorithm for RicartAgrawala {
         "mutual exclusion with permission from all nodes; a node with an older request defers its reply";
     const SOURCE: &'static str =
         "Ricart and Agrawala, An optimal algorithm for mutual exclusion in computer networks, CACM 24(1), 1981";
-    const SCENARIOS: &'static [&'static str] =
-        &["order/mutex-ricart-agrawala.toml", "order/mutex-ricart-agrawala-crash.toml", "order/mutex-ricart-agrawala-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/mutex-ricart-agrawala.toml",
+        "order/mutex-ricart-agrawala-crash.toml",
+        "order/mutex-ricart-agrawala-swarm.toml",
+        "order/mutex-ricart-agrawala-cost-swarm.toml",
+    ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::RicartAgrawala>()];
 
     fn theoretical_cost(node_count: u32) -> serde_json::Value {

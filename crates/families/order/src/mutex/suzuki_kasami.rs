@@ -20,6 +20,7 @@ use serde_json::json;
 use std::collections::VecDeque;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// A node that passes the token on keeps a copy.
     #[variant("token-doubled", caught_by = MUTUAL_EXCLUSION)]
@@ -81,8 +82,12 @@ impl MutexAlgorithm for SuzukiKasami {
     const NAME: &'static str = "suzuki-kasami";
     const SUMMARY: &'static str = "mutual exclusion with a single token; a node broadcasts a request to obtain it";
     const SOURCE: &'static str = "Suzuki and Kasami, A distributed mutual exclusion algorithm, ACM TOCS 3(4), 1985";
-    const SCENARIOS: &'static [&'static str] =
-        &["order/mutex-suzuki-kasami.toml", "order/mutex-suzuki-kasami-crash.toml", "order/mutex-suzuki-kasami-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/mutex-suzuki-kasami.toml",
+        "order/mutex-suzuki-kasami-crash.toml",
+        "order/mutex-suzuki-kasami-swarm.toml",
+        "order/mutex-suzuki-kasami-cost-swarm.toml",
+    ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::SuzukiKasami>()];
 
     fn theoretical_cost(node_count: u32) -> serde_json::Value {

@@ -2,13 +2,15 @@
 
 use super::dedup_window::DedupWindow;
 use super::fact::Fact;
+use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Resend};
 use super::options::Options;
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
-use quorate::internal::Resends;
+use quorate::costs::CostChecks;
+use quorate::internal::{Resends, is_planted};
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
 
@@ -163,7 +165,12 @@ impl Node {
     fn handle_ack(&mut self, ctx: &mut Ctx<'_>, from: NodeId, number: u32) {
         let Some(outgoing) = self.remove_acked(from, number) else { return };
         self.resends.answered(ctx, from, number);
-        self.log.append_unforced(ctx, Record::Acknowledged { receiver: from, number });
+        let record = Record::Acknowledged { receiver: from, number };
+        if is_planted(ctx, Waste::ForcesAcknowledgements) {
+            self.log.append(ctx, record);
+        } else {
+            self.log.append_unforced(ctx, record);
+        }
         ctx.fact(Fact::Acknowledged(outgoing.envelope.id));
         ctx.reply(outgoing.operation, Response::Done);
         self.fill_window(ctx, from);
@@ -206,6 +213,7 @@ impl Actor for Node {
     type Monitor = DeliveryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         StateSummary::without_role([("delivered", self.delivered_values.len() as u64)])

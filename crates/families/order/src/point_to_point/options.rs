@@ -41,6 +41,7 @@ pub enum Guarantee {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// The receiver does not deduplicate, and delivers every copy of a message.
     #[variant(caught_by = NO_DUPLICATION)]

@@ -4,6 +4,7 @@ use super::message::{Entry, Message, Record, SequencedMessage, Token, TokenPosit
 use super::node::Process;
 use super::options::Options;
 use crate::sequencer::epoch::Epoch;
+use crate::stored_by_majority::{self, Logged, Sequencing};
 use quorate::invariants::{Input, NeverFalls, Step, Support};
 use quorate::prelude::*;
 
@@ -15,7 +16,19 @@ pub(super) const CHECKS: &[ActionCheck<Process>] = &[
         TOKEN_RULES,
         "a process passes each token on once and none of a sealed epoch; creating a token, or calling a number stable, takes a majority",
     ),
+    stored_by_majority::check(),
 ];
+
+impl Sequencing for Process {
+    fn logged(options: &Options, record: &Record) -> Option<Logged> {
+        match *record {
+            _ if !options.regenerates_token() => None,
+            Record::Accepted { number, envelope, .. } => Some(Logged::Accepted((0, number), envelope.id)),
+            Record::Delivered(number) => Some(Logged::DeliveredUpto((0, number))),
+            _ => None,
+        }
+    }
+}
 
 #[derive(Clone, Default)]
 struct OnDisk {

@@ -34,6 +34,7 @@
 
 mod data_path;
 mod invariants;
+mod limits;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -47,6 +48,7 @@ use super::checks;
 use super::request::ChannelBroadcast;
 use crate::promises::{self, hop_time, lost_node_count};
 use crate::resending;
+use crate::stored_by_majority::STORED_BY_MAJORITY;
 use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Options, SequencingMode};
@@ -76,14 +78,19 @@ impl Declaration for TokenRing {
         checks::CHECKS,
     );
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement"]),
+        (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement", STORED_BY_MAJORITY]),
         (Cases::Facts(&["numbered"]), &["numbered-once", invariants::TOKEN_RULES]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] =
-        &["order/token-ring.toml", "order/token-wait.toml", "order/token-loss.toml", "order/token-ring-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/token-ring.toml",
+        "order/token-wait.toml",
+        "order/token-loss.toml",
+        "order/token-ring-swarm.toml",
+        "order/token-ring-cost-swarm.toml",
+    ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
@@ -127,7 +134,8 @@ impl Declaration for MovingSequencer {
     const METRICS: &'static [MetricInfo] = TokenRing::METRICS;
     const OPTIONS: &'static [Field] = TokenRing::OPTIONS;
     const ADDED_OPTIONS: &'static [Field] = TokenRing::ADDED_OPTIONS;
-    const SCENARIOS: &'static [&'static str] = &["order/moving-sequencer.toml", "order/moving-sequencer-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["order/moving-sequencer.toml", "order/moving-sequencer-swarm.toml", "order/moving-sequencer-cost-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         Ok(Options { sequencing: SequencingMode::MovingSequencer, ..TokenRing::options(job)? })

@@ -13,6 +13,7 @@ use crate::MessageId;
 use crate::log::{Log, is_disk_lost};
 use crate::request::{Request, Response};
 use crate::sequencer::epoch::Epoch;
+use quorate::costs::CostChecks;
 use quorate::internal::Resends;
 use quorate::prelude::*;
 use quorate_engine::trace::list_briefly;
@@ -178,6 +179,7 @@ impl Actor for Process {
     type Monitor = RingMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let role = if self.held_token.is_some() { "holds the token" } else { "" };

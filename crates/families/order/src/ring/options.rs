@@ -50,6 +50,7 @@ pub enum RegenerationPolicy {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// A process ignores the token's hop count, and so accepts an old copy of the token.
     #[variant("token-doubled", caught_by = ASSIGNED_ONCE)]

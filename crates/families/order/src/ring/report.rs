@@ -7,6 +7,7 @@ use super::node::Process;
 use super::options::SequencingMode;
 use crate::MessageId;
 use crate::sequencer::epoch::Epoch;
+use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
@@ -51,6 +52,9 @@ impl Timeline {
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     checks::add_to_report(run, report);
+    if !run.options.regenerates_token() {
+        report.revise(STORED_BY_MAJORITY, |_| Finding::not_judged("a token that is never replaced needs no majority"));
+    }
     let timeline = collect_timeline(run);
     let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<ChunkSet<&MessageId>>().len();
     report.metrics.extend(measure(run, report, &timeline, sequenced_count));

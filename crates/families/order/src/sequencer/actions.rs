@@ -1,14 +1,30 @@
-//! What the messages of the sequencer protocols promise to be on disk.
+//! What the messages and deliveries of the sequencer protocols promise to be on disk.
 
 use super::epoch::Epoch;
 use super::message::{Envelope, Message, Record};
 use super::node::Process;
 use super::options::Options;
+use crate::stored_by_majority::{self, Logged, Sequencing};
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
 use quorate_engine::collections::ChunkMap;
 
-pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>()];
+pub(super) const CHECKS: &[ActionCheck<Process>] = &[ActionCheck::durable_promises::<OnDisk>(), stored_by_majority::check()];
+
+impl Sequencing for Process {
+    fn logged(options: &Options, record: &Record) -> Option<Logged> {
+        match *record {
+            _ if !options.allows_takeover() => None,
+            Record::Accepted(entry) => Some(Logged::Accepted((entry.envelope.channel, entry.number), entry.envelope.id)),
+            Record::Delivered { channel, upto } => Some(Logged::DeliveredUpto((channel, upto))),
+            _ => None,
+        }
+    }
+
+    fn replicas(options: &Options, channel: u32) -> Option<&[NodeId]> {
+        Some(options.placement.replicas(channel))
+    }
+}
 
 #[derive(Clone, Default)]
 struct OnDisk {

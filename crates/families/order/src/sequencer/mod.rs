@@ -29,6 +29,7 @@ mod channel;
 pub mod epoch;
 pub mod fact;
 mod following;
+mod limits;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -43,6 +44,7 @@ use super::checks;
 use super::request::ChannelBroadcast;
 use crate::promises::{self, hop_time, lost_node_count};
 use crate::resending;
+use crate::stored_by_majority::STORED_BY_MAJORITY;
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
@@ -87,7 +89,7 @@ impl Declaration for FixedSequencer {
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
     const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement"])];
+        &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement", STORED_BY_MAJORITY])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 2 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING];
@@ -98,6 +100,7 @@ impl Declaration for FixedSequencer {
         "order/sequencer-idle-swarm.toml",
         "order/sequencer-load.toml",
         "order/sequencer-swarm.toml",
+        "order/sequencer-cost-swarm.toml",
         "order/sequencer-takeover-swarm.toml",
         "order/sequencer-turmoil-swarm.toml",
         "museum/sequencer-failover.toml",
@@ -134,8 +137,13 @@ impl Declaration for SequencerPerChannel {
     const CHECKS: &'static [CheckInfo] = FixedSequencer::CHECKS;
     const CASES: &'static [CasesOfChecks] = FixedSequencer::CASES;
     const METRICS: &'static [MetricInfo] = FixedSequencer::METRICS;
-    const SCENARIOS: &'static [&'static str] =
-        &["order/channels.toml", "order/channel-failover.toml", "order/channels-load.toml", "order/channels-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/channels.toml",
+        "order/channel-failover.toml",
+        "order/channels-load.toml",
+        "order/channels-swarm.toml",
+        "order/channels-cost-swarm.toml",
+    ];
     const OPTIONS: &'static [Field] =
         &join_fields::<{ PerChannelOptions::FIELDS.len() + 2 }>(&[PerChannelOptions::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = FixedSequencer::ADDED_OPTIONS;

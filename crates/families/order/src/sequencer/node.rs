@@ -12,6 +12,7 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::Log;
 use crate::request::{Request, Response};
+use quorate::costs::CostChecks;
 use quorate::internal::Resends;
 use quorate::prelude::*;
 use std::rc::Rc;
@@ -264,6 +265,7 @@ impl Actor for Process {
     type Monitor = DeliveryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let is_sequencer = self.channels.iter().any(Channel::is_sequencer);

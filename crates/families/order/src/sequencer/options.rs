@@ -69,6 +69,7 @@ pub enum TakeoverPolicy {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// A new sequencer continues from its own highest sequence number, even if a majority has accepted higher numbers.
     #[variant("sequencer-failover", caught_by = ORDERED)]

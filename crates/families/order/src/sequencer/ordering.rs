@@ -3,10 +3,12 @@
 
 use super::channel::AcceptedMessage;
 use super::epoch::Epoch;
+use super::limits::Waste;
 use super::message::{Entry, Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{MessagePattern, Mistake};
 use crate::MessageId;
+use quorate::internal::is_planted;
 use quorate_engine::NodeId;
 
 /// Maximum number of messages in one retransmission.
@@ -25,7 +27,7 @@ impl Process {
             return;
         }
         sequencer.batch.push(envelope);
-        if sequencer.batch.len() >= batch_size {
+        if sequencer.batch.len() >= batch_size || is_planted(ctx, Waste::NoBatching) {
             self.flush_batch(ctx, channel);
         } else if !std::mem::replace(&mut self.is_linger_timer_set, true) {
             ctx.set_timer(Timer::Linger, ctx.options().batch_linger);
@@ -127,6 +129,7 @@ impl Process {
             return;
         }
         let epoch = channel_state.epoch;
+        let upto = if is_planted(ctx, Waste::ResendsWholeTail) { u64::MAX } else { upto };
         let last = channel_state.durable_upto(epoch).min(upto);
         let messages: Vec<Envelope> =
             (first..=last).take(RETRANSMIT_BATCH_MAX).map_while(|number| channel_state.message_at(number)).collect();

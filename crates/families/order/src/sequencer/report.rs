@@ -8,6 +8,7 @@ use super::node::Process;
 use super::options::MessagePattern;
 use crate::MessageId;
 use crate::costs::{self, MessageTimelines};
+use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
 use quorate::measurements::ratio;
 use quorate::prelude::*;
@@ -29,6 +30,9 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report.judge(CONVERGES, verdict);
     }
     checks::add_to_report(run, report);
+    if !run.options.allows_takeover() {
+        report.revise(STORED_BY_MAJORITY, |_| Finding::not_judged("a sequencer that is never replaced needs no majority"));
+    }
     let placement = &run.options.placement;
     let initial_sequencer = |channel: u32| placement.replicas(channel)[0];
     let mut current_sequencers: Vec<NodeId> = (0..placement.channel_count()).map(initial_sequencer).collect();

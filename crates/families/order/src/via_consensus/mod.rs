@@ -14,6 +14,7 @@
 //! voting, so a majority of the processes must keep their disks.
 
 pub mod fact;
+mod limits;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -49,8 +50,12 @@ impl Declaration for Process {
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = costs::METRICS;
-    const SCENARIOS: &'static [&'static str] =
-        &["order/broadcast-consensus.toml", "order/broadcast-consensus-cost.toml", "order/consensus-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/broadcast-consensus.toml",
+        "order/broadcast-consensus-cost.toml",
+        "order/consensus-swarm.toml",
+        "order/consensus-cost-swarm.toml",
+    ];
 
     fn counts_values(_: &options::Options) -> bool {
         true

@@ -2,13 +2,15 @@
 //! messages in commit order. Each *channel* is a separate list of messages in Raft's state machine.
 
 use super::fact::Fact;
+use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Mistake, Options};
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
-use quorate::internal::Resends;
+use quorate::costs::CostChecks;
+use quorate::internal::{Resends, is_planted};
 use quorate::machine;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
@@ -124,6 +126,9 @@ impl Process {
         if leader == ctx.node() {
             self.submit_to_raft(ctx, envelope);
         } else if self.proposals.try_send(ctx, ctx.node(), envelope.id.number, ctx.options().retry_interval) {
+            if is_planted(ctx, Waste::ProposesToAll) {
+                return ctx.broadcast(to_message(envelope));
+            }
             ctx.send(leader, to_message(envelope));
         }
     }
@@ -205,6 +210,7 @@ impl Actor for Process {
     type Monitor = DeliveryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(Process);
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         self.raft.server().summary()

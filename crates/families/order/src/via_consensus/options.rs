@@ -22,6 +22,7 @@ pub struct Options {
 pub struct RaftOptions(pub raft::Options);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// The leader delivers a message as soon as it has appended the message, although a later leader may overwrite that entry.
     #[variant("delivers-before-commit", caught_by = ORDERED)]
