@@ -1,5 +1,6 @@
 //! Tests the family's protocols through the registry, as users run them.
 
+mod costs;
 mod recovery;
 
 use quorate_engine::setup::Setup;
@@ -38,4 +39,11 @@ fn nodes_that_deliver_only_some_channels_have_no_digest_to_verify() {
     let setup = Setup { verify: true, ..setup_with_faults(5, Vec::new()) };
     let report = (SUITE.protocol_named("sequencer-per-channel").run)(&job(&setup, &options, &[])).unwrap();
     assert_no_violation(&report);
+}
+
+#[test]
+fn a_delivery_before_a_majority_has_stored_the_message_is_caught() {
+    let mistakes =
+        ["fixed-sequencer", "sequencer-per-channel", "token-ring", "moving-sequencer"].map(|name| (name, "delivers-unstable"));
+    assert_mistakes_violate(&SUITE, "stored-by-majority", &mistakes);
 }

@@ -1,0 +1,92 @@
+//! Tests that slow or jittery networks do not inflate the costs of runs without faults.
+
+use quorate_effort::sample;
+use quorate_engine::MessagePurpose;
+use quorate_engine::internal::{HasAdditions, retries};
+use quorate_harness::registry::Registry;
+use quorate_lab::run::{Verify, run_seed};
+use quorate_lab::text::{Files, Override, Source, parse_with};
+
+const SCENARIO: &str = r#"
+schema = 2
+name = "costs"
+duration = "30s"
+nodes = 5
+protocol = "best-effort-broadcast"
+network.latency = { uniform = ["240ms", "360ms"] }
+disks.sync = "1ms"
+workload.clients = [{ count = 5, at = "1s", until = "21s", rate = "2/s", mix = { updates = 1 } }]
+"#;
+
+#[derive(PartialEq, Debug)]
+struct Costs {
+    /// All messages except idle ones, divided by the closed form.
+    ratio: f64,
+    retries: u64,
+}
+
+fn costs(changes: &[&str]) -> Costs {
+    let (source, files) = (Source { name: "costs.toml".to_string(), bytes: SCENARIO.as_bytes() }, Files::default());
+    let overrides: Vec<Override> = changes.iter().map(|change| Override::parse(change).unwrap()).collect();
+    let registry = Registry::new().and_family(&quorate_order::FAMILY);
+    let plan =
+        parse_with(&registry, &source, &overrides, &files).unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)));
+    let outcome = run_seed(&plan, 1, Verify::IfExpected).unwrap().outcome;
+    let form = outcome.additions().closed_form.as_ref().unwrap();
+    let counted = outcome.ledger.by_kind().filter(|(kind, _)| {
+        !matches!(kind.role, MessagePurpose::Heartbeat | MessagePurpose::Client) && !form.idle_kinds.contains(&kind.name)
+    });
+    let sent: u64 = counted.map(|(_, counts)| counts.sent).sum();
+    Costs { ratio: sent as f64 / (form.messages_per_unit * form.units as f64), retries: retries(&outcome.ledger).total().sent() }
+}
+
+#[test]
+fn a_broadcast_on_a_slow_network_costs_its_closed_form() {
+    assert_eq!(costs(&[]), Costs { ratio: 1.0, retries: 0 });
+    assert!(costs(&["schema=1"]).ratio > 5.0);
+}
+
+#[test]
+fn repeats_follow_the_round_trip() {
+    let cases: [&[&str]; 8] = [
+        &["protocol=fixed-sequencer"],
+        &["protocol=lamport-broadcast"],
+        &["protocol=delivery"],
+        &["protocol=unique-ids"],
+        &["protocol=ricart-agrawala"],
+        &["protocol=token-ring", "protocol.token-ring.token-timeout=5s"],
+        &["protocol=reliable-broadcast"],
+        &["protocol=sequencer-per-channel"],
+    ];
+    for changes in sample(6, cases) {
+        let measured = costs(changes);
+        assert!(measured.ratio <= 1.1, "{changes:?}: {measured:?}");
+    }
+}
+
+#[test]
+fn repeats_end_although_the_first_timeout_is_too_short() {
+    let slow = ["protocol=unique-ids", "network.latency=1500ms", "duration=200s"];
+    let retries_until = |end| costs(&[slow.as_slice(), &[end]].concat()).retries;
+    let early = retries_until("workload.clients[0].until=60s");
+    assert!(early > 0);
+    assert_eq!(retries_until("workload.clients[0].until=180s"), early);
+}
+
+#[test]
+fn a_sequencer_waits_for_overtaken_messages() {
+    let jittery = [
+        "protocol=fixed-sequencer",
+        r#"network.latency={ uniform = ["800us", "1200us"] }"#,
+        "duration=2s",
+        "workload.clients[0].until=1100ms",
+        "workload.clients[0].rate=2000/s",
+    ];
+    assert_eq!(costs(&jittery).retries, 0);
+    assert!(costs(&[jittery.as_slice(), &["protocol.fixed-sequencer.tolerate-reordering=false"]].concat()).retries > 100);
+}
+
+#[test]
+fn first_acknowledgements_are_no_retries() {
+    assert_eq!(costs(&["schema=1", "protocol=ricart-agrawala", "network.latency=1ms"]), Costs { ratio: 1.0, retries: 0 });
+}
