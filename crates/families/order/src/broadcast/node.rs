@@ -6,12 +6,16 @@ use super::detector::FailureDetector;
 use super::fact::Fact;
 use super::handlers::extend_digest;
 use super::hold_back_queue::{Announcement, HoldBackQueue};
+use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
+use super::waits::Waits;
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
+use quorate::costs::CostChecks;
+use quorate::internal::is_planted;
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
 use quorate_engine::convergence::UpdateGuarantee;
@@ -52,6 +56,7 @@ pub struct Process {
     /// Per origin: the message number up to which all processes have every message, as reported in the origin's heartbeats.
     pub(super) held_by_all_upto: ChunkMap<NodeId, u32>,
     pub(super) resend_timer: ResendTimer,
+    pub(super) waits: Waits,
 }
 
 /// What reads and digests need of a delivered message.
@@ -145,12 +150,13 @@ impl Process {
         let id = MessageId { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
         let guarantee = ctx.options().guarantee;
         let timestamp = if guarantee == Guarantee::Total { self.lamport_clock + 1 } else { 0 };
-        let vector_clock =
-            if guarantee == Guarantee::Causal { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
+        let has_vector_clock = guarantee == Guarantee::Causal || is_planted(ctx, Waste::NeedlessVectorClock);
+        let vector_clock = if has_vector_clock { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
         let envelope = Envelope { id, operation, channel, value, timestamp, vector_clock };
         self.message_by_operation.insert(operation, id);
         self.add_message(&envelope);
         self.track_holders(ctx, id);
+        self.await_clocks(ctx, &envelope);
         self.log.append_and_defer(ctx, Record::Broadcast(envelope), AfterSync::Broadcast(id));
         self.make_progress(ctx);
     }
@@ -181,6 +187,7 @@ impl Actor for Process {
     type Monitor = DeliveryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let delivered_count = self.delivered.len() as u64;
@@ -226,6 +233,7 @@ impl Actor for Process {
             Message::Clock { timestamp, broadcast_count } => {
                 let contiguous_count = self.update_contiguous_count(from);
                 self.hold_back_queue.record_announcement(from, Announcement { timestamp, broadcast_count }, contiguous_count);
+                self.measure_clock(ctx, from);
             }
             Message::RequestClock => ctx.send(from, self.clock_message()),
             Message::Heartbeat(held_by_all_upto) => self.handle_heartbeat(from, held_by_all_upto),

@@ -2,12 +2,15 @@
 
 use super::dedup_window::DedupWindow;
 use super::fact::Fact;
+use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Resend};
 use super::options::Options;
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
+use quorate::costs::CostChecks;
+use quorate::internal::{Resends, is_planted};
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
 
@@ -29,6 +32,7 @@ pub struct Node {
     /// Number of messages sent with fire and forget since the last start.
     fire_and_forget_count: u32,
     resend_timer: ResendTimer,
+    resends: Resends<u32>,
 }
 
 /// An action deferred until its log record is durable.
@@ -120,6 +124,7 @@ impl Node {
         for outgoing in queue.window_mut(ctx.options().window_size).filter(|outgoing| outgoing.state == SendState::Queued) {
             outgoing.state = SendState::RecentlySent;
             ctx.send(to, Message::Data(outgoing.envelope));
+            self.resends.sent(ctx, to, outgoing.envelope.number, ctx.options().resend_interval);
         }
     }
 
@@ -159,7 +164,13 @@ impl Node {
     /// Replies to the client and sends any messages that now fit in the window.
     fn handle_ack(&mut self, ctx: &mut Ctx<'_>, from: NodeId, number: u32) {
         let Some(outgoing) = self.remove_acked(from, number) else { return };
-        self.log.append_unforced(ctx, Record::Acknowledged { receiver: from, number });
+        self.resends.answered(ctx, from, number);
+        let record = Record::Acknowledged { receiver: from, number };
+        if is_planted(ctx, Waste::ForcesAcknowledgements) {
+            self.log.append(ctx, record);
+        } else {
+            self.log.append_unforced(ctx, record);
+        }
         ctx.fact(Fact::Acknowledged(outgoing.envelope.id));
         ctx.reply(outgoing.operation, Response::Done);
         self.fill_window(ctx, from);
@@ -202,6 +213,7 @@ impl Actor for Node {
     type Monitor = DeliveryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::limits::CHECKS;
 
     fn summary(&self) -> StateSummary {
         StateSummary::without_role([("delivered", self.delivered_values.len() as u64)])
@@ -256,12 +268,15 @@ impl Actor for Node {
     /// Retransmits the messages that were not acknowledged for a whole resend interval.
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         self.resend_timer.fired();
+        let interval = ctx.options().resend_interval;
         for (to, queue) in &mut self.send_queues {
             for outgoing in queue.window_mut(ctx.options().window_size) {
                 match outgoing.state {
                     SendState::RecentlySent => outgoing.state = SendState::Overdue,
-                    SendState::Overdue => ctx.send(*to, Message::Retransmission(outgoing.envelope)),
-                    SendState::Logging | SendState::Queued => {}
+                    SendState::Overdue if self.resends.try_resend(ctx, *to, outgoing.envelope.number, interval) => {
+                        ctx.send(*to, Message::Retransmission(outgoing.envelope));
+                    }
+                    SendState::Logging | SendState::Queued | SendState::Overdue => {}
                 }
             }
         }

@@ -3,12 +3,14 @@
 //! replaced by a token of a later epoch, and a process that has *promised* an epoch rejects tokens of earlier epochs. Without
 //! regeneration, a process logs each hand-over of the token.
 
+use super::limits::Waste;
 use super::message::{Envelope, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
 use crate::sequencer::epoch::Epoch;
+use quorate::internal::is_planted;
 use quorate_engine::NodeId;
 
 /// Maximum number of retransmission requests that a process adds per token visit. Totem also keeps this list short.
@@ -157,7 +159,8 @@ impl Process {
         let numbers = self.assign_numbers(ctx, &mut held.token);
         let (position, is_only_member, has_assigned_numbers) =
             (held.token.position, held.token.ring.len() < 2, !numbers.is_empty());
-        let is_idle = !has_assigned_numbers && (ctx.options().idle_hold_time > 0 || is_only_member);
+        let keeps_pace = ctx.options().idle_hold_time > 0 && !is_planted(ctx, Waste::IgnoresPace);
+        let is_idle = !has_assigned_numbers && (keeps_pace || is_only_member);
         let becomes_idle = is_idle && !held.is_idle;
         self.held_token =
             Some(HeldToken { unsynced_numbers: numbers, is_waiting_for_disk: has_assigned_numbers, is_idle, token: held.token });
@@ -293,7 +296,10 @@ impl Process {
         let successor = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
         let Some(to) = successor.map(|member| member.node) else { return };
         ctx.send(to, Message::Token(token.clone()));
-        ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
+        let least = ctx.options().ack_timeout;
+        self.hand_overs.retain(|_, _| false);
+        self.hand_overs.sent(ctx, to, token.position, least);
+        ctx.set_timer(Timer::ResendToken, self.hand_overs.timeout(ctx, to, least));
         self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
@@ -309,7 +315,9 @@ impl Process {
         }
         passed_token.send_attempts += 1;
         ctx.send(passed_token.to, Message::TokenRetransmission(passed_token.token.clone()));
-        ctx.set_timer(Timer::ResendToken, ctx.options().ack_timeout);
+        let least = ctx.options().ack_timeout;
+        self.hand_overs.repeated(ctx, passed_token.to, passed_token.token.position, least);
+        ctx.set_timer(Timer::ResendToken, self.hand_overs.timeout(ctx, passed_token.to, least));
     }
 
     /// Stops retransmitting the token. Called for `TokenAck` and for any other evidence that the token reached `position`.

@@ -14,6 +14,7 @@
 //! voting, so a majority of the processes must keep their disks.
 
 pub mod fact;
+mod limits;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -51,8 +52,12 @@ impl Declaration for Process {
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = costs::METRICS;
-    const SCENARIOS: &'static [&'static str] =
-        &["order/broadcast-consensus.toml", "order/broadcast-consensus-cost.toml", "order/consensus-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/broadcast-consensus.toml",
+        "order/broadcast-consensus-cost.toml",
+        "order/consensus-swarm.toml",
+        "order/consensus-cost-swarm.toml",
+    ];
 
     fn counts_values(_: &options::Options) -> bool {
         true
@@ -65,6 +70,7 @@ impl Declaration for Process {
             scope.number("election-min") > scope.number("heartbeat") + 2.0 * promises::hop_time(scope)
         });
         rules.promise(&["agreement", "converges"], keeps_leader);
+        rules.tunes("retry", Tuning::ResendInterval);
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
@@ -72,6 +78,8 @@ impl Declaration for Process {
         let timelines = MessageTimelines::collect(run);
         report.metrics.extend(costs::measure(run, report, &timelines, &ELECTION_KINDS));
         let node_count = run.job.setup.nodes;
+        // A proposal, and an append with its answer for each follower.
+        report.set_closed_form(costs::closed_form(run, f64::from(2 * node_count - 1)).without(&ELECTION_KINDS));
         report.evidence = run.details_if_requested(|| {
             json!({
                 "promised": "all processes deliver the same messages in the same order, as long as a majority is up",
