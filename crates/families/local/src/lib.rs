@@ -7,9 +7,11 @@ extern crate quorate_harness as quorate;
 mod family;
 
 pub use family::FAMILY;
+use quorate::internal::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
+use quorate::journal::Journal;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::objects::register::{Register, Request, Response};
-use quorate::options::OptionError;
+use quorate::options::{Field, OptionError, OptionRules};
 use quorate::registry::{CheckInfo, Job, Protocol, Report};
 use quorate::run::{DIGESTS_MATCH_STATES, RunView, unknown_variant};
 use quorate::sorted_map::SortedMap;
@@ -43,12 +45,18 @@ impl Declaration for LocalProtocol {
         CheckInfo::new(REGISTER_CHECK, "each replica ends with the last value that its own clients wrote"),
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Requests, &["no-messages"]), (Cases::Writes, &["register"])];
+    const OPTIONS: &'static [Field] = Self::ADDED_OPTIONS;
+    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] =
         &["local/baseline.toml", "world/overload.toml", "world/retries.toml", "course/silent.toml"];
 
-    /// The protocol has no options and no deliberately buggy variants, so only the correct variant, `right`, is valid.
+    /// The protocol has no deliberately buggy variants, so only the correct variant, `right`, is valid.
     fn options(job: &Job<'_>) -> Result<(), OptionError> {
         if job.variant == "right" { Ok(()) } else { Err(unknown_variant(job.variant)) }
+    }
+
+    fn declare_rules(rules: &mut OptionRules) {
+        declare_group_commit(rules);
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {
@@ -88,6 +96,7 @@ pub struct Replica {
     applied_count: u32,
     /// Logged writes that are not durable yet, in log order, each with the id of its client request.
     unsynced_writes: VecDeque<(OpId, Write)>,
+    journal: Journal,
 }
 
 /// A log record: sets `key` to `value`.
@@ -124,10 +133,11 @@ impl Actor for Replica {
     }
 
     fn new(_: NodeId, _: u32, (): &()) -> Replica {
-        Replica { values: SortedMap::default(), applied_count: 0, unsynced_writes: VecDeque::new() }
+        Replica { values: SortedMap::default(), applied_count: 0, unsynced_writes: VecDeque::new(), journal: Journal::default() }
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Replica>, records: &[Write]) {
+        self.journal = Journal::recovered(records.len());
         for write in records {
             let (_, update) = self.apply(ctx, write);
             // Tell the simulator's convergence tracker that this replica has the write.
@@ -149,14 +159,16 @@ impl Actor for Replica {
             Request::Read(key) => ctx.reply(request_id, Response::Value(self.values.get(key).map(|(value, _)| *value))),
             Request::Write(key, value) => {
                 let write = Write { key, value };
-                ctx.append(write);
-                ctx.sync();
+                self.journal.append(ctx, write);
+                self.journal.request_sync(ctx, uses_group_commit(ctx));
                 self.unsynced_writes.push_back((request_id, write));
             }
         }
     }
 
     fn synced(&mut self, ctx: &mut Context<'_, Replica>, durable_count: u64) {
+        self.journal.synced(durable_count);
+        self.journal.sync_if_idle(ctx);
         while u64::from(self.applied_count) < durable_count {
             let Some((request_id, write)) = self.unsynced_writes.pop_front() else { return };
             let (overwritten, update) = self.apply(ctx, &write);

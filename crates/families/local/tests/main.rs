@@ -7,3 +7,8 @@ use quorate_testkit::{Suite, family_tests};
 const SUITE: Suite = Suite::of(&quorate_local::FAMILY);
 
 family_tests!(SUITE);
+
+#[test]
+fn writes_share_forced_writes() {
+    quorate_testkit::shared_parts::assert_writes_share_syncs(&SUITE, "local");
+}

@@ -68,3 +68,8 @@ fn each_invariant_catches_a_planted_mistake() {
         assert!(runs.any(|report| verdict(&report, check).starts_with("violation")), "{variant} does not violate {check}");
     }
 }
+
+#[test]
+fn writes_share_forced_writes() {
+    quorate_testkit::shared_parts::assert_writes_share_syncs(&SUITE, "reputation");
+}

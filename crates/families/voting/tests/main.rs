@@ -86,3 +86,8 @@ fn invariants_catch_the_mistakes_of_single_steps() {
     let ben_or = ["decides-on-one-proposal", "majority-of-quorum", "ignores-proposal"].map(|variant| ("ben-or", variant));
     assert_mistakes_violate(&SUITE, "votes-justified", &ben_or);
 }
+
+#[test]
+fn resending_follows_the_round_trip() {
+    quorate_testkit::shared_parts::assert_resends_adapt(&SUITE, "weighted-voting");
+}

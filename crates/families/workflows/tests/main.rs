@@ -33,3 +33,10 @@ const SUITE: Suite = Suite {
 };
 
 family_tests!(SUITE);
+
+#[test]
+fn resending_follows_the_round_trip() {
+    for protocol in ["saga", "speculation", "conflict-resolution"] {
+        quorate_testkit::shared_parts::assert_resends_adapt(&SUITE, protocol);
+    }
+}

@@ -5,6 +5,8 @@ use super::message::{AnnounceVersion, Message, Record, State};
 use super::monitor::Fact;
 use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
 use crate::coordination::tree::Tree;
+use quorate::internal::uses_group_commit;
+use quorate::journal::Journal;
 use quorate::objects::register::{Request, Response};
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
@@ -24,6 +26,7 @@ pub struct Node {
     /// in `registers`.
     pending_entries: VecDeque<PendingEntry>,
     durable_record_count: u64,
+    journal: Journal,
     /// Number of logged client writes that originated at this node, durable or not.
     own_write_count: u32,
 }
@@ -66,13 +69,13 @@ impl Node {
 
     /// Appends an entry to the log. The caller must call `force_log`.
     fn append_entry(&mut self, ctx: &mut Ctx<'_>, pending_entry: PendingEntry) {
-        ctx.append(pending_entry.record);
+        self.journal.append(ctx, pending_entry.record);
         self.pending_entries.push_back(pending_entry);
     }
 
     /// Forces the log to disk. Entries are applied and forwarded only once they are durable.
     fn force_log(&mut self, ctx: &mut Ctx<'_>) {
-        ctx.sync();
+        self.journal.request_sync(ctx, uses_group_commit(ctx));
         if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
             self.apply_durable_entries(ctx, self.durable_record_count + self.pending_entries.len() as u64);
         }
@@ -190,6 +193,7 @@ impl Actor for Node {
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
+        self.journal = Journal::recovered(records.len());
         self.durable_record_count = records.len() as u64;
         for Record { entry, operation } in records {
             self.own_write_count += u32::from(operation.is_some());
@@ -249,6 +253,8 @@ impl Actor for Node {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        self.journal.synced(upto);
+        self.journal.sync_if_idle(ctx);
         self.apply_durable_entries(ctx, upto);
     }
 

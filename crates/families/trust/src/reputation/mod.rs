@@ -16,6 +16,8 @@ mod view;
 use crate::requests::{Request, Response};
 pub(crate) use options::Mistake;
 use options::{Attack, INITIAL_POINTS, Settings};
+use quorate::internal::uses_group_commit;
+use quorate::journal::Journal;
 use quorate::prelude::*;
 use std::collections::VecDeque;
 use std::fmt;
@@ -89,6 +91,7 @@ pub(crate) struct Peer {
     ratings: Ratings,
     /// The updates whose records are not durable yet.
     unsynced: VecDeque<(OpId, (NodeId, i64))>,
+    journal: Journal,
     view: View,
     table: Table,
     beacon_numbers: IdGenerator,
@@ -122,8 +125,8 @@ impl Peer {
     }
 
     fn rate(&mut self, ctx: &mut Ctx<'_>, operation: OpId, rating: (NodeId, i64)) {
-        ctx.append(rating);
-        ctx.sync();
+        self.journal.append(ctx, rating);
+        self.journal.request_sync(ctx, uses_group_commit(ctx));
         if ctx.options().mistake == Some(Mistake::SignsBeforeSync) {
             return self.announce(ctx, &[(operation, rating)]);
         }
@@ -195,6 +198,7 @@ impl Actor for Peer {
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[(NodeId, i64)]) {
+        self.journal = Journal::recovered(records.len());
         records.iter().for_each(|rating| self.apply(*rating));
         self.sign_ratings(ctx);
         self.seek_contacts(ctx);
@@ -242,6 +246,8 @@ impl Actor for Peer {
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
+        self.journal.synced(upto);
+        self.journal.sync_if_idle(ctx);
         let durable: Vec<_> = self.unsynced.drain(..upto.saturating_sub(self.ratings.version) as usize).collect();
         if !durable.is_empty() {
             self.announce(ctx, &durable);

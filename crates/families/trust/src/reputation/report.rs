@@ -6,10 +6,11 @@ use super::view::{Ratings, Standing};
 use super::{Fact, Peer, metrics};
 use crate::judging::{NO_LEADER, dishonesty, slowest_latency};
 use crate::requests::Requests;
+use quorate::internal::{GROUP_COMMIT, declare_group_commit};
 use quorate::judge::{FALSE_ALARM_RATE, overdue, require};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
-use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, above, custom, is_any, is_not, is_on};
+use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 
 pub(super) const COLLUSION_BOUNDED: CheckInfo = CheckInfo::new(
@@ -80,6 +81,8 @@ impl Declaration for Peer {
     ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
+    const OPTIONS: &'static [Field] = &join_fields::<{ Settings::FIELDS.len() + 1 }>(&[Settings::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] = &[
         "trust/colluders.toml",
         "trust/equivocation.toml",
@@ -91,6 +94,7 @@ impl Declaration for Peer {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
+        declare_group_commit(rules);
         rules.promise(&[COLLUSION_BOUNDED.name], above("pre-trusted", 0));
         rules.promise(&[RATINGS_AGREE.name], is_on("ban-equivocators").or(is_not("attack", "equivocate")));
         let has_time = custom("a run longer than 20 intervals and 100 latencies", |scope| {

@@ -17,6 +17,7 @@ use crate::clients::{Request, Response};
 use crate::resend::{RESENT_COUNT_MAX, Resend};
 pub(crate) use options::Mistake;
 use options::Settings;
+use quorate::internal::Resends;
 use quorate::prelude::*;
 use std::{fmt, mem};
 
@@ -88,6 +89,8 @@ pub(crate) struct Voter {
     own_votes: ChunkMap<Motion, i64>,
     /// This node's motions that have not passed yet.
     proposals: ChunkMap<Motion, Proposal>,
+    /// Measures the time until a motion passes.
+    resends: Resends<Motion>,
     tallies: ChunkMap<(Motion, i64), Tally>,
     passed: ChunkMap<Motion, i64>,
     outbox: Outbox<Message, Response>,
@@ -103,6 +106,7 @@ impl Voter {
             ctx.set_timer(Resend, ctx.options().resend);
         }
         self.proposals.entry(motion).or_insert(Proposal { value, is_due: is_first });
+        self.resends.sent(ctx, ctx.node(), motion, ctx.options().resend);
         ctx.fact(Fact::Proposed { motion, value });
         for to in (0..ctx.nodes()).map(NodeId) {
             ctx.send(to, Message::Propose { motion, value: attacker::value_for(ctx.options(), motion, value, to) });
@@ -143,6 +147,7 @@ impl Voter {
         self.tallies.remove(&(motion, value));
         self.passed.insert(motion, value);
         if self.proposals.remove(&motion).is_some() {
+            self.resends.answered(ctx, ctx.node(), motion);
             ctx.reply(motion.operation, Response::Value(value));
         }
     }
@@ -193,7 +198,9 @@ impl Actor for Voter {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         for (&motion, proposal) in self.proposals.iter_mut().take(RESENT_COUNT_MAX) {
-            if !mem::replace(&mut proposal.is_due, true) {
+            if !mem::replace(&mut proposal.is_due, true)
+                || !self.resends.try_resend(ctx, ctx.node(), motion, ctx.options().resend)
+            {
                 continue;
             }
             let tally = self.tallies.get(&(motion, proposal.value));

@@ -34,8 +34,9 @@ mod transport;
 use crate::assumptions::{intact_disks, long_messages};
 use node::Node;
 pub(crate) use options::Mistake;
-use quorate::options::OptionRules;
+use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
 use quorate::options::conditions::is_any;
+use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -62,6 +63,9 @@ impl Declaration for Node {
         (Cases::Messages(&["route"]), &["clocks-learn", "decisions-caused"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ options::Settings::FIELDS.len() + 1 }>(&[options::Settings::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "workflows/conflict-resolution-cart.toml",
         "workflows/conflict-resolution-kinds.toml",
@@ -72,6 +76,7 @@ impl Declaration for Node {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
         rules.assume(intact_disks());
         rules.promise(&["sites-agree"], long_messages());
         rules.promise(&["edits-kept"], is_any("strategy", &["crdt", "reject", "escalate"]));

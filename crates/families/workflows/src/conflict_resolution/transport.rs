@@ -5,6 +5,7 @@ use super::message::{Case, Message, Timer};
 use super::object::Response;
 use crate::backoff::Backoff;
 use quorate::deadlines::TimerQueue;
+use quorate::internal::Resends;
 use quorate::prelude::*;
 
 /// A newer message replaces an unanswered one with the same topic.
@@ -20,14 +21,21 @@ pub(super) struct Transport {
     pub outbox: Outbox<Message, Response>,
     unanswered: ChunkMap<Topic, (NodeId, Message, Backoff)>,
     resends: TimerQueue<Topic, Timer>,
+    round_trips: Resends<Topic>,
 }
 
 impl Transport {
     pub(super) fn new() -> Transport {
-        Transport { outbox: Outbox::default(), unanswered: ChunkMap::new(), resends: TimerQueue::new(Timer::Resend) }
+        Transport {
+            outbox: Outbox::default(),
+            unanswered: ChunkMap::new(),
+            resends: TimerQueue::new(Timer::Resend),
+            round_trips: Resends::default(),
+        }
     }
 
     pub(super) fn ask(&mut self, ctx: &mut Ctx<'_>, topic: Topic, to: NodeId, message: Message) {
+        self.round_trips.forget(to, topic);
         self.unanswered.insert(topic, (to, message, Backoff::default()));
         self.send(ctx, topic);
     }
@@ -39,7 +47,9 @@ impl Transport {
     /// Returns whether this is the first answer.
     pub(super) fn mark_answered(&mut self, ctx: &mut Ctx<'_>, topic: Topic) -> bool {
         self.resends.cancel(ctx, topic);
-        self.unanswered.remove(&topic).is_some()
+        let Some((to, ..)) = self.unanswered.remove(&topic) else { return false };
+        self.round_trips.answered(ctx, to, topic);
+        true
     }
 
     pub(super) fn request_count(&self) -> usize {
@@ -48,6 +58,7 @@ impl Transport {
 
     pub(super) fn resend(&mut self, ctx: &mut Ctx<'_>) {
         let topic = self.resends.pop(ctx);
+        self.round_trips.repeated(ctx, self.unanswered[&topic].0, topic, ctx.options().resend);
         self.send(ctx, topic);
     }
 
@@ -58,6 +69,8 @@ impl Transport {
             Topic::Request(_) => ctx.send(*to, message.clone()),
             _ => self.outbox.send(ctx, *to, message.clone()),
         }
-        self.resends.set(ctx, topic, backoff.next_wait(ctx.options().resend, ctx.options().resend_doublings));
+        let options = ctx.options();
+        let wait = backoff.next_adaptive_wait(ctx, &mut self.round_trips, (*to, topic), options.resend, options.resend_doublings);
+        self.resends.set(ctx, topic, wait);
     }
 }

@@ -9,6 +9,7 @@ use super::steps::{Completed, Steps};
 use super::store::Store;
 use crate::backoff::Backoff;
 use crate::service::{Deadline, Disks, Runtime};
+use quorate::internal::Resends;
 use quorate::prelude::*;
 use std::collections::VecDeque;
 
@@ -20,6 +21,7 @@ pub(super) struct SagaNode {
     pub store: Store,
     pub runtime: Runtime<SagaNode, TaskId>,
     tasks: ChunkMap<TaskId, Task>,
+    round_trips: Resends<TaskId>,
     /// The phases from which this node has advanced a saga. `None` stands for the client's request.
     handled: ChunkSet<(OpId, Option<Phase>)>,
     /// The sagas that have ended here. A compensated one has no response.
@@ -118,6 +120,7 @@ impl SagaNode {
                 if ctx.options().has(Mistake::AnswerBeforeSync) { ctx.send(from, answer) } else { self.send(ctx, from, answer) }
             }
             Msg::Answer { saga, phase, outcome } => {
+                self.round_trips.answered(ctx, from, (saga, phase));
                 if let Some(task) = self.tasks.get(&(saga, phase)) {
                     self.advance(ctx, task.progress.clone(), outcome);
                 }
@@ -131,6 +134,7 @@ impl SagaNode {
                 self.send(ctx, from, Msg::Ack { saga, phase });
             }
             Msg::Ack { saga, phase } => {
+                self.round_trips.answered(ctx, from, (saga, phase));
                 if self.tasks.contains_key(&(saga, phase)) {
                     self.commit(ctx, Record::Acknowledged(saga, phase));
                 }
@@ -214,7 +218,11 @@ impl SagaNode {
         let task = self.tasks.get_mut(&id).expect("only open tasks are sent");
         let (to, is_retry) = (task.progress.next_node(options), task.sent_count > 0);
         task.sent_count += 1;
-        let wait = task.backoff.next_wait(options.resend, options.resend_doublings);
+        if is_retry {
+            self.round_trips.repeated(ctx, to, id, options.resend);
+        }
+        let wait =
+            task.backoff.next_adaptive_wait(ctx, &mut self.round_trips, (to, id), options.resend, options.resend_doublings);
         let message = match task.progress.command() {
             Some((verb, target)) if options.coordination == Coordination::Orchestration || verb == Verb::Unlock => {
                 Msg::Command { verb, target, is_retry }

@@ -6,6 +6,7 @@ use super::predictor::Predictor;
 use super::{Ctx, STORE};
 use crate::backoff::Backoff;
 use quorate::deadlines::TimerQueue;
+use quorate::internal::Resends;
 use quorate::machine::Response;
 use quorate::prelude::*;
 
@@ -17,6 +18,7 @@ pub(super) struct Worker {
     working: TimerQueue<OpId, Timer>,
     unanswered: ChunkMap<OpId, (Message, Backoff)>,
     resends: TimerQueue<OpId, Timer>,
+    round_trips: Resends<OpId>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -41,6 +43,7 @@ impl Worker {
             working: TimerQueue::new(Timer::WorkDone),
             unanswered: ChunkMap::new(),
             resends: TimerQueue::new(Timer::Resend),
+            round_trips: Resends::default(),
         }
     }
 
@@ -139,17 +142,22 @@ impl Worker {
     pub(super) fn resend(&mut self, ctx: &mut Ctx<'_>) {
         let operation = self.resends.pop(ctx);
         let (message, backoff) = self.unanswered[&operation];
+        self.round_trips.repeated(ctx, STORE, operation, ctx.options().resend);
         self.ask(ctx, operation, message, backoff);
     }
 
     fn ask(&mut self, ctx: &mut Ctx<'_>, operation: OpId, message: Message, mut backoff: Backoff) {
         ctx.send(STORE, message);
-        self.resends.set(ctx, operation, backoff.next_wait(ctx.options().resend, ctx.options().resend_doublings));
+        let options = ctx.options();
+        let wait =
+            backoff.next_adaptive_wait(ctx, &mut self.round_trips, (STORE, operation), options.resend, options.resend_doublings);
+        self.resends.set(ctx, operation, wait);
         self.unanswered.insert(operation, (message, backoff));
     }
 
     fn stop_asking(&mut self, ctx: &mut Ctx<'_>, operation: OpId) -> Option<Message> {
         self.resends.cancel(ctx, operation);
+        self.round_trips.answered(ctx, STORE, operation);
         self.unanswered.remove(&operation).map(|(message, _)| message)
     }
 
