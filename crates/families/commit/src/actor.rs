@@ -12,6 +12,11 @@ pub(super) fn summarize(role: &'static str, undecided_count: usize, extra: (&'st
     StateSummary::new(role, values).highlighted_if(!role.is_empty())
 }
 
+/// Like [`CommitActor::send_or_handle`], for a message that counts as a retry.
+pub(super) fn resend_or_handle<A: CommitActor>(actor: &mut A, ctx: &mut Context<'_, A>, to: NodeId, message: A::Message) {
+    if to == ctx.node() { actor.message(ctx, to, message) } else { ctx.resend(to, message) }
+}
+
 pub trait CommitActor:
     Actor<Timer = Timer, Fact = Fact, Request = Transaction, Response = Committed, Monitor = CommitMonitor>
 {

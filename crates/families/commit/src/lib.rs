@@ -9,6 +9,7 @@ extern crate quorate_harness as quorate;
 
 mod actor;
 mod client_table;
+mod costs;
 mod durable;
 mod family;
 pub mod monitor;
@@ -24,20 +25,23 @@ pub mod transaction;
 pub mod two_phase;
 
 pub use actor::CommitActor;
-use actor::summarize;
+use actor::{resend_or_handle, summarize};
 pub use client_table::ClientTable;
+use costs::CostRules;
 pub use family::FAMILY;
 use monitor::AGREEMENT;
 pub use monitor::{CommitMonitor, Fact};
 pub use options::{CommonOptions, RetryOptions};
 pub use resource::ResourceManager;
 pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
+use timers::Awaited;
 pub use timers::{Timer, TimerId, TimerQueue};
 pub use transaction::{
     AbortReason, Access, Action, Committed, Decision, ObjectType, Reads, Transaction, TxId, Value, Work, participant_of,
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
+use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
 use quorate::options::{OptionRules, Options};
 use quorate::prelude::*;
 use quorate_check::history::{self, ReadResult};
@@ -64,10 +68,17 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
     }
 }
 
-/// Implements [`Declaration`] for any [`CommitProtocol`].
+/// What the declaration of a built-in protocol needs beyond the public trait.
+trait BuiltIn: CommitProtocol + CostRules {
+    /// As in [`Declaration`].
+    const OPTIONS: &'static [Field];
+    const ADDED_OPTIONS: &'static [Field];
+}
+
+/// Implements [`Declaration`] for the three protocols.
 struct CommitDeclaration<A>(A);
 
-impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
+impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     type Actor = A;
     type Object = Transactions;
 
@@ -85,9 +96,16 @@ impl<A: CommitProtocol> Declaration for CommitDeclaration<A> {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const MARKS: &'static [&'static str] = A::MARKS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
+    const OPTIONS: &'static [Field] = A::OPTIONS;
+    const ADDED_OPTIONS: &'static [Field] = A::ADDED_OPTIONS;
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<A::Options>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        rules.tunes("prepare-timeout", Tuning::Timeout);
+        rules.tunes("lock-timeout", Tuning::Timeout);
+        rules.tunes("commit-timeout", Tuning::ResendInterval);
+        rules.tunes("group-commit", Tuning::GroupCommit);
         A::declare_promises(rules);
     }
 

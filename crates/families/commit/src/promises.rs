@@ -1,5 +1,6 @@
 //! What the guarantees of the commit protocols need.
 
+use quorate::internal::declare_candidate_backoff;
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE};
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom, is, is_not};
@@ -28,6 +29,7 @@ pub(super) fn declare_three_phase(rules: &mut OptionRules) {
 
 /// A node that takes over a transaction needs two phases before the next one times out and preempts it.
 pub(super) fn declare_recovery(rules: &mut OptionRules) {
+    declare_candidate_backoff(rules);
     let outlasts_recovery =
         custom("commit-timeout, doubled for each retry, above two round trips and three forced writes", |scope| {
             scope.number("commit-timeout") * f64::from(1u32 << scope.number("retries") as u32) > usual_time(scope, 2, 3)

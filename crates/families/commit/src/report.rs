@@ -2,7 +2,8 @@
 //! participant is *in doubt* from its yes vote until it applies the decision. AC1 to AC4 are defined in [`super::monitor`].
 
 use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
-use crate::{Access, CommitActor, CommitDeclaration, CommitProtocol, Fact, ObjectType, TxId};
+use crate::costs::Attempt;
+use crate::{Access, BuiltIn, CommitActor, CommitDeclaration, Fact, ObjectType, TxId};
 use quorate::history;
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, judge_history};
 use quorate::liveness::count_unanswered;
@@ -44,6 +45,7 @@ struct Timeline {
     began: Option<(Nanos, u16)>,
     /// `true` for commit, `false` for abort, `None` while undecided.
     is_committed: Option<bool>,
+    first_no_voter: Option<NodeId>,
     /// The greatest depth of any yes vote.
     last_yes_depth: u16,
     /// The time and the depth at which the last participant applied the decision.
@@ -77,6 +79,9 @@ impl Costs {
                     let timeline = costs.transactions.entry(tx).or_default();
                     timeline.last_yes_depth = timeline.last_yes_depth.max(*depth);
                 }
+                Fact::Voted { tx, yes: false } => {
+                    _ = costs.transactions.entry(tx).or_default().first_no_voter.get_or_insert(*node)
+                }
                 Fact::Decided { tx, commit } => _ = costs.transactions.entry(tx).or_default().is_committed.get_or_insert(commit),
                 Fact::Applied { tx, commit } => {
                     let timeline = costs.transactions.entry(tx).or_default();
@@ -90,7 +95,7 @@ impl Costs {
                 }
                 Fact::HeuristicDecision { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
                 Fact::HeuristicDamage(_) => costs.wrong_guess_count += 1,
-                Fact::Voted { .. } | Fact::Precommitted(_) | Fact::TimedOut(_) | Fact::Restarted | Fact::Recovered { .. } => {}
+                Fact::Precommitted(_) | Fact::TimedOut(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
         }
         costs
@@ -98,7 +103,7 @@ impl Costs {
 }
 
 /// Adds the checks, metrics and evidence that all commit protocols share.
-pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Report) {
+pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     let common = A::common(run.options);
     let history = history::history(&CommitDeclaration::<A>::history(run.options), run, &report.outcome.operations);
     let check_history = |info: &CheckInfo, object_type: ObjectType, skip_reason: &str| match common.object == object_type {
@@ -122,6 +127,7 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
     let no_lists = "the workload has no lists; set object = \"list-append\"";
     report.judge(STRICT_SERIALIZABLE, check_history(&STRICT_SERIALIZABLE, ObjectType::ListAppend, no_lists));
 
+    report.set_closed_form(closed_form(run, &costs));
     let mut metrics = measure(run, report, &costs, undecided.len());
     // The JSON details list the counts first.
     metrics.compact_sort_by_key(|(name, _)| METRICS.iter().any(|info| info.name == *name && info.nature() != Nature::Count));
@@ -143,6 +149,24 @@ pub(super) fn report<A: CommitProtocol>(run: &RunView<'_, A>, report: &mut Repor
         })
     });
     report.metrics.extend(metrics);
+}
+
+/// Applies the protocol's formula to the participants and the outcome of each transaction. An undecided one counts as a commit.
+fn closed_form<A: BuiltIn>(run: &RunView<'_, A>, costs: &Costs) -> ClosedForm {
+    let (mut message_count, mut transaction_count) = (0, 0);
+    for (_, _, fact) in run.facts {
+        if let Fact::Began { tx, participants: voters } = fact
+            && let Some(&Timeline { is_committed, first_no_voter, .. }) = costs.transactions.get(tx)
+            && let Some((transaction, _)) = run.client_calls.get(tx.operation.index())
+        {
+            let attempt = Attempt { tx: *tx, transaction, voters, commit: is_committed != Some(false), first_no_voter };
+            message_count += A::messages(run.options, &attempt);
+            transaction_count += 1;
+        }
+    }
+    let is_uncovered = |kind: &&MessageKind| kind.role != MessagePurpose::Protocol || kind.name == "wound";
+    let uncovered: Vec<&str> = A::Message::KINDS.iter().filter(is_uncovered).map(|kind| kind.name).collect();
+    ClosedForm::new("transaction", message_count as f64 / transaction_count as f64, transaction_count).without(&uncovered)
 }
 
 #[metrics(pub(super) METRICS)]
@@ -202,14 +226,14 @@ fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs,
 const UNDECIDED_LISTED_MAX: usize = 20;
 
 /// Whether AC4 would apply to the scenario if it had no faults.
-fn is_calm_without_faults<A: CommitProtocol>(run: &RunView<'_, A>) -> bool {
+fn is_calm_without_faults<A: BuiltIn>(run: &RunView<'_, A>) -> bool {
     let mut setup = Setup { faults: Vec::new(), ..run.job.setup.clone() };
     setup.settings_mut().nemesis = None;
     CommitDeclaration::<A>::options(&Job { setup: &setup, ..*run.job }).is_ok_and(|options| A::common(&options).is_failure_free)
 }
 
 /// Explains why AC4 does not apply to the run, if it does not. A node cannot tell a late or lost message from a failure.
-fn find_disturbance<A: CommitProtocol>(run: &RunView<'_, A>, outcome: &Outcome) -> Option<String> {
+fn find_disturbance<A: BuiltIn>(run: &RunView<'_, A>, outcome: &Outcome) -> Option<String> {
     let has_lost_messages = outcome.ledger.between_replicas().lost() > 0;
     let is_failure_free =
         A::common(run.options).is_failure_free || outcome.faults().changes().is_empty() && is_calm_without_faults(run);

@@ -2,6 +2,7 @@
 
 use crate::TxId;
 use quorate::deadlines::Deadlines;
+use quorate::internal::Resends;
 use quorate::prelude::*;
 
 /// The single engine timer that drives a node's [`TimerQueue`].
@@ -32,10 +33,30 @@ pub enum TimerId {
     Retry(OpId),
 }
 
+/// The answer that a timer waits for.
+#[derive(Clone, Copy)]
+pub(crate) enum Awaited {
+    /// No other node takes part, so the wait says nothing about the network.
+    Own,
+    First,
+    /// The answer to a repeat or an inquiry.
+    Repeated,
+}
+
+impl Awaited {
+    pub(crate) fn first(involves_peers: bool) -> Awaited {
+        if involves_peers { Awaited::First } else { Awaited::Own }
+    }
+}
+
 /// The pending logical timers of one node. Deadlines are in ns on the node's elapsed (monotonic) clock.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct TimerQueue {
     deadlines: Deadlines<TimerId>,
+    /// Measures the time from this node's vote to the decision, which includes the waits of the slowest participant.
+    decisions: Resends<TxId>,
+    /// Measures the time that this node waits for the answers to a decision or a precommit.
+    answers: Resends<TxId>,
 }
 
 impl TimerQueue {
@@ -45,7 +66,41 @@ impl TimerQueue {
         self.deadlines.arm(ctx, Timer::Deadline);
     }
 
+    /// The delay for a timer after which the node repeats a message or asks for one: `least`, or longer if `adaptive-resend` has
+    /// measured longer waits. Cancelling the timer ends the measurement.
+    pub(crate) fn adapt<A: Actor>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId, least: Nanos, awaited: Awaited) -> Nanos {
+        let Some((waits, tx)) = self.measured(timer) else { return least };
+        match awaited {
+            Awaited::Own => return least,
+            Awaited::First => waits.sent(ctx, ctx.node(), tx, least),
+            Awaited::Repeated => waits.repeated(ctx, ctx.node(), tx, least),
+        }
+        waits.timeout(ctx, ctx.node(), least)
+    }
+
+    pub(crate) fn set_adaptive<A: Actor<Timer = Timer>>(
+        &mut self,
+        ctx: &mut Context<'_, A>,
+        timer: TimerId,
+        least: Nanos,
+        awaited: Awaited,
+    ) {
+        let delay = self.adapt(ctx, timer, least, awaited);
+        self.set(ctx, timer, delay);
+    }
+
+    fn measured(&mut self, timer: TimerId) -> Option<(&mut Resends<TxId>, TxId)> {
+        match timer {
+            TimerId::DecisionTimeout(tx) => Some((&mut self.decisions, tx)),
+            TimerId::ResendDecision(tx) | TimerId::CoordinatorTimeout(tx) => Some((&mut self.answers, tx)),
+            _ => None,
+        }
+    }
+
     pub fn cancel<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId) {
+        if let Some((waits, tx)) = self.measured(timer) {
+            waits.answered(ctx, ctx.node(), tx);
+        }
         if self.deadlines.cancel(timer) {
             self.deadlines.arm(ctx, Timer::Deadline);
         }

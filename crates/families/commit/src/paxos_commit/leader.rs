@@ -5,8 +5,9 @@
 use super::acceptor::AcceptorState;
 use super::message::{Message, Proposals, Vote};
 use super::node::{Ctx, Node};
-use super::options::Mistake;
+use super::options::{Mistake, Waste};
 use crate::{AbortReason, CommitActor, Decision, Fact, Reads, TimerId, Transaction, TxId, Value, Work};
+use quorate::internal::{CandidateBackoff, TOLERATE_REORDERING, is_planted};
 use quorate::prelude::*;
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
 use quorate_engine::collections::Entry;
@@ -17,14 +18,25 @@ pub(super) struct LeaderState {
     participants: Vec<NodeId>,
     stage: Stage,
     /// The highest round number in any ballot that this leader has seen.
-    pub(super) highest_round: u64,
+    highest_round: u64,
     /// How many ballots this leader has started. The timeout doubles with each.
     ballots_started: u32,
+    /// Under contention, the timeout keeps doubling beyond the limit of `retries`.
+    backoff: CandidateBackoff<5>,
 }
 
 impl LeaderState {
-    fn new(participants: Vec<NodeId>, stage: Stage) -> LeaderState {
-        LeaderState { participants, stage, highest_round: 0, ballots_started: 0 }
+    fn new(ctx: &Context<'_, Node>, participants: Vec<NodeId>, stage: Stage) -> LeaderState {
+        LeaderState { participants, stage, highest_round: 0, ballots_started: 0, backoff: CandidateBackoff::of(ctx) }
+    }
+
+    /// Backs off if an answer belongs to a ballot that this leader has given up.
+    fn note_answer(&mut self, answered: Ballot) {
+        if let Stage::AwaitingPromises { ballot, .. } | Stage::AwaitingAcceptances { ballot, .. } = self.stage
+            && answered < ballot
+        {
+            self.backoff.note_contention(self.ballots_started.into());
+        }
     }
 }
 
@@ -48,10 +60,11 @@ impl Node {
         let options = ctx.options();
         let accesses = request.by_participant(options.common.participant_count);
         let participants: Vec<NodeId> = accesses.keys().copied().collect();
+        let acceptors = self.early_acceptances.remove(&tx).unwrap_or_default();
         // `Begin` may be a duplicate, or may arrive after a later ballot has determined the outcome. Then send no `Prepare`.
         let is_known = self.leader_states.contains_key(&tx) || self.known_outcomes.contains_key(&tx);
         if !is_known && !self.acceptor_states.contains_key(&tx) {
-            self.leader_states.insert(tx, LeaderState::new(participants.clone(), Stage::Voting(ChunkSet::new())));
+            self.leader_states.insert(tx, LeaderState::new(ctx, participants.clone(), Stage::Voting(acceptors)));
             self.timers.set(ctx, TimerId::BallotTimeout(tx), options.prepare_timeout);
             for (node, accesses) in accesses.into_iter().filter(|(node, _)| *node != from) {
                 self.send_or_handle(ctx, node, Message::Prepare(tx, Box::new(Work::new(accesses, participants.clone()))));
@@ -71,6 +84,9 @@ impl Node {
 
     /// Handles phase 2b of ballot 0: the acceptor `from` has accepted a yes vote from every participant.
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
+        if !self.acceptor_states.contains_key(&tx) && TOLERATE_REORDERING.added_value(ctx) != 0 {
+            self.early_acceptances.entry(tx).or_default().insert(from);
+        }
         let Some(LeaderState { stage: Stage::Voting(acceptors), .. }) = self.leader_states.get_mut(&tx) else { return };
         acceptors.insert(from);
         if acceptors.len() >= ctx.options().quorum_size() {
@@ -102,7 +118,8 @@ impl Node {
 
     /// Sends a decision. `tx.origin` answers the client, so a commit sent to that node includes the read results.
     fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, decision: Decision, is_recovery: bool) {
-        let state = self.acceptor_states.get(&tx).filter(|_| to == tx.origin && decision.is_commit());
+        let needs_reads = to == tx.origin || is_planted(ctx, Waste::ReadsToAll);
+        let state = self.acceptor_states.get(&tx).filter(|_| needs_reads && decision.is_commit());
         let reads = state.map_or_else(Reads::new, |state| state.reads.clone());
         self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery, reads });
     }
@@ -111,11 +128,12 @@ impl Node {
     pub(super) fn handle_inquire(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, participants: Vec<NodeId>) {
         if let Some(commit) = self.known_outcomes.get(&tx) {
             // The reason for an abort is not stored. Report a retryable abort, so that the node that started `tx` retries.
-            return self.send_decision(ctx, from, tx, commit_or_retryable_abort(*commit), true);
+            let decision = commit_or_retryable_abort(*commit);
+            return ctx.repeating_if(from != ctx.node(), |ctx| self.send_decision(ctx, from, tx, decision, true));
         }
         if let Entry::Vacant(vacant) = self.leader_states.entry(tx) {
             let stage = Stage::AwaitingPromises { ballot: Ballot::default(), promises: ChunkMap::new() };
-            vacant.insert(LeaderState::new(participants, stage));
+            vacant.insert(LeaderState::new(ctx, participants, stage));
             ctx.fact(Fact::TimedOut(tx));
             self.start_ballot(ctx, tx);
         }
@@ -139,7 +157,10 @@ impl Node {
         let ballot = Ballot::after_round(state.highest_round.max(promised.round), ctx.node(), None);
         state.highest_round = ballot.round;
         state.stage = Stage::AwaitingPromises { ballot, promises: ChunkMap::new() };
-        let delay = options.retry.backoff_delay(options.commit_timeout, state.ballots_started);
+        let delay = options
+            .retry
+            .backoff_delay(options.commit_timeout, state.ballots_started)
+            .max(state.backoff.scale(options.commit_timeout));
         state.ballots_started += 1;
         let participants = state.participants.clone();
         // Give each acceptor a different timeout, so that two leaders do not keep preempting each other.
@@ -153,6 +174,7 @@ impl Node {
     pub(super) fn handle_phase_1b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot, accepted: Proposals) {
         let options = ctx.options();
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
+        state.note_answer(ballot);
         let Stage::AwaitingPromises { ballot: current_ballot, promises } = &mut state.stage else { return };
         if *current_ballot != ballot {
             return;
@@ -162,7 +184,8 @@ impl Node {
             // Ask the other acceptors only once the local acceptor's promise is durable, so that the ballot is never reused.
             if from == ctx.node() {
                 for acceptor in options.acceptors().filter(|acceptor| *acceptor != from) {
-                    ctx.send(acceptor, Message::Phase1a(tx, ballot, state.participants.clone()));
+                    let request = Message::Phase1a(tx, ballot, state.participants.clone());
+                    ctx.repeating_if(state.ballots_started > 1, |ctx| ctx.send(acceptor, request));
                 }
             }
             return;
@@ -183,9 +206,17 @@ impl Node {
         }
     }
 
+    /// Another node leads a higher ballot. Remembers its round, so that this node's next ballot exceeds it.
+    pub(super) fn handle_preempted(&mut self, tx: TxId, ballot: Ballot) {
+        let Some(state) = self.leader_states.get_mut(&tx) else { return };
+        state.highest_round = state.highest_round.max(ballot.round);
+        state.backoff.note_contention(state.ballots_started.into());
+    }
+
     /// Handles phase 2b. Once a quorum has accepted, the votes are chosen, and the transaction commits if all are `Prepared`.
     pub(super) fn handle_phase_2b(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, ballot: Ballot) {
         let Some(state) = self.leader_states.get_mut(&tx) else { return };
+        state.note_answer(ballot);
         let Stage::AwaitingAcceptances { ballot: current_ballot, votes, accepted_by } = &mut state.stage else { return };
         if *current_ballot != ballot {
             return;

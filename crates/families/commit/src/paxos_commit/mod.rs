@@ -25,29 +25,44 @@
 
 mod acceptor;
 mod actions;
+mod costs;
 mod leader;
 pub mod message;
 pub mod node;
 pub mod options;
 mod participant;
 
-use super::{CommitDeclaration, CommitProtocol, promises};
+use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
-use quorate::options::OptionRules;
+use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING, enable_in_schema_2};
+use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
 
+impl BuiltIn for Node {
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING];
+}
+
 impl CommitProtocol for Node {
     const NAME: &'static str = "paxos-commit";
     const SUMMARY: &'static str = "acceptors replicate every participant's vote, so no single node's failure blocks the decision";
     const SOURCE: &'static str = "Gray and Lamport 2006";
-    const SCENARIOS: &'static [&'static str] =
-        &["commit/paxos-commit.toml", "commit/paxos-commit-cost.toml", "commit/paxos-commit-swarm.toml", "course/committee.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "commit/paxos-commit.toml",
+        "commit/paxos-commit-cost.toml",
+        "commit/paxos-commit-swarm.toml",
+        "commit/paxos-commit-cost-swarm.toml",
+        "commit/paxos-commit-recovery-cost-swarm.toml",
+        "course/committee.toml",
+    ];
 
     fn declare_promises(rules: &mut OptionRules) {
+        enable_in_schema_2(rules, &TOLERATE_REORDERING);
         promises::declare_recovery(rules);
     }
 

@@ -10,6 +10,7 @@ use crate::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, ResourceManager, Store, Timer,
     TimerId, TimerQueue, Transaction, TxId, summarize,
 };
+use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 
@@ -41,6 +42,8 @@ pub struct Node {
     pub(super) acceptor_states: ChunkMap<TxId, AcceptorState>,
     /// As a leader: transactions whose outcome is not known yet.
     pub(super) leader_states: ChunkMap<TxId, LeaderState>,
+    /// As a leader with `tolerate-reordering`: the acceptors whose phase 2b has overtaken the `Begin` of a lone participant.
+    pub(super) early_acceptances: ChunkMap<TxId, ChunkSet<NodeId>>,
     /// As a leader: known outcomes (`true` for commit). Not logged, because a new ballot can recover them from the acceptors.
     pub(super) known_outcomes: ChunkMap<TxId, bool>,
 }
@@ -56,6 +59,7 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = crate::costs::checks();
 
     fn summary(&self) -> StateSummary {
         let is_prepared = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
@@ -110,10 +114,7 @@ impl Actor for Node {
             Message::Phase1b(tx, ballot, accepted) => self.handle_phase_1b(ctx, from, tx, ballot, accepted),
             Message::Phase2a(tx, ballot, votes) => self.handle_phase_2a(ctx, from, tx, ballot, &votes),
             Message::Phase2b(tx, ballot) => self.handle_phase_2b(ctx, from, tx, ballot),
-            // Another node leads a higher ballot. Remember its round, so that this node's next ballot exceeds it.
-            Message::Preempted(tx, ballot) => {
-                self.leader_states.entry(tx).and_modify(|state| state.highest_round = state.highest_round.max(ballot.round));
-            }
+            Message::Preempted(tx, ballot) => self.handle_preempted(tx, ballot),
         }
     }
 

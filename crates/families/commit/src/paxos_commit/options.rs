@@ -1,6 +1,7 @@
 //! Options and planted mistakes (deliberate bugs) of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
 
 use crate::{AGREEMENT, CommonOptions, RetryOptions, TxId, WaitPolicy};
+use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
@@ -44,6 +45,7 @@ pub struct Options {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = Waste)]
 pub enum Mistake {
     /// An acceptor reports accepted votes before they are on disk, so a restart can erase them.
     #[variant("acceptor-forgets", caught_by = AGREEMENT)]
@@ -61,6 +63,17 @@ pub enum Mistake {
     #[variant(caught_by = AGREEMENT)]
     #[exempt(worlds = "needs competing leaders", search = "two nodes have only one acceptor")]
     VoteAfterPromise,
+}
+
+/// Planted mistakes that only waste.
+#[derive(Clone, Copy, PartialEq, Variant)]
+pub(super) enum Waste {
+    /// A participant sends its vote to all acceptors, although F + 1 are enough.
+    #[variant(caught_by = Cost::Messages.name())]
+    VotesToAll,
+    /// The decision carries the read results to every participant, although only one answers the client.
+    #[variant(caught_by = Cost::Bytes.name())]
+    ReadsToAll,
 }
 
 impl Options {

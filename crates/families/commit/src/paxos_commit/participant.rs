@@ -3,7 +3,12 @@
 
 use super::message::{Message, Record};
 use super::node::{Ctx, Node, Task};
-use crate::{AbortReason, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work};
+use super::options::Waste;
+use crate::{
+    AbortReason, Awaited, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work,
+    resend_or_handle,
+};
+use quorate::internal::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -98,10 +103,13 @@ impl Node {
         let options = ctx.options();
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
+        let awaited = Awaited::first(participants.len() > 1 || options.acceptors().any(|node| node != ctx.node()));
+        self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout, awaited);
         let leader = options.first_leader(tx);
         let transaction = self.client_table.transaction(tx.operation).filter(|_| tx.origin == ctx.node()).cloned();
-        for acceptor in options.active_acceptors(tx) {
+        let spare_count = if is_planted(ctx, Waste::VotesToAll) { options.max_failures } else { 0 };
+        let spares = (1..=spare_count).map(|n| options.nth_leader(tx, options.max_failures + n));
+        for acceptor in options.active_acceptors(tx).chain(spares) {
             let values = values.clone();
             let message = match &transaction {
                 Some(transaction) if acceptor == leader => Message::Begin { tx, transaction: transaction.clone(), values },
@@ -184,8 +192,9 @@ impl Node {
         let acceptor = options.nth_leader(tx, state.inquiry_count);
         state.inquiry_count += 1;
         let (completed_cycles, participants) = (state.inquiry_count / options.acceptor_count(), state.work.participants.clone());
-        self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.retry.backoff_delay(options.commit_timeout, completed_cycles));
-        self.send_or_handle(ctx, acceptor, Message::Inquire(tx, participants));
+        let wait = options.retry.backoff_delay(options.commit_timeout, completed_cycles);
+        self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), wait, Awaited::Repeated);
+        resend_or_handle(self, ctx, acceptor, Message::Inquire(tx, participants));
     }
 
     /// Called after a restart. Reacquires the locks of prepared transactions and asks for their decisions.

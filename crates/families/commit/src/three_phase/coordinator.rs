@@ -3,8 +3,9 @@
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::Termination;
-use crate::{CommitActor, Decision, Fact, Reads, TimerId, TxId, Work};
+use super::options::{Termination, Waste};
+use crate::{Awaited, CommitActor, Decision, Fact, Reads, TimerId, TxId, Work, resend_or_handle};
+use quorate::internal::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -69,7 +70,8 @@ impl Node {
         if state.stage == Stage::Voting && state.reads.len() == state.participants.len() {
             state.stage = Stage::Precommitting;
             let participants = state.participants.clone();
-            self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().commit_timeout);
+            let awaited = Awaited::first(participants != [ctx.node()]);
+            self.timers.set_adaptive(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().commit_timeout, awaited);
             for node in participants {
                 self.send_or_handle(ctx, node, Message::Precommit(tx));
             }
@@ -81,7 +83,9 @@ impl Node {
             return;
         };
         state.precommitted.insert(from);
-        if state.precommitted.len() >= ctx.options().precommits_needed(state.participants.len()) {
+        let count = state.participants.len();
+        let needed = if is_planted(ctx, Waste::AwaitsAllPrecommits) { count } else { ctx.options().precommits_needed(count) };
+        if state.precommitted.len() >= needed {
             self.decide(ctx, tx, Decision::Commit);
         }
     }
@@ -106,12 +110,12 @@ impl Node {
                 // Resend as `Predecide`, the termination protocol's precommit, so that reports count it as recovery traffic.
                 let precommitted = state.precommitted.clone();
                 for node in participants.into_iter().filter(|node| !precommitted.contains(node)) {
-                    self.send_or_handle(ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });
+                    resend_or_handle(self, ctx, node, Message::Predecide { tx, epoch: COORDINATOR_EPOCH, commit: true });
                 }
             }
             Stage::SteppedDown => {
                 let others: Vec<NodeId> = participants.iter().copied().filter(|node| *node != ctx.node()).collect();
-                ctx.multicast(others, Message::Inquire(tx, participants));
+                ctx.repeating(|ctx| ctx.multicast(others, Message::Inquire(tx, participants)));
             }
         }
         self.restart_coordinator_timer(ctx, tx);
@@ -122,7 +126,7 @@ impl Node {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         state.timeout_count += 1;
         let timeout = ctx.options().retry.backoff_delay(ctx.options().commit_timeout, state.timeout_count);
-        self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), timeout);
+        self.timers.set_adaptive(ctx, TimerId::CoordinatorTimeout(tx), timeout, Awaited::Repeated);
     }
 
     /// Steps down as coordinator and leaves the decision to the termination protocol.
@@ -141,7 +145,7 @@ impl Node {
         state.stage = Stage::Deciding(decision);
         let commit = decision.is_commit();
         self.journal.append(ctx, Record::Decision { tx, commit });
-        match commit {
+        match commit || is_planted(ctx, Waste::ForcedAbort) {
             true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
             // Announce an abort without waiting for the disk: no participant has precommitted, so no node can commit.
             false => self.announce_decision(ctx, tx, commit),
@@ -159,6 +163,7 @@ impl Node {
         let receivers = deciding_state.map(CoordinatorState::decision_receivers);
         let is_from_termination = receivers.is_none();
         self.highest_epochs.remove(&tx);
+        self.backoffs.remove(&tx);
         let attempt_members = self.termination_attempts.remove(&tx).map(|attempt| attempt.members(tx));
         for node in receivers.or(attempt_members).unwrap_or_default() {
             self.send_or_handle(ctx, node, Message::Decision { tx, commit, is_recovery: is_from_termination });

@@ -37,6 +37,7 @@
 
 mod actions;
 mod coordinator;
+mod costs;
 pub mod message;
 pub mod node;
 pub mod options;
@@ -44,14 +45,21 @@ pub mod participant;
 pub mod rules;
 pub mod termination;
 
-use super::{CommitDeclaration, CommitProtocol, promises};
+use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
-use quorate::options::OptionRules;
+use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF};
+use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
+
+impl BuiltIn for Node {
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF];
+}
 
 impl CommitProtocol for Node {
     const NAME: &'static str = "three-phase-commit";
@@ -62,8 +70,10 @@ impl CommitProtocol for Node {
         "commit/three-phase.toml",
         "commit/three-phase-cost.toml",
         "commit/three-phase-crashes.toml",
+        "commit/three-phase-recovery-cost-swarm.toml",
         "commit/three-phase-split.toml",
         "commit/three-phase-swarm.toml",
+        "commit/three-phase-cost-swarm.toml",
         "museum/3pc-partition.toml",
     ];
 

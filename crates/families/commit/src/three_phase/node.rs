@@ -10,6 +10,8 @@ use crate::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, ResourceManager, Store, Timer,
     TimerId, TimerQueue, Transaction, TxId, summarize,
 };
+use quorate::costs::CostChecks;
+use quorate::internal::CandidateBackoff;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 
@@ -46,6 +48,8 @@ pub struct Node {
     pub(super) highest_epochs: ChunkMap<TxId, Epoch>,
     /// The termination attempts that this node leads.
     pub(super) termination_attempts: ChunkMap<TxId, TerminationAttempt>,
+    /// How far rivals and late answers have stretched the timeouts of this node's attempts.
+    pub(super) backoffs: ChunkMap<TxId, CandidateBackoff>,
     /// As a coordinator: transactions that are not finished.
     pub(super) coordinator_states: ChunkMap<TxId, CoordinatorState>,
     /// The decisions (`true` for commit) that this node has made, and those that it has learned as a former coordinator.
@@ -64,6 +68,7 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = crate::costs::checks();
 
     fn summary(&self) -> StateSummary {
         let has_stage = |stages: &[Stage]| self.participant_states.values().any(|state| stages.contains(&state.stage));

@@ -1,6 +1,7 @@
 //! Options and planted mistakes (deliberate bugs) of three-phase commit.
 
 use crate::{AGREEMENT, CommonOptions, RetryOptions, WaitPolicy};
+use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
@@ -16,7 +17,7 @@ pub struct Options {
     /// Number Q of participants that must precommit before a commit, or 0 for a majority. To abort without the coordinator,
     /// N + 1 - Q of the N participants must preabort (promise never to precommit). Applies only with termination = "quorum".
     #[option(default = 0, range = 0..=1_000_000, when = is("termination", "quorum"))]
-    commit_quorum: usize,
+    pub(super) commit_quorum: usize,
     /// What happens when a transaction needs a key that another transaction has locked.
     #[option(default = WaitPolicy::WaitDie)]
     pub concurrency: WaitPolicy,
@@ -52,6 +53,7 @@ pub enum Termination {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = Waste)]
 pub enum Mistake {
     /// A participant decides alone after commit-timeout: it commits if it has precommitted, and aborts otherwise.
     #[variant("3pc-partition", caught_by = AGREEMENT)]
@@ -61,6 +63,17 @@ pub enum Mistake {
     #[variant("precommit-amnesia", caught_by = AGREEMENT)]
     #[exempt(search = "needs a timeout after the six steps of the phases")]
     AckBeforeSync,
+}
+
+/// Planted mistakes that only waste.
+#[derive(Clone, Copy, PartialEq, Variant)]
+pub(super) enum Waste {
+    /// The coordinator forces an abort before it announces it, although no participant has precommitted.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForcedAbort,
+    /// The coordinator waits for the precommits of all participants, although a quorum is enough.
+    #[variant(caught_by = Cost::Delays.name())]
+    AwaitsAllPrecommits,
 }
 
 impl Options {

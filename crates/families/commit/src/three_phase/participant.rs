@@ -239,6 +239,7 @@ impl Node {
             self.resource.allow_retry(tx);
         }
         self.highest_epochs.remove(&tx);
+        self.backoffs.remove(&tx);
         self.timers.cancel_participant_timers(ctx, tx);
         for granted_tx in self.resource.store.release(tx) {
             self.handle_locks_granted(ctx, granted_tx);

@@ -14,7 +14,8 @@ use super::node::{Ctx, Node, Task};
 use super::options::{Mistake, Termination};
 use super::participant::Stage;
 use super::rules::{self, NextStep};
-use crate::{AbortReason, CommitActor, Fact, TimerId, TxId};
+use crate::{AbortReason, Awaited, CommitActor, Fact, TimerId, TxId, resend_or_handle};
+use quorate::internal::CandidateBackoff;
 use quorate::prelude::*;
 
 /// The leader's state for one attempt to terminate a transaction.
@@ -70,8 +71,26 @@ impl Node {
     pub(super) fn restart_decision_timer(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let Some(state) = self.participant_states.get(&tx) else { return };
         let options = ctx.options();
-        let wait = options.retry.backoff_delay(options.commit_timeout, state.inquiry_count);
+        let wait = options.retry.backoff_delay(options.commit_timeout, state.inquiry_count).max(self.attempt_timeout(ctx, tx));
+        let awaited = match state.inquiry_count > 0 || state.has_open_inquiry {
+            true => Awaited::Repeated,
+            false => Awaited::first(state.work.participants != [tx.origin]),
+        };
+        let wait = self.timers.adapt(ctx, TimerId::DecisionTimeout(tx), wait, awaited);
         self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait.saturating_add(self.stagger_delay(ctx, tx)));
+    }
+
+    fn attempt_timeout(&self, ctx: &Context<'_, Node>, tx: TxId) -> Nanos {
+        self.backoffs.get(&tx).copied().unwrap_or_default().scale(ctx.options().commit_timeout)
+    }
+
+    /// Backs off if an answer belongs to an attempt that this node has given up, because of a timeout or a rival.
+    fn note_answer(&mut self, ctx: Ctx<'_, '_>, tx: TxId, epoch: Epoch) {
+        let backoff = CandidateBackoff::of(ctx);
+        let is_late = self.termination_attempts.get(&tx).is_none_or(|attempt| attempt.epoch != epoch);
+        if backoff.is_on() && is_late && self.known_decision(tx).is_none() {
+            self.backoffs.entry(tx).or_insert(backoff).note_contention(epoch.number.into());
+        }
     }
 
     /// This participant's extra delay in ns, proportional to its rank among the participants.
@@ -122,12 +141,12 @@ impl Node {
         {
             state.has_open_inquiry = true;
             self.restart_decision_timer(ctx, tx);
-            return self.send_or_handle(ctx, tx.origin, Message::Inquire(tx, participants));
+            return resend_or_handle(self, ctx, tx.origin, Message::Inquire(tx, participants));
         }
         self.restart_decision_timer(ctx, tx);
         self.participant_states.entry(tx).and_modify(|state| state.inquiry_count += 1);
         match options.termination {
-            Termination::WaitForCoordinator => self.send_or_handle(ctx, tx.origin, Message::Inquire(tx, participants)),
+            Termination::WaitForCoordinator => resend_or_handle(self, ctx, tx.origin, Message::Inquire(tx, participants)),
             Termination::Quorum => self.start_attempt(ctx, tx, participants, true),
             Termination::Skeen => self.start_attempt(ctx, tx, participants, has_stayed_up),
         }
@@ -150,6 +169,7 @@ impl Node {
 
     /// Starts a termination attempt with this node as the leader. See [`Epoch::leader_stayed_up`] for the last argument.
     fn start_attempt(&mut self, ctx: Ctx<'_, '_>, tx: TxId, participants: Vec<NodeId>, leader_stayed_up: bool) {
+        let is_repeat = self.highest_epoch(tx) != COORDINATOR_EPOCH;
         let number = self.highest_epoch(tx).number + 1;
         let epoch = Epoch { leader_stayed_up, number, leader: ctx.node(), restart_count: ctx.restarts() };
         self.highest_epochs.insert(tx, epoch);
@@ -158,9 +178,14 @@ impl Node {
         let members = attempt.members(tx);
         self.termination_attempts.insert(tx, attempt);
         ctx.fact(Fact::TimedOut(tx));
-        self.timers.set(ctx, TimerId::AttemptTimeout(tx), ctx.options().commit_timeout);
+        self.timers.set(ctx, TimerId::AttemptTimeout(tx), self.attempt_timeout(ctx, tx));
         for node in members {
-            self.send_or_handle(ctx, node, Message::StateRequest(tx, epoch, participants.clone()));
+            let request = Message::StateRequest(tx, epoch, participants.clone());
+            if is_repeat {
+                resend_or_handle(self, ctx, node, request);
+            } else {
+                self.send_or_handle(ctx, node, request);
+            }
         }
     }
 
@@ -207,7 +232,7 @@ impl Node {
     /// Called once the log is durable. Sends the decision if this node knows it, and this node's state otherwise.
     pub(super) fn send_state(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, epoch: Epoch) {
         if let Some(commit) = self.known_decision(tx) {
-            return self.send_decision(ctx, to, tx, commit);
+            return resend_or_handle(self, ctx, to, Message::Decision { tx, commit, is_recovery: true });
         }
         // Send no report in response to an `Inquire` (marked by `COORDINATOR_EPOCH`), or while this node is writing its decision,
         // which it will announce to all nodes anyway.
@@ -242,6 +267,7 @@ impl Node {
         highest_epoch: Epoch,
         report: StateReport,
     ) {
+        self.note_answer(ctx, tx, epoch);
         let Some(attempt) = self.termination_attempts.get_mut(&tx) else { return };
         if highest_epoch > attempt.epoch {
             // Another node leads a newer attempt. Remember that epoch, so that this node's next attempt exceeds it.
@@ -317,7 +343,7 @@ impl Node {
         let nodes_in = |state: State| reports.iter().filter(move |(_, report)| report.state == state).map(|(node, _)| *node);
         let ready: ChunkSet<NodeId> = nodes_in(State::Ready).collect();
         attempt.phase = Phase::AwaitingAcks { commit, confirmed: nodes_in(target_state).collect(), unconfirmed: ready.clone() };
-        self.timers.set(ctx, TimerId::AttemptTimeout(tx), ctx.options().commit_timeout);
+        self.timers.set(ctx, TimerId::AttemptTimeout(tx), self.attempt_timeout(ctx, tx));
         self.decide_if_confirmed(ctx, tx, Trigger::Progress);
         if self.termination_attempts.get(&tx).is_some_and(|attempt| matches!(attempt.phase, Phase::AwaitingAcks { .. })) {
             for node in ready {
@@ -328,6 +354,7 @@ impl Node {
 
     /// Handles a participant's confirmation that it has precommitted (if `commit`) or preaborted.
     pub(super) fn handle_predecided(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId, epoch: Epoch, commit: bool) {
+        self.note_answer(ctx, tx, epoch);
         let Some(attempt) = self.termination_attempts.get_mut(&tx).filter(|attempt| attempt.epoch == epoch) else { return };
         if let Phase::AwaitingAcks { commit: target, confirmed, unconfirmed } = &mut attempt.phase
             && *target == commit

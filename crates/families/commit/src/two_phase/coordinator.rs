@@ -6,14 +6,18 @@
 use super::marks;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Mistake, Options, Presumption, Topology};
-use crate::{AbortReason, Access, CommitActor, Decision, Fact, LockPolicy, Reads, TimerId, Transaction, TxId, Value, Work};
+use super::options::{Mistake, Options, Presumption, Topology, Waste};
+use crate::{
+    AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockPolicy, Reads, TimerId, Transaction, TxId, Value, Work,
+    resend_or_handle,
+};
+use quorate::internal::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct CoordinatorState {
     /// The transaction's accesses, grouped by participant.
-    accesses: BTreeMap<NodeId, Vec<Access>>,
+    pub(super) accesses: BTreeMap<NodeId, Vec<Access>>,
     reads: Reads,
     /// Participants that have yet to respond in the current stage.
     awaited_participants: ChunkSet<NodeId>,
@@ -163,6 +167,9 @@ impl Node {
             Topology::Centralised | Topology::Decentralised => {
                 for node in awaited_participants {
                     let mut work = work_for(options, &accesses, node);
+                    if is_planted(ctx, Waste::WholeTransaction) {
+                        work.accesses = accesses.values().flatten().copied().collect();
+                    }
                     if options.concurrency == LockPolicy::Optimistic {
                         let state = self.coordinator_states.get(&tx);
                         work.expected_reads = state.and_then(|state| state.reads.get(&node)).cloned().unwrap_or_default();
@@ -249,7 +256,8 @@ impl Node {
         let (is_central, originated_here) = (options.topology == Topology::Centralised, tx.origin == ctx.node());
         if is_central && options.requires_ack(commit) && !receivers.is_empty() {
             state.stage = Stage::Announced { retransmission_count: 0, unacknowledged: receivers.iter().copied().collect() };
-            self.timers.set(ctx, TimerId::ResendDecision(tx), options.commit_timeout);
+            let awaited = Awaited::first(receivers != [ctx.node()]);
+            self.timers.set_adaptive(ctx, TimerId::ResendDecision(tx), options.commit_timeout, awaited);
         } else {
             self.coordinator_states.remove(&tx);
             // Forget the decision, except an abort that must answer a duplicate `Begin` and a commit under `Remember`.
@@ -285,7 +293,7 @@ impl Node {
             return;
         }
         for node in state.accesses.keys().copied().collect::<Vec<NodeId>>() {
-            self.send_or_handle(ctx, node, Message::Inquire(tx));
+            resend_or_handle(self, ctx, node, Message::Inquire(tx));
         }
         if self.coordinator_states.contains_key(&tx) {
             self.timers.set(ctx, TimerId::CoordinatorTimeout(tx), ctx.options().commit_timeout);
@@ -306,9 +314,12 @@ impl Node {
         let Some(state) = self.coordinator_states.get_mut(&tx) else { return };
         let Stage::Announced { retransmission_count, unacknowledged } = &mut state.stage else { return };
         *retransmission_count += 1;
-        let (options, receivers) = (ctx.options(), unacknowledged.clone());
+        let (options, mut receivers) = (ctx.options(), unacknowledged.clone());
         let timeout = options.retry.backoff_delay(options.commit_timeout, *retransmission_count);
-        self.timers.set(ctx, TimerId::ResendDecision(tx), timeout);
+        self.timers.set_adaptive(ctx, TimerId::ResendDecision(tx), timeout, Awaited::Repeated);
+        if is_planted(ctx, Waste::ResendsToAll) {
+            receivers.extend(state.decision_receivers(commit));
+        }
         for node in receivers {
             self.send_decision(ctx, node, tx, commit);
         }
@@ -324,6 +335,9 @@ impl Node {
             self.decisions.remove(&tx);
             self.remember_finished(ctx, tx);
             self.journal.append(ctx, Record::End(tx));
+            if is_planted(ctx, Waste::ForcedEnd) {
+                self.journal.sync_if_idle(ctx);
+            }
             self.timers.cancel(ctx, TimerId::ResendDecision(tx));
         }
     }

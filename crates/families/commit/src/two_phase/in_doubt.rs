@@ -6,9 +6,10 @@
 use super::marks;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Heuristic, Mistake, Presumption, Topology};
+use super::options::{Heuristic, Mistake, Presumption, Topology, Waste};
 use super::participant::Stage;
-use crate::{AbortReason, CommitActor, Fact, TimerId, TxId};
+use crate::{AbortReason, Awaited, CommitActor, Fact, TimerId, TxId, resend_or_handle};
+use quorate::internal::is_planted;
 use quorate_engine::NodeId;
 
 impl Node {
@@ -36,17 +37,17 @@ impl Node {
             Topology::Linear => {}
         }
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
-        state.inquiry_count += 1;
+        state.inquiry_count += u32::from(!is_planted(ctx, Waste::NoInquiryBackoff));
         let participants = state.work.participants.clone();
         let wait = options.retry.backoff_delay(options.commit_timeout, state.inquiry_count);
-        self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait);
+        self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), wait, Awaited::Repeated);
         for node in participants.iter().filter(|node| **node != me) {
-            ctx.send(*node, Message::Inquire(tx));
+            ctx.resend(*node, Message::Inquire(tx));
         }
         let coordinator = options.coordinator(tx);
         // Also ask a central coordinator, unless the loop above has asked it as a participant. That loop skips this node.
         if options.topology == Topology::Centralised && (coordinator == me || !participants.contains(&coordinator)) {
-            self.send_or_handle(ctx, coordinator, Message::Inquire(tx));
+            resend_or_handle(self, ctx, coordinator, Message::Inquire(tx));
         }
     }
 

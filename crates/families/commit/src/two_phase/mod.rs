@@ -25,6 +25,7 @@
 
 mod actions;
 mod coordinator;
+mod costs;
 mod finished;
 mod forms;
 mod in_doubt;
@@ -34,14 +35,21 @@ pub mod node;
 pub mod options;
 mod participant;
 
-use super::{CommitDeclaration, CommitProtocol, promises};
+use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::{Options, Presumption, Topology};
-use quorate::options::OptionRules;
+use quorate::internal::ADAPTIVE_RESEND;
+use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::of::<CommitDeclaration<Node>>();
+
+impl BuiltIn for Node {
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
+}
 
 impl CommitProtocol for Node {
     const NAME: &'static str = "two-phase-commit";
@@ -55,7 +63,11 @@ impl CommitProtocol for Node {
         "commit/contended-swarm.toml",
         "commit/coordinator-crash.toml",
         "commit/coordinator-steps.toml",
+        "commit/cost-swarm.toml",
         "commit/cost.toml",
+        "commit/distant.toml",
+        "commit/forms-cost-swarm.toml",
+        "commit/forms-recovery-cost-swarm.toml",
         "commit/forms-swarm.toml",
         "commit/healthy-swarm.toml",
         "commit/heuristic-swarm.toml",
@@ -67,6 +79,7 @@ impl CommitProtocol for Node {
         "commit/optimistic-swarm.toml",
         "commit/participant-crash.toml",
         "commit/partition.toml",
+        "commit/recovery-cost-swarm.toml",
         "commit/restart-swarm.toml",
         "commit/right-guess-swarm.toml",
         "commit/side-by-side.toml",

@@ -7,8 +7,9 @@ use super::options::{Options, Presumption, Topology};
 use super::participant::{ParticipantState, Stage};
 use crate::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Decision, Fact, Reads,
-    ResourceManager, Store, Timer, TimerId, TimerQueue, Transaction, TxId, Work, summarize,
+    ResourceManager, Store, Timer, TimerId, TimerQueue, Transaction, TxId, Work, resend_or_handle, summarize,
 };
+use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 
@@ -81,6 +82,7 @@ impl Actor for Node {
     type Monitor = CommitMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = crate::costs::checks();
 
     fn summary(&self) -> StateSummary {
         let is_in_doubt = self.participant_states.values().any(|state| state.stage == Stage::Prepared);
@@ -241,6 +243,6 @@ impl Node {
     /// Sends a decision to a node that has sent `Inquire` or has not acknowledged the decision.
     pub(super) fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, commit: bool) {
         let decision = Decision::without_reason(commit);
-        self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery: true, reads: Reads::new() });
+        resend_or_handle(self, ctx, to, Message::Decision { tx, decision, is_recovery: true, reads: Reads::new() });
     }
 }

@@ -2,6 +2,7 @@
 
 use super::super::report::MONEY_CONSERVED;
 use crate::{AGREEMENT, Access, CommonOptions, LockPolicy, RetryOptions, TxId};
+use quorate::costs::Cost;
 use quorate::judge::STRICT_SERIALIZABLE;
 use quorate::options::OptionError;
 use quorate::prelude::*;
@@ -97,6 +98,7 @@ pub enum Heuristic {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = Waste)]
 pub enum Mistake {
     /// The coordinator announces its decision before the record is on disk, so a restart may abort a committed transaction.
     #[variant("coordinator-forgets", caught_by = AGREEMENT)]
@@ -114,6 +116,26 @@ pub enum Mistake {
     #[variant(caught_by = STRICT_SERIALIZABLE.name)]
     #[exempt(worlds = "needs transactions on lists", search = "needs transactions on lists")]
     EarlyRelease,
+}
+
+/// Planted mistakes that only waste.
+#[derive(Clone, Copy, PartialEq, Variant)]
+pub(super) enum Waste {
+    /// A participant forces and acknowledges even the outcome that its coordinator presumes.
+    #[variant(caught_by = Cost::Messages.name())]
+    AcknowledgesPresumed,
+    /// The coordinator repeats its decision to the participants that have acknowledged it, too.
+    #[variant(caught_by = Cost::Messages.name())]
+    ResendsToAll,
+    /// Each participant gets the accesses of all participants.
+    #[variant(caught_by = Cost::Bytes.name())]
+    WholeTransaction,
+    /// The coordinator forces its end record, although nothing waits for that.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForcedEnd,
+    /// A participant in doubt never doubles the time between its inquiries.
+    #[variant(caught_by = Cost::Retries.name())]
+    NoInquiryBackoff,
 }
 
 impl Options {

@@ -4,10 +4,12 @@
 use super::forms::predecessor;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Mistake, Presumption, Topology};
+use super::options::{Mistake, Presumption, Topology, Waste};
 use crate::{
-    AbortReason, Access, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work, participant_of,
+    AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work,
+    participant_of,
 };
+use quorate::internal::is_planted;
 use quorate_engine::NodeId;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -189,7 +191,8 @@ impl Node {
         state.stage = Stage::Prepared;
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
-        self.timers.set(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout);
+        let awaited = Awaited::first(self.coordinator_states.get(&tx).is_none_or(|state| state.accesses.len() > 1));
+        self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout, awaited);
         self.schedule_heuristic_decision(ctx, tx);
         if options.mistake == Some(Mistake::EarlyRelease) {
             self.release_locks(ctx, tx);
@@ -306,7 +309,7 @@ impl Node {
                 false => self.client_table.reply_aborted(ctx, tx),
             }
         }
-        if options.requires_ack(commit) && from == coordinator {
+        if (options.requires_ack(commit) || is_planted(ctx, Waste::AcknowledgesPresumed)) && from == coordinator {
             self.when_durable(ctx, Task::AcknowledgeDecision(tx));
         }
     }
