@@ -70,10 +70,10 @@ impl CommitProtocol for Node {
         "commit/three-phase.toml",
         "commit/three-phase-cost.toml",
         "commit/three-phase-crashes.toml",
-        "commit/three-phase-recovery-cost-swarm.toml",
         "commit/three-phase-split.toml",
         "commit/three-phase-swarm.toml",
         "commit/three-phase-cost-swarm.toml",
+        "commit/three-phase-recovery-cost-swarm.toml",
         "museum/3pc-partition.toml",
     ];
 

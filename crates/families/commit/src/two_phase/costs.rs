@@ -147,7 +147,11 @@ impl CostRules for Node {
         let (decides, presumes_commit) = (view.is_central() && view.is_coordinator(), options.presumption == Presumption::Commit);
         match *record {
             Record::Collecting(..) => once_if(decides && presumes_commit, sizes::nodes(view.participant_count()), true),
-            Record::Prepared(_, ref work) => once_if(view.is_voter(view.node), view.request_bytes(view.node, work, false), true),
+            Record::Prepared(_, ref work) => {
+                // The last participant of a chain forces its vote together with the decision.
+                let is_last = options.topology == Topology::Linear && view.successor().is_none();
+                once_if(view.is_voter(view.node), view.request_bytes(view.node, work, false), !is_last)
+            }
             Record::Decision { .. } if options.topology == Topology::Linear => {
                 once_if(view.successor().is_none(), TAG + EMPTY_LIST, true)
             }
