@@ -92,7 +92,7 @@ pub struct Sessions {
     pub receiver: u32,
 }
 
-/// The progress of a descent through two Merkle trees. A state change could hide differences, so it aborts the comparison.
+/// The progress of a descent through two Merkle trees. The digests name the two snapshots that are compared.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Wire)]
 pub struct MerkleProgress {
     pub sender_digest: u64,

@@ -21,6 +21,7 @@ pub mod message;
 mod node;
 mod operations;
 pub mod options;
+mod pinned;
 pub mod recording; // replays recorded sessions of collaborative text editing
 mod states;
 pub(super) mod texts; // reports the text CRDT's edits and contents to the monitor

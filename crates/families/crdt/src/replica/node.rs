@@ -9,6 +9,7 @@ use super::deltas::DeltaBuffer;
 use super::message::{Fact, Message, Record, Request, Response, SharedState};
 use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
+use super::pinned::PinnedSnapshots;
 use super::texts::TextReportCause;
 use super::writes::PendingWrite;
 use quorate_engine::actions::ActionCheck;
@@ -47,6 +48,8 @@ pub struct Replica {
     deferred_messages: VecDeque<(NodeId, Message)>,
     pub(super) deltas: DeltaBuffer,
     pub(super) operations: OperationBuffer,
+    /// `None` until the first comparison of Merkle trees.
+    pub(super) pinned: Option<Box<PinnedSnapshots>>,
 }
 
 impl Replica {
@@ -197,6 +200,7 @@ impl Actor for Replica {
             deferred_messages: VecDeque::new(),
             deltas: DeltaBuffer::default(),
             operations: OperationBuffer::default(),
+            pinned: None,
         }
     }
 
@@ -236,6 +240,9 @@ impl Actor for Replica {
         }
         if options.replication == Replication::Delta {
             self.request_missing_state(ctx);
+        }
+        if let Some(pinned) = &mut self.pinned {
+            pinned.start_round();
         }
         if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
             // Share a bounded counter's decrement rights with other replicas. No client is waiting, so ignore a refusal.
