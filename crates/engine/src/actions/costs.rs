@@ -84,6 +84,7 @@ impl<A: Actor> Copy for CostEvent<'_, A> {}
 #[derive(Debug)]
 pub struct Audit {
     pub(crate) is_calm: bool,
+    pub(crate) has_exact_clocks: bool,
     /// The expected checks, each with the number of cases that it has judged.
     pub(crate) cases: Vec<(&'static str, u64)>,
     /// The checks that the current event violates, each with its reason.
@@ -105,6 +106,11 @@ impl Audit {
     /// Messages may still be late, and overtake each other.
     pub fn is_calm(&self) -> bool {
         self.is_calm
+    }
+
+    /// Whether no clock drifts. Otherwise, a timer may fire early in true time.
+    pub fn has_exact_clocks(&self) -> bool {
+        self.has_exact_clocks
     }
 }
 

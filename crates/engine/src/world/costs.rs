@@ -4,8 +4,10 @@ use super::World;
 use super::actions::abbreviate;
 use crate::actions::{Audit, CostEvent, CostModel, Step};
 use crate::actor::Actor;
+use crate::clock::Spread;
 use crate::collections::ChunkSet;
 use crate::description::RunDescription;
+use crate::fault::Fault;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::monitor::PropertyViolation;
@@ -42,7 +44,7 @@ impl<A: Actor> Auditor<A> {
         if cases.is_empty() {
             return None;
         }
-        let audit = Audit { is_calm: is_calm(run), cases, failures: Vec::new() };
+        let audit = Audit { is_calm: is_calm(run), has_exact_clocks: has_exact_clocks(run), cases, failures: Vec::new() };
         Some(Box::new(Auditor { model: A::new_cost_model(options)?, audit, violated: ChunkSet::new() }))
     }
 
@@ -96,6 +98,11 @@ fn is_calm(run: &RunDescription) -> bool {
         && run.network.changes.is_empty()
         && run.network.links.iter().all(is_reliable)
         && run.script.messages.values().flat_map(|fates| fates.values()).all(is_intact)
+}
+
+fn has_exact_clocks(run: &RunDescription) -> bool {
+    run.clocks.iter().all(|group| group.drift_ppb == Spread::ZERO && group.wander.is_none())
+        && !run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Drift(..)))
 }
 
 fn describe<A: Actor>(node: NodeId, event: CostEvent<'_, A>) -> String {
