@@ -4,9 +4,12 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
+mod costs;
 mod family;
 pub mod flooding;
 pub mod gossip;
+#[doc(hidden)]
+pub mod internal;
 pub mod newest;
 pub mod rumor;
 

@@ -8,13 +8,15 @@
 //! Not implemented: batching, garbage collection of the log, and catching up a node that has lost its disk or gained a link.
 
 mod actions;
+mod costs;
 mod message;
 mod node;
 pub(crate) mod options;
 
 use node::Node;
+use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
 use quorate::objects::broadcast::Broadcast;
-use quorate::options::OptionRules;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Flooding>();
@@ -32,11 +34,23 @@ impl Declaration for Flooding {
     // Omit the check that `Broadcast` provides, because it needs final reads. `CONVERGES` checks delivery under any workload.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
-    const SCENARIOS: &'static [&'static str] = &["gossip/flooding.toml", "gossip/flooding-swarm.toml"];
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
+    const SCENARIOS: &'static [&'static str] =
+        &["gossip/flooding.toml", "gossip/flooding-swarm.toml", "gossip/flooding-cost-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        rules.tunes("resend", Tuning::ResendInterval);
         rules.allow_any_topology();
+    }
+
+    fn report(run: &RunView<'_, Node>, report: &mut Report) {
+        if let Some(closed_form) = costs::closed_form(run, report) {
+            report.set_closed_form(closed_form);
+        }
     }
 
     fn counts_values(_: &options::Options) -> bool {

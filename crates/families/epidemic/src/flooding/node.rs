@@ -2,6 +2,8 @@
 
 use super::message::{Entry, Message, Resend};
 use super::options::{Mistake, Options};
+use quorate::costs::CostChecks;
+use quorate::internal::Resends;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::objects::broadcast::{Request, Response};
 use quorate::prelude::*;
@@ -19,6 +21,7 @@ pub(super) struct Node {
     own_entry_count: u32,
     /// The entries that each neighbour has yet to acknowledge.
     unacknowledged: ChunkMap<(NodeId, UpdateId), Retransmission>,
+    resends: Resends<UpdateId>,
     journal: Journal,
     /// Received entries that wait for the log to become durable.
     awaiting_sync: SyncQueue<(Entry, Sender)>,
@@ -71,8 +74,10 @@ impl Node {
 
     fn forward(&mut self, ctx: &mut Ctx<'_>, entry: Entry, sender: Sender) {
         for neighbour in ctx.neighbours().iter() {
-            if !matches!(sender, Sender::Neighbour { node, .. } if node == neighbour) {
+            let is_source = matches!(sender, Sender::Neighbour { node, .. } if node == neighbour);
+            if !is_source || ctx.options().mistake == Some(Mistake::Echoes) {
                 ctx.send(neighbour, Message::Flood { entry, is_retry: false });
+                self.resends.sent(ctx, neighbour, entry.id, ctx.options().resend_interval);
                 self.schedule_retransmission(ctx, neighbour, entry.id, Retransmission::NotYetDue);
             }
         }
@@ -97,6 +102,7 @@ impl Actor for Node {
     type Monitor = ();
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
         Node::default()
@@ -138,6 +144,7 @@ impl Actor for Node {
         match message {
             Message::Flood { entry, is_retry } => self.receive(ctx, entry, Sender::Neighbour { node: from, is_retry }),
             Message::Ack { id, .. } => {
+                self.resends.answered(ctx, from, id);
                 if self.unacknowledged.remove(&(from, id)).is_some() && self.unacknowledged.is_empty() {
                     ctx.cancel_timer(Resend);
                 }
@@ -147,7 +154,9 @@ impl Actor for Node {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         for ((neighbour, id), retransmission) in &mut self.unacknowledged {
-            if std::mem::replace(retransmission, Retransmission::Due) == Retransmission::Due {
+            let is_due = std::mem::replace(retransmission, Retransmission::Due) == Retransmission::Due
+                && self.resends.try_resend(ctx, *neighbour, *id, ctx.options().resend_interval);
+            if is_due || ctx.options().mistake == Some(Mistake::EagerResend) {
                 ctx.send(*neighbour, Message::Flood { entry: self.delivered[id], is_retry: true });
             }
         }

@@ -1,5 +1,6 @@
 //! Options and planted mistakes (deliberate bugs) of broadcast by flooding.
 
+use quorate::costs::Cost;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
@@ -22,4 +23,10 @@ pub(crate) enum Mistake {
     #[variant("no-resume", caught_by = "converges")]
     #[exempt(search = "a failure to converge shows only at the end of a run")]
     NoResendAfterRestart,
+    /// A node also forwards a message to the neighbour from which it came.
+    #[variant(caught_by = Cost::Messages.name())]
+    Echoes,
+    /// Each tick of the timer repeats all unacknowledged messages, even those that have only just been sent.
+    #[variant(caught_by = Cost::Retries.name())]
+    EagerResend,
 }

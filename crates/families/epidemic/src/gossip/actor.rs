@@ -1,15 +1,19 @@
 //! The gossip actor. In every round, a replica contacts `fanout` random peers and exchanges its full state (a key-value store)
 //! with them. The exchange tolerates lost, delayed and reordered messages.
 
+use super::costs::Waste;
 use super::message::{Message, Tick};
 use super::monitor::{Fact, OverwriteMonitor};
 use super::options::{Mode, Partners, Reply, Rounds, Start};
 use super::store::{Store, Write};
 use super::{ClockKind, Mistake, Options};
+use quorate::costs::CostChecks;
+use quorate::internal::{is_planted, uses_group_commit};
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::Merged;
 use quorate_engine::trace::list_entries_briefly;
 use quorate_engine::{Actor, Context, NodeId, OpId, SharedContent, StateSummary, UpdateId, Wire};
+use std::borrow::Cow;
 use std::collections::VecDeque;
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -28,10 +32,10 @@ pub struct Replica {
     pending_write: Option<Box<PendingWrite>>,
 }
 
-/// A write that is logged but not yet durable, and the write requests queued behind it.
+/// The writes that are logged but not yet durable, and the write requests queued behind them.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct PendingWrite {
-    write: Write,
+    writes: Vec<Write>,
     queued: VecDeque<WriteRequest>,
 }
 
@@ -101,12 +105,26 @@ impl Replica {
         }
     }
 
-    /// Logs a write and forces it to disk. The write takes effect only when it is durable.
-    fn start_write(&mut self, ctx: &mut Ctx<'_>, request: WriteRequest, queued: VecDeque<WriteRequest>) {
-        let write = self.store().prepare_write(ctx, request.operation, request.key, request.value);
-        ctx.append(write);
+    /// Logs the first queued write or, with group commit, all of them, and forces the log. A write takes effect only when it is durable.
+    fn start_writes(&mut self, ctx: &mut Ctx<'_>, mut queued: VecDeque<WriteRequest>) {
+        let count = if uses_group_commit(ctx) { queued.len() } else { 1 };
+        let mut writes: Vec<Write> = Vec::with_capacity(count);
+        // Each write must follow the earlier ones of its group.
+        let mut store = Cow::Borrowed(self.store());
+        for request in queued.drain(..count) {
+            if let Some(previous) = writes.last() {
+                let update = UpdateId { origin: ctx.node(), number: self.write_count + writes.len() as u32 };
+                store = Cow::Owned(store.apply(ctx.options(), previous, update));
+            }
+            let write = store.prepare_write(ctx, request.operation, request.key, request.value);
+            ctx.append(write);
+            writes.push(write);
+        }
         ctx.sync();
-        self.pending_write = Some(Box::new(PendingWrite { write, queued }));
+        if is_planted(ctx, Waste::ForcesTwice) {
+            ctx.sync();
+        }
+        self.pending_write = Some(Box::new(PendingWrite { writes, queued }));
     }
 }
 
@@ -119,6 +137,8 @@ impl Actor for Replica {
     type Request = Request;
     type Response = Response;
     type Monitor = OverwriteMonitor;
+
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let values = [("entries", self.store().entries().count() as u64), ("updates", u64::from(self.write_count))];
@@ -155,7 +175,8 @@ impl Actor for Replica {
             self.round_start_state = self.state.clone();
         }
         if rounds.mode != Mode::Push || self.state.is_some() {
-            rounds.contact_peers(ctx, rounds.fanout, |ctx, peer| self.exchange_with(ctx, peer));
+            let fanout = rounds.fanout + usize::from(is_planted(ctx, Waste::ExtraPeer));
+            rounds.contact_peers(ctx, fanout, |ctx, peer| self.exchange_with(ctx, peer));
         }
         ctx.set_timer(Tick, rounds.interval);
     }
@@ -177,7 +198,9 @@ impl Actor for Replica {
         match (request, &mut self.pending_write) {
             (Request::Read(key), _) => ctx.reply(operation, Response::Value(self.store().get(key).map(|entry| entry.value))),
             (Request::Write(key, value), Some(pending)) => pending.queued.push_back(WriteRequest { operation, key, value }),
-            (Request::Write(key, value), None) => self.start_write(ctx, WriteRequest { operation, key, value }, VecDeque::new()),
+            (Request::Write(key, value), None) => {
+                self.start_writes(ctx, VecDeque::from([WriteRequest { operation, key, value }]))
+            }
         }
     }
 
@@ -186,15 +209,17 @@ impl Actor for Replica {
             return;
         }
         let Some(pending) = self.pending_write.take() else { return };
-        let PendingWrite { write, mut queued } = *pending;
-        self.write_count += 1;
-        let update = UpdateId { origin: ctx.node(), number: self.write_count };
-        ctx.report_accepted(write.operation, update);
-        let new_state = self.store().apply_durable(ctx, &write, update);
-        self.replace_state(ctx, SharedContent::new(new_state));
-        ctx.reply(write.operation, Response::Done);
-        if let Some(request) = queued.pop_front() {
-            self.start_write(ctx, request, queued);
+        let PendingWrite { writes, queued } = *pending;
+        for write in writes {
+            self.write_count += 1;
+            let update = UpdateId { origin: ctx.node(), number: self.write_count };
+            ctx.report_accepted(write.operation, update);
+            let new_state = self.store().apply_durable(ctx, &write, update);
+            self.replace_state(ctx, SharedContent::new(new_state));
+            ctx.reply(write.operation, Response::Done);
+        }
+        if !queued.is_empty() {
+            self.start_writes(ctx, queued);
         }
     }
 

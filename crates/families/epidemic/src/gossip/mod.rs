@@ -5,6 +5,7 @@
 //! clock. Messages carry whole states; for deltas and Merkle trees, see [`quorate_crdt`].
 
 pub mod actor;
+mod costs;
 pub mod message;
 pub mod monitor;
 pub mod options;
@@ -14,8 +15,9 @@ pub mod store;
 use actor::Replica;
 use monitor::NO_LOST_UPDATE;
 use options::Rounds;
+use quorate::internal::{GROUP_COMMIT, declare_group_commit};
 use quorate::objects::register::Register;
-use quorate::options::OptionRules;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 
@@ -44,6 +46,8 @@ impl Declaration for Gossip {
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["wrote"]), &["no-lost-update", "register"])];
     const METRICS: &'static [MetricInfo] =
         &[MetricInfo::number(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/push-pull-100.toml",
         "gossip/push.toml",
@@ -55,6 +59,7 @@ impl Declaration for Gossip {
         "gossip/million.toml",
         "gossip/churn.toml",
         "gossip/gossip-swarm.toml",
+        "gossip/gossip-cost-swarm.toml",
         "world/nemesis.toml",
         "world/regions.toml",
         "world/topologies.toml",
@@ -69,6 +74,7 @@ impl Declaration for Gossip {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.promise(&[CONVERGES.name, REGISTER_CHECK], Rounds::suffice_to_converge());
+        declare_group_commit(rules);
         rules.allow_any_topology();
     }
 
@@ -106,6 +112,7 @@ pub enum ClockKind {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = costs::Waste)]
 pub enum Mistake {
     /// Timestamps come from the local wall clock, so under clock skew an older write can replace a newer one.
     #[variant(caught_by = NO_LOST_UPDATE)]

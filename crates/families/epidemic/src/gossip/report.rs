@@ -5,6 +5,7 @@ use super::actor::Replica;
 use super::monitor::Fact;
 use super::options::Mode;
 use super::{REGISTER_CHECK, ROUNDS_METRIC};
+use crate::costs::closed_form_of_rounds;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 use quorate_check::register;
@@ -22,6 +23,7 @@ pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
     report.evidence =
         run.details_if_requested(|| describe_spreading(rounds.mode, rounds.fanout, run.job.setup.nodes, convergence));
     report.metrics.extend(rounds_metric(convergence));
+    report.set_closed_form(closed_form_of_rounds(rounds, run.job.setup.nodes, report));
 }
 
 /// The number of rounds until the last update reached all live replicas, or `None` if it never did.

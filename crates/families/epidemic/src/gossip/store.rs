@@ -69,7 +69,7 @@ impl Store {
 
     /// Returns the store after a local write. The write always replaces the entry that the key held when the write was prepared.
     /// An entry that arrived while the write was being synced is concurrent, so the later of the two wins.
-    fn apply(&self, options: &Options, write: &Write, update: UpdateId) -> Store {
+    pub(super) fn apply(&self, options: &Options, write: &Write, update: UpdateId) -> Store {
         let entry = Entry { value: write.value, timestamp: write.timestamp, update };
         match self.get(write.key) {
             Some(current) if Some(current.update) != write.overwritten && !entry.is_later_than(current, options) => self.clone(),

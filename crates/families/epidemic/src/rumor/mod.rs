@@ -25,6 +25,7 @@
 //! distributions (§3).
 
 mod actions;
+mod costs;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -33,8 +34,9 @@ mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
+use quorate::internal::{GROUP_COMMIT, declare_group_commit};
 use quorate::objects::register::Register;
-use quorate::options::OptionRules;
+use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 
@@ -63,10 +65,15 @@ impl Declaration for RumorMongering {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["heard"]), &["newest-wins", "no-forgetting", "no-invention"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["gossip/rumor.toml", "gossip/rumor-table.toml", "gossip/rumor-swarm.toml"];
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
+    const SCENARIOS: &'static [&'static str] =
+        &["gossip/rumor.toml", "gossip/rumor-table.toml", "gossip/rumor-swarm.toml", "gossip/rumor-cost-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
+        declare_group_commit(rules);
         rules.allow_any_topology();
     }
 

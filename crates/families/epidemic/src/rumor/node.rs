@@ -2,10 +2,13 @@
 //! (spreads it) or removed (knows it but has lost interest). A contact is *necessary* if the recipient did not know the rumor.
 //! In each *cycle*, a node evaluates the contacts of the previous cycle, and then contacts one random peer.
 
+use super::costs::Waste;
 use super::message::{Counter, Cycle, LoggedRumor, Message};
 use super::monitor::Fact;
 use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::newest::{self, Entry, NewestEntryMonitor};
+use quorate::costs::CostChecks;
+use quorate::internal::{is_planted, uses_group_commit};
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::SortedMap;
 use quorate_engine::actions::ActionCheck;
@@ -72,10 +75,13 @@ impl Node {
         self.known().chain(pending).map(|rumor| rumor.lamport_time).max().unwrap_or(0)
     }
 
-    /// Logs a rumor and starts a sync. The node accepts and spreads the rumor only once the record is durable.
+    /// Logs a rumor and forces it. The node accepts and spreads the rumor only once the record is durable.
     fn log_and_sync_rumor(&mut self, ctx: &mut Ctx<'_>, logged: LoggedRumor) {
         ctx.append(logged);
-        ctx.sync();
+        // A sync is in progress exactly if a rumor is pending.
+        if self.pending_writes.is_empty() || !uses_group_commit(ctx) {
+            ctx.sync();
+        }
         self.pending_writes.push_back(logged);
         if ctx.options().mistake == Some(Mistake::AcknowledgesBeforeSync) {
             self.accept_durable(ctx, self.durable_record_count + self.pending_writes.len() as u64);
@@ -236,6 +242,7 @@ impl Actor for Node {
     type Monitor = NewestEntryMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         // The roles of Demers et al. 1987, §1.4.
@@ -277,6 +284,7 @@ impl Actor for Node {
         match message {
             Message::Rumor(rumor, counter) | Message::PullReply(rumor, counter) => self.handle_rumor(ctx, from, rumor, counter),
             Message::Pull(pushed) => self.handle_pull(ctx, from, &pushed),
+            Message::Feedback { .. } if is_planted(ctx, Waste::IgnoresFeedback) => {}
             Message::Feedback { key, rumor_id, was_necessary, counter } => {
                 if let Some(stats) = self.hot_rumor(key, rumor_id) {
                     stats.had_necessary_contact |= was_necessary;
@@ -300,6 +308,9 @@ impl Actor for Node {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.accept_durable(ctx, upto);
+        if !self.pending_writes.is_empty() && uses_group_commit(ctx) {
+            ctx.sync();
+        }
     }
 
     fn describe_state(&self, _: &Options) -> Option<String> {

@@ -78,6 +78,7 @@ pub enum Start {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::costs::Waste)]
 pub enum Mistake {
     /// An arriving rumor replaces the stored rumor for its key, even if the stored rumor is newer.
     #[variant("overwrites", caught_by = NEWEST_WINS)]

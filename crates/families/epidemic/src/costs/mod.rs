@@ -1,0 +1,75 @@
+//! The rules of cost that epidemic protocols and replicated data types share.
+
+mod repeats;
+mod rounds;
+
+use quorate::costs::{CostEvent, Step};
+use quorate::options::Field;
+use quorate_engine::topology::Graph;
+use quorate_engine::{Actor, NodeId};
+pub use repeats::RepeatAudit;
+pub use rounds::{RoundAudit, closed_form_of_rounds};
+
+/// # Errors
+/// `reason`, unless the rule holds.
+pub fn require(holds: bool, reason: impl std::fmt::Display) -> Result<(), String> {
+    if holds { Ok(()) } else { Err(reason.to_string()) }
+}
+
+/// The value of an added flag.
+pub fn is_enabled<A: Actor>(step: &Step<'_, A>, flag: &Field) -> bool {
+    step.run.added_option(flag.name).map_or(flag.default == quorate::options::Default::Flag(true), |value| value != 0)
+}
+
+/// Whether the effects that follow belong to a new call of a handler.
+pub fn starts_handler<A: Actor>(event: CostEvent<'_, A>) -> bool {
+    matches!(
+        event,
+        CostEvent::Received(..) | CostEvent::Request(..) | CostEvent::Timer(_) | CostEvent::Synced | CostEvent::Restart
+    )
+}
+
+/// What the running handler may still send or log.
+pub struct Allowance<K>(Vec<K>);
+
+impl<K> Default for Allowance<K> {
+    fn default() -> Allowance<K> {
+        Allowance(Vec::new())
+    }
+}
+
+impl<K: PartialEq> Allowance<K> {
+    /// Takes every event of the run, before any grant.
+    pub fn observe<A: Actor>(&mut self, event: CostEvent<'_, A>) {
+        if starts_handler(event) {
+            self.0.clear();
+        }
+    }
+
+    pub fn grant(&mut self, item: K) {
+        self.0.push(item);
+    }
+
+    /// # Errors
+    /// `reason`, unless the item was granted and is unspent.
+    pub fn spend(&mut self, item: &K, reason: &str) -> Result<(), String> {
+        let index = self.0.iter().position(|granted| granted == item).ok_or(reason)?;
+        self.0.swap_remove(index);
+        Ok(())
+    }
+}
+
+/// The run's topology, built on first use. `None` for a full mesh, and for a network that changes.
+#[derive(Default)]
+pub struct Neighbours(std::cell::OnceCell<Option<Graph>>);
+
+impl Neighbours {
+    /// # Errors
+    /// Unless `to` is a neighbour of the step's node.
+    pub fn check<A: Actor>(&self, step: &Step<'_, A>, to: NodeId) -> Result<(), String> {
+        let network = &step.run.network;
+        let build = || network.topology.graph(step.nodes, step.run.seed).ok().flatten().filter(|_| network.changes.is_empty());
+        let is_linked = self.0.get_or_init(build).as_ref().map_or(to != step.node, |graph| graph.has_edge(step.node, to));
+        require(is_linked, format_args!("{to} is not its neighbour"))
+    }
+}

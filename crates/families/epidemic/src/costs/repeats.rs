@@ -1,0 +1,66 @@
+//! The cost of retransmission: a node repeats only unanswered requests, and only after a timeout.
+
+use super::is_enabled;
+use quorate::costs::{Audit, Cost, Step};
+use quorate::internal::ADAPTIVE_RESEND;
+use quorate::prelude::*;
+use quorate_engine::time::{SECOND, format_duration};
+use std::ops::RangeBounds;
+
+/// The unanswered requests of one node to one peer, since the node's last start.
+pub struct RepeatAudit<K> {
+    open: ChunkMap<K, Open>,
+    round_trip_min: Nanos,
+}
+
+struct Open {
+    opened_at: Time,
+    sent_at: Time,
+    is_repeated: bool,
+}
+
+impl<K> Default for RepeatAudit<K> {
+    fn default() -> RepeatAudit<K> {
+        RepeatAudit { open: ChunkMap::new(), round_trip_min: Nanos::MAX }
+    }
+}
+
+impl<K: Ord + Copy> RepeatAudit<K> {
+    /// Notes a transmission that no timeout has caused. If the request is open already, its timeout keeps running.
+    pub fn open(&mut self, key: K, at: Time) {
+        self.open.entry(key).or_insert(Open { opened_at: at, sent_at: at, is_repeated: false }).opened_at = at;
+    }
+
+    pub fn is_open(&self, key: K) -> bool {
+        self.open.contains_key(&key)
+    }
+
+    /// Notes the answer to these requests.
+    pub fn close(&mut self, keys: impl RangeBounds<K>, at: Time) {
+        for (key, opened_at) in Vec::from_iter(self.open.range(keys).map(|(key, open)| (*key, open.opened_at))) {
+            self.round_trip_min = self.round_trip_min.min(at.since(opened_at));
+            self.open.remove(&key);
+        }
+    }
+
+    /// Judges a repeat. `interval` is the period of the protocol's timer.
+    pub fn judge_repeat<A: Actor>(&mut self, step: &Step<'_, A>, key: K, interval: Nanos, audit: &mut Audit) {
+        let Some(open) = self.open.get_mut(&key) else {
+            return audit.judge(Cost::Messages, Err("it has the answer already".to_string()));
+        };
+        let timeout = if is_enabled(step, &ADAPTIVE_RESEND) {
+            // An estimate starts from the initial timeout, and no sample takes it below the fastest answer.
+            interval.saturating_mul(10).min(SECOND).min(self.round_trip_min).max(interval)
+        } else if open.is_repeated {
+            interval
+        } else {
+            0 // Requests share the timer, so its first tick can come at any time.
+        };
+        let age = step.at.since(std::mem::replace(&mut open.sent_at, step.at));
+        open.is_repeated = true;
+        if audit.has_exact_clocks() {
+            let error = || format!("it sent that only {} ago, and must wait {}", format_duration(age), format_duration(timeout));
+            audit.judge(Cost::Retries, if age < timeout { Err(error()) } else { Ok(()) });
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Tests that load, latency and jitter do not distort what the protocols cost.
+
+use crate::SUITE;
+use quorate_harness::registry::Registry;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::run::{Verify, run_seed};
+use quorate_lab::text::{Files, Source, parse_with};
+
+/// Runs a scenario, which must pass all its checks and meet the expectation.
+fn check(schema: u32, scenario: &str, expectation: &str) {
+    let text = format!("schema = {schema}\nname = 'costs'\nexpect.cost = '{expectation}'\n{scenario}");
+    let (source, files) = (Source { name: "costs.toml".to_string(), bytes: text.as_bytes() }, Files::default());
+    let plan = parse_with(&Registry::new().and_family(SUITE.family), &source, &[], &files);
+    let plan = plan.unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)));
+    let report = run_seed(&plan, 1, Verify::IfExpected).unwrap_or_else(|failure| panic!("{failure}"));
+    assert_eq!(report.verdict, VerdictStatus::Held, "{text}\n{:?}", report.failures());
+}
+
+#[test]
+fn writes_that_arrive_during_a_forced_write_share_the_next() {
+    for protocol in ["gossip = {}", "rumor-mongering = {}"] {
+        let scenario = format!(
+            "nodes = 3
+            duration = '8s'
+            protocol.{protocol}
+            disks.sync = '5ms'
+            workload.clients = [{{ count = 3, until = '150ms', rate = '1000/s', mix.updates = 1 }}]"
+        );
+        check(1, &scenario, "op.latency_p50 > 20ms");
+        check(2, &scenario, "op.latency_max <= 10ms");
+    }
+}
+
+#[test]
+fn nothing_is_repeated_on_a_slow_network_without_loss() {
+    for protocol in ["flooding-broadcast = {}", "flooding-broadcast.resend = '100ms'"] {
+        let scenario = format!(
+            "nodes = 3
+            duration = '6s'
+            protocol.{protocol}
+            network.latency = '300ms'
+            workload.clients = [{{ count = 3, until = '2s', rate = '10/s', mix.updates = 1 }}]"
+        );
+        check(1, &scenario, "messages(role = retry) > 0");
+        check(2, &scenario, "messages(role = retry) == 0");
+    }
+}
