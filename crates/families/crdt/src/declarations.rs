@@ -6,9 +6,10 @@ use super::judge::{DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK
 use super::mistakes::Mistake;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
+use super::replica::costs::Waste;
 use super::replica::invariants::CAUSAL_HISTORY;
 use super::replica::message::Request;
-use super::replica::options::Options;
+use super::replica::options::{ADDED_OPTIONS, Options, declare_added_options};
 use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
 use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
 use super::types::registers::{LwwRegisters, MvRegisters};
@@ -53,6 +54,8 @@ pub(super) trait CrdtDeclaration: 'static {
     /// The kinds of request from which the tests of the CRDT laws (commutativity, idempotence, ...) generate histories.
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
     const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
+    /// The mistakes that only waste. They are the same for all types, so only one type lists them.
+    const WASTES: &'static [Variant] = &[];
     /// Type-specific options, checks and metrics, which are appended to the common ones.
     const OPTIONS: &'static [Field] = &[];
     const CHECKS: &'static [CheckInfo] = &[];
@@ -101,6 +104,7 @@ impl CrdtDeclaration for PnCounter {
         "crdt/counter-healthy-swarm.toml",
         "crdt/counter-quiet-swarm.toml",
         "crdt/counter-gossip-swarm.toml",
+        "crdt/counter-cost-swarm.toml",
         "crdt/ten-thousand.toml",
         "world/churn.toml",
         "museum/counter-dup-op.toml",
@@ -187,7 +191,7 @@ impl CrdtDeclaration for GrowSet {
     const NAME: &'static str = "g-set";
     const SUMMARY: &'static str = "a grow-only set: elements cannot be removed";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 11";
-    const SCENARIOS: &'static [&'static str] = &["crdt/merkle.toml", "crdt/grow-set-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &["crdt/merkle.toml", "crdt/classic-deltas.toml", "crdt/grow-set-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::GrowSet;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
 }
@@ -211,6 +215,8 @@ impl CrdtDeclaration for AddWinsSet {
         "crdt/set-healthy-swarm.toml",
         "crdt/set-quiet-swarm.toml",
         "crdt/anti-entropy-swarm.toml",
+        "crdt/set-cost-swarm.toml",
+        "crdt/anti-entropy-cost-swarm.toml",
         "crdt/delta-sizes.toml",
         "crdt/million.toml",
         "museum/actor-id-reuse.toml",
@@ -220,6 +226,7 @@ impl CrdtDeclaration for AddWinsSet {
     const KIND: CrdtKind = CrdtKind::AddWinsSet;
     const MISTAKES: &'static [Mistake] =
         &[Mistake::MissingTombstone, Mistake::EarlyTombstoneRemoval, Mistake::DeltaGap, Mistake::ActorIdReuse];
+    const WASTES: &'static [Variant] = Waste::VARIANTS;
     const OPTIONS: &'static [Field] = &[FORM_OPTION];
 }
 
@@ -297,6 +304,12 @@ const COMMON_CHECKS: &[CheckInfo] = &[
 /// The protocol that replicates the data type `T`.
 pub(super) struct Replicated<T>(T);
 
+impl<T: CrdtDeclaration> Replicated<T> {
+    const FIELDS: &'static [Field] =
+        concat_padded(COMMON_OPTIONS, T::OPTIONS).split_at(COMMON_OPTIONS.len() + T::OPTIONS.len()).0;
+    const MISTAKES: &'static [Variant] = variants_padded(T::MISTAKES).split_at(T::MISTAKES.len()).0;
+}
+
 impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     type Actor = Replica;
     type Object = Replicated<T>;
@@ -317,8 +330,9 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
         concat_padded(report::COMMON_METRICS, T::METRICS).split_at(report::COMMON_METRICS.len() + T::METRICS.len()).0;
     const SCENARIOS: &'static [&'static str] = T::SCENARIOS;
     const OPTIONS: &'static [Field] =
-        concat_padded(COMMON_OPTIONS, T::OPTIONS).split_at(COMMON_OPTIONS.len() + T::OPTIONS.len()).0;
-    const VARIANTS: &'static [Variant] = variants_padded(T::MISTAKES).split_at(T::MISTAKES.len()).0;
+        concat_padded(Self::FIELDS, ADDED_OPTIONS).split_at(Self::FIELDS.len() + ADDED_OPTIONS.len()).0;
+    const ADDED_OPTIONS: &'static [Field] = ADDED_OPTIONS;
+    const VARIANTS: &'static [Variant] = concat_padded(Self::MISTAKES, T::WASTES).split_at(T::MISTAKES.len() + T::WASTES.len()).0;
     const LAWS: Option<fn(&str) -> Laws> = Some(test_laws::<T>);
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
@@ -328,6 +342,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         Options::restrict_rounds(rules);
+        declare_added_options(rules, T::KIND);
         rules.promise(&[CONVERGES.name, DURABILITY_CHECK.name], Rounds::suffice_to_converge());
         if T::KIND == CrdtKind::LastWriterWins {
             rules.promise(&[NO_LOST_UPDATE_CHECK.name], is("wins", "last").and(is_not("clock", "wall")));
@@ -346,7 +361,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
 
 /// The capacity of the lists that are built at compile time. A `const fn` cannot return a slice of computed length, so the
 /// functions below return a padded array, and their callers cut off the padding.
-const PADDED_LENGTH: usize = 16;
+const PADDED_LENGTH: usize = 24;
 
 const fn concat_padded<I: Copy>(common: &[I], specific: &[I]) -> [I; PADDED_LENGTH] {
     let mut joined = [common[0]; PADDED_LENGTH];

@@ -8,6 +8,7 @@ use super::types::{Clock, CrdtConfig, SetForm};
 use quorate_derive::Variant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::replica::costs::Waste)]
 pub enum Mistake {
     /// A replica merges a delta even though an earlier delta is missing.
     #[variant(caught_by = STRONGLY_CONVERGES)]

@@ -4,8 +4,8 @@
 use super::data::{AnyCrdt, AnyOperation, CrdtKind};
 use super::judge::{self, DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
 use super::monitor::STRONGLY_CONVERGES;
-use super::replica::Replica;
 use super::replica::message::{Envelope, Fact};
+use super::replica::{Replica, costs};
 use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
@@ -37,6 +37,9 @@ pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Re
     let state_sizes: Vec<u64> = run.live().map(|(_, replica)| value_size.wire_len(&replica.state)).collect();
     report.metrics.extend(measure(run, report, &state_sizes, lost_with_disks_count));
     add_type_specific_results(run, report);
+    if let Some(closed_form) = costs::closed_form(run, report) {
+        report.set_closed_form(closed_form);
+    }
     let states_are_small = state_sizes.iter().all(|size| *size <= STATE_BYTES_SHOWN_MAX);
     report.evidence = run.details_if_requested(|| build_evidence(protocol, run, report, states_are_small));
 }

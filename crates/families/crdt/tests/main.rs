@@ -1,5 +1,6 @@
 //! Tests the family's protocols through the registry, as users run them.
 
+mod costs;
 mod laws;
 mod reports;
 

@@ -18,6 +18,7 @@
 //! A replica that lost its disk continues under a new origin. It is no longer a Raft member, but can still propose its tally.
 //! Such a replica learns the committed tallies from the replies to its out-of-date proposals.
 
+mod costs;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -68,7 +69,7 @@ impl Declaration for HybridCounter {
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["crdt/hybrid.toml", "crdt/hybrid-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &["crdt/hybrid.toml", "crdt/hybrid-swarm.toml", "crdt/hybrid-cost-swarm.toml"];
 
     fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
         report::report(run, report);

@@ -7,6 +7,8 @@ use super::monitor::{Fact, TallyMonitor};
 use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
+use quorate::costs::CostChecks;
+use quorate::internal::Resends;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
@@ -16,6 +18,8 @@ use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::{Actor, Context, NodeId, OpId, StateSummary, Wire};
 
 pub(super) type Ctx<'a> = Context<'a, HybridReplica>;
+
+const PROPOSAL: u32 = 0;
 
 quorate_consensus::embed_raft!(HybridReplica, |options| &options.raft.0);
 
@@ -42,6 +46,8 @@ pub struct HybridReplica {
     last_read_number: u32,
     /// Linearizable reads, local or remote, that are waiting for this replica's tally to be committed.
     waiting_readers: Vec<WaitingReader>,
+    /// Requests for tallies, by read number. The proposal counts as the request [`PROPOSAL`] to this replica itself.
+    resends: Resends<u32>,
 }
 
 /// A linearizable read, coordinated by `node`, that needs this replica's tally to be committed.
@@ -104,6 +110,7 @@ impl HybridReplica {
         ctx.report_digest(self.committed.wire_digest());
         let committed_tally = self.own_committed_tally();
         if let Some(proposed) = self.proposed_tally.take_if(|proposed| *proposed <= committed_tally) {
+            self.resends.answered(ctx, ctx.node(), PROPOSAL);
             if ctx.options().mistake == Some(Mistake::ResetLoses) {
                 self.tally = committed_tally;
                 self.append(ctx, Record::Reset(self.tally));
@@ -119,6 +126,7 @@ impl HybridReplica {
     fn start_slow_path(&mut self, ctx: &mut Ctx<'_>) {
         if self.proposed_tally.is_none() && self.tally > self.own_committed_tally() {
             ctx.fact(Fact::Proposed(self.tally));
+            self.resends.sent(ctx, ctx.node(), PROPOSAL, ctx.options().retry_interval);
             self.propose(ctx);
             ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
         }
@@ -210,18 +218,24 @@ impl HybridReplica {
         let read = PendingRead { operation, responders: ChunkSet::new(), required_tallies: Tallies::default() };
         self.pending_reads.insert(self.last_read_number, read);
         ctx.broadcast(Message::TallyRequest(self.last_read_number));
+        for peer in ctx.others().iter() {
+            self.resends.sent(ctx, peer, self.last_read_number, ctx.options().retry_interval);
+        }
         ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
         self.handle_tally_request(ctx, ctx.node(), self.last_read_number);
         self.complete_reads(ctx);
     }
 
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
+        let interval = ctx.options().retry_interval;
         for (read_number, read) in &self.pending_reads {
             let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
-            ctx.multicast(unresponsive, Message::TallyRequest(*read_number));
+            let overdue: Vec<NodeId> =
+                unresponsive.filter(|node| self.resends.try_resend(ctx, *node, *read_number, interval)).collect();
+            ctx.repeating(|ctx| ctx.multicast(overdue, Message::TallyRequest(*read_number)));
         }
-        if self.proposed_tally.is_some() {
-            self.propose(ctx);
+        if self.proposed_tally.is_some() && self.resends.try_resend(ctx, ctx.node(), PROPOSAL, interval) {
+            ctx.repeating(|ctx| self.propose(ctx));
         }
         if self.proposed_tally.is_some() || !self.pending_reads.is_empty() {
             ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
@@ -269,6 +283,7 @@ impl Actor for HybridReplica {
     type Monitor = TallyMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = quorate_consensus::raft_action_checks!(HybridReplica);
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let raft = self.raft.server().summary();
@@ -289,6 +304,7 @@ impl Actor for HybridReplica {
             pending_reads: ChunkMap::new(),
             last_read_number: 0,
             waiting_readers: Vec::new(),
+            resends: Resends::default(),
         }
     }
 
@@ -332,6 +348,7 @@ impl Actor for HybridReplica {
             Message::Committed(committed) => self.learn_committed(ctx, &committed),
             Message::TallyRequest(read_number) => self.handle_tally_request(ctx, from, read_number),
             Message::TallyResponse { read_number, origin, tally } => {
+                self.resends.answered(ctx, from, read_number);
                 self.handle_tally_response(from, read_number, origin, tally);
                 self.complete_reads(ctx);
             }

@@ -14,7 +14,7 @@ pub struct Options {
     #[option(default = "60s", range = "1ms"..="24h")]
     pub sync_interval: Nanos,
     /// How long a replica waits for a proposal to be committed before it retries.
-    #[option(name = "retry", default = "500ms")]
+    #[option(name = "retry", default = "500ms", tunes = ResendInterval)]
     pub retry_interval: Nanos,
     /// How a replica answers reads.
     #[option(name = "reads", default = ReadMode::Fast)]

@@ -9,6 +9,7 @@
 //! `two-phase-commit` with `object = "bank"`.
 
 mod actions;
+mod costs;
 pub mod message;
 pub mod monitor;
 pub mod node;
@@ -18,9 +19,10 @@ mod report;
 use monitor::CHARGED_ONCE;
 use node::PaymentNode;
 use options::Options;
+use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
 use quorate::judge::{Cases, CasesOfChecks};
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
+use quorate::options::{Field, OptionRules, Options as _, Tuning, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
 use quorate_harness::declaration::Declaration;
@@ -54,8 +56,10 @@ impl Declaration for Payments {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["charged"]), &["charged-once", "paid-is-charged"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] =
-        &["crdt/payments.toml", "crdt/payments-swarm.toml", "museum/idempotency-expiry.toml"];
+        &["crdt/payments.toml", "crdt/payments-swarm.toml", "crdt/payments-cost-swarm.toml", "museum/idempotency-expiry.toml"];
 
     fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match operation {
@@ -68,6 +72,8 @@ impl Declaration for Payments {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        rules.tunes("resend", Tuning::ResendInterval);
         // Nothing else bounds the delay of a copy.
         let remembers =
             custom("remember at least as long as the run", |scope| scope.number("remember") >= scope.job.setup.duration as f64);
@@ -76,5 +82,6 @@ impl Declaration for Payments {
 
     fn report(run: &RunView<'_, PaymentNode>, report: &mut Report) {
         report::report(run, report);
+        report.set_closed_form(costs::closed_form(report));
     }
 }

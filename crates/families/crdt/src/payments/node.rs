@@ -1,8 +1,11 @@
 //! The payments actor. Node 0 keeps the ledger; every other node is a gateway that forwards and retries requests.
 
+use super::costs::Waste;
 use super::message::{Charge, Message, Resend};
 use super::monitor::{ChargeMonitor, Fact};
 use super::options::Options;
+use quorate::costs::CostChecks;
+use quorate::internal::{Resends, is_planted};
 use quorate::journal::{Journal, SyncQueue};
 use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -31,6 +34,7 @@ pub struct PaymentNode {
     awaiting_sync: SyncQueue<LoggedPayment>,
     /// Gateways only: requests that the ledger has not answered.
     pending_requests: ChunkMap<OpId, PendingRequest>,
+    resends: Resends<OpId>,
 }
 
 /// A payment whose response is waiting for the log to be synced.
@@ -158,6 +162,7 @@ impl Actor for PaymentNode {
     type Monitor = ChargeMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::actions::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let role = if self.is_ledger_node { "keeps the ledger" } else { "gateway" };
@@ -174,6 +179,7 @@ impl Actor for PaymentNode {
             recent_payments: DeduplicationTable::default(),
             awaiting_sync: SyncQueue::default(),
             pending_requests: ChunkMap::new(),
+            resends: Resends::default(),
         }
     }
 
@@ -197,6 +203,7 @@ impl Actor for PaymentNode {
                 self.handle_request(ctx, request_id, request, Requester::Gateway(from))
             }
             Message::Reply(request_id, response) => {
+                self.resends.answered(ctx, from, request_id);
                 if self.pending_requests.remove(&request_id).is_some() {
                     ctx.reply(request_id, response);
                 }
@@ -208,10 +215,16 @@ impl Actor for PaymentNode {
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         let options = ctx.options();
         self.pending_requests.retain(|request_id, pending| {
+            let is_due = (pending.timer_ticks + 2).is_power_of_two() || is_planted(ctx, Waste::NoBackoff);
+            if is_due && !self.resends.try_resend(ctx, LEDGER_NODE, *request_id, options.resend_interval) {
+                return true; // The answer may still come, so this tick does not count.
+            }
             pending.timer_ticks += 1;
             // Attempt n is sent after 2^(n-1) - 1 ticks: 0, 1, 3, 7, ... Give up after 2^attempts_max - 1 ticks.
             let has_attempts_left = (pending.timer_ticks + 1) >> options.attempts_max == 0;
-            if has_attempts_left && (pending.timer_ticks + 1).is_power_of_two() {
+            if !has_attempts_left {
+                self.resends.forget(LEDGER_NODE, *request_id);
+            } else if is_due {
                 ctx.send(LEDGER_NODE, Message::Forward { request_id: *request_id, request: pending.request, is_retry: true });
             }
             has_attempts_left
@@ -231,6 +244,7 @@ impl Actor for PaymentNode {
         let is_retry = self.pending_requests.contains_key(&request_id);
         self.pending_requests.entry(request_id).or_insert(PendingRequest { request, timer_ticks: 0 });
         ctx.send(LEDGER_NODE, Message::Forward { request_id, request, is_retry });
+        self.resends.sent(ctx, LEDGER_NODE, request_id, ctx.options().resend_interval);
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {

@@ -25,6 +25,7 @@ pub struct Options {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::costs::Waste)]
 pub enum Mistake {
     /// The ledger ignores ids and charges a payment each time that it is delivered.
     #[variant(caught_by = CHARGED_ONCE)]

@@ -1,6 +1,6 @@
-//! Delta-state replication with acknowledgements (Almeida, Shoker and Baquero 2018, algorithm 2), with both optimisations of
-//! Enes, Almeida, Baquero and Leitão 2019: a replica never sends a delta back to the neighbour that it came from, and forwards
-//! only the part of a delta that changed the local state.
+//! Delta-state replication with acknowledgements (Almeida, Shoker and Baquero 2018, algorithm 2). By default, it has both
+//! optimisations of Enes, Almeida, Baquero and Leitão 2019: a replica never sends a delta back to the neighbour that it came from,
+//! and forwards only the part of a delta that changed the local state.
 //!
 //! The 2018 paper keeps the state and the sequence numbers on stable storage. Here a crash can lose records that were not synced,
 //! so sequence numbers are valid only within a *session*, which lasts from one start of the replica to its next crash. After a
@@ -8,9 +8,11 @@
 
 use super::super::mistakes::Mistake;
 use super::super::types::Crdt;
+use super::costs::Waste;
 use super::message::{Message, Sessions, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
-use super::options::Options;
+use super::options::{AVOID_BACK_PROPAGATION, Options, REMOVE_REDUNDANCY};
+use quorate::internal::{Resends, TOLERATE_REORDERING, is_planted};
 use quorate::sorted_map::SortedMap;
 use quorate_engine::{NodeId, SharedContent};
 use std::collections::VecDeque;
@@ -34,6 +36,15 @@ pub(super) struct DeltaBuffer {
     /// Neighbours that may have more than they have sent to this session. A neighbour does not resend acknowledged deltas, even if
     /// this replica lost them in the crash.
     awaiting_full_state: Vec<NodeId>,
+    /// `None` until the first delta leaves.
+    sent: Option<Box<Sent>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
+struct Sent {
+    /// For each neighbour, the highest sequence number sent. A message that has no higher one is a repeat.
+    up_to: SortedMap<NodeId, u64>,
+    resends: Resends<u64>,
 }
 
 impl DeltaBuffer {
@@ -59,10 +70,11 @@ impl DeltaBuffer {
     }
 
     /// Joins the buffered deltas after sequence number `acknowledged_up_to` into one delta, leaving out the deltas that came from
-    /// `recipient`. Returns `None` if no delta remains.
-    fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, recipient: NodeSession) -> Option<SharedState> {
+    /// `omitted`. Returns `None` if no delta remains.
+    fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, omitted: Option<NodeSession>) -> Option<SharedState> {
         let first_index = (acknowledged_up_to - self.highest_discarded()) as usize;
-        let mut missing = self.entries.range(first_index..).filter(|(source, _)| *source != recipient).map(|(_, delta)| delta);
+        let mut missing =
+            self.entries.range(first_index..).filter(|(source, _)| Some(*source) != omitted).map(|(_, delta)| delta);
         let first_delta = missing.next()?;
         // If only one delta remains, return it without a copy.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };
@@ -89,24 +101,35 @@ impl Replica {
     /// Sends a neighbour all deltas that the neighbour has not acknowledged, joined into one message.
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let (_, acknowledged) = self.deltas.acknowledged.get_or_default(to);
-        if acknowledged < self.deltas.last_sequence_number && !self.version_vector.is_empty() {
-            self.send_unacknowledged(ctx, to);
+        let (up_to, interval) = (self.deltas.last_sequence_number, ctx.options().rounds.interval);
+        if (acknowledged >= up_to && !is_planted(ctx, Waste::IgnoresAcks)) || self.version_vector.is_empty() {
+            return;
+        }
+        let sent = self.deltas.sent.get_or_insert_default();
+        let is_repeat = sent.up_to.get_or_default(to) == up_to;
+        if !is_repeat || sent.resends.try_resend(ctx, to, up_to, interval) {
+            ctx.repeating_if(is_repeat, |ctx| self.send_unacknowledged(ctx, to));
         }
     }
 
-    /// Like [`Replica::send_delta`], but also sends an empty delta.
+    /// Like [`Replica::send_delta`], but at once, and even if the delta is empty.
     fn send_unacknowledged(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let options = ctx.options();
         let (their_session, acknowledged) = self.deltas.acknowledged.get_or_default(to);
         let sessions = Sessions { sender: self.deltas.session, receiver: their_session };
         let up_to = self.deltas.last_sequence_number;
         // Fall back to the full state if the neighbour has acknowledged nothing, or needs deltas that were evicted.
-        let (after, delta) = if acknowledged == 0 || acknowledged < self.deltas.highest_discarded() {
+        let needs_state = acknowledged == 0 || acknowledged < self.deltas.highest_discarded();
+        let (after, delta) = if needs_state || is_planted(ctx, Waste::StateForDelta) {
             (0, Some(self.snapshot()))
         } else {
-            (acknowledged, self.deltas.deltas_since(options, acknowledged, (to, their_session)))
+            let omitted = (AVOID_BACK_PROPAGATION.added_value(ctx) != 0).then_some((to, their_session));
+            (acknowledged, self.deltas.deltas_since(options, acknowledged, omitted))
         };
         ctx.send(to, Message::Delta { sessions, after, up_to, delta });
+        let sent = self.deltas.sent.get_or_insert_default();
+        sent.up_to.insert(to, up_to);
+        sent.resends.sent(ctx, to, up_to, options.rounds.interval);
     }
 
     /// Called once per round. Requests the full state from one neighbour whose state has not arrived since the restart.
@@ -123,7 +146,9 @@ impl Replica {
     pub(super) fn handle_state_request(&mut self, ctx: &mut Ctx<'_>, from: NodeId) {
         let (their_session, _) = self.deltas.acknowledged.get_or_default(from);
         self.deltas.acknowledged.insert(from, (their_session, 0));
-        self.send_delta(ctx, from);
+        if !self.version_vector.is_empty() {
+            self.send_unacknowledged(ctx, from);
+        }
     }
 
     /// The paper's "on receive". Merges a delta that covers the peer's sequence numbers `after + 1..=up_to`, unless earlier
@@ -138,6 +163,9 @@ impl Replica {
         delta: Option<SharedState>,
     ) {
         let Sessions { sender: their_session, receiver: addressed_session } = sessions;
+        if their_session < self.deltas.received.get_or_default(peer).0 && TOLERATE_REORDERING.added_value(ctx) != 0 {
+            return; // The peer ignores falling acknowledgements, so an earlier session must not displace its entry in `received`.
+        }
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
         let last_received = self.deltas.received.get(peer).filter(|(session, _)| *session == their_session);
         let received_up_to = last_received.map_or(0, |(_, up_to)| *up_to);
@@ -156,7 +184,8 @@ impl Replica {
         if let Some(received) = delta
             && let Some(new_part) = self.merge_received(ctx, peer, &received)
         {
-            self.deltas.push(ctx.options(), (peer, their_session), new_part);
+            let forwarded = if REMOVE_REDUNDANCY.added_value(ctx) != 0 { new_part } else { received };
+            self.deltas.push(ctx.options(), (peer, their_session), forwarded);
         }
         ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, up_to: received_up_to.max(up_to) });
     }
@@ -164,7 +193,13 @@ impl Replica {
     /// Records that a neighbour has our deltas up to sequence number `up_to`. Ignores acknowledgements for our earlier sessions.
     pub(super) fn handle_acknowledge(&mut self, ctx: &mut Ctx<'_>, from: NodeId, sessions: Sessions, up_to: u64) {
         if sessions.receiver == self.deltas.session && up_to <= self.deltas.last_sequence_number {
-            let (known_session, _) = self.deltas.acknowledged.get_or_default(from);
+            if let Some(sent) = &mut self.deltas.sent {
+                sent.resends.answered_upto(ctx, from, up_to);
+            }
+            let (known_session, known_up_to) = self.deltas.acknowledged.get_or_default(from);
+            if (sessions.sender, up_to) < (known_session, known_up_to) && TOLERATE_REORDERING.added_value(ctx) != 0 {
+                return; // A later acknowledgement has overtaken this one.
+            }
             self.deltas.acknowledged.insert(from, (sessions.sender, up_to));
             self.deltas.discard_acknowledged(ctx);
             // The neighbour has restarted, and asks for the full state until a delta is addressed to its new session.

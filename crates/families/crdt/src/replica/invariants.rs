@@ -8,6 +8,7 @@ use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, OpId};
 use quorate_epidemic::gossip::options::Reply as ReplyState;
+use std::collections::VecDeque;
 
 pub(crate) const CAUSAL_HISTORY: &str = "causal-history";
 
@@ -27,8 +28,8 @@ struct CausalHistory {
 struct Observed {
     /// The operations on the disk. `None` after a loss of records, until the replica starts a new log.
     logged: Option<VersionVector>,
-    /// The request of the latest own operation on the disk. A replica syncs one at a time.
-    last_durable_request: Option<OpId>,
+    /// The requests whose operations are on the disk and not answered yet. A replica answers them in this order.
+    durable_requests: VecDeque<OpId>,
     /// A record that is out of order. The replica's next message or reply reports it.
     misplaced_record: Option<String>,
     /// By peer and its session: the deltas that have arrived without a gap.
@@ -40,7 +41,7 @@ struct Observed {
 impl Observed {
     fn note_record(&mut self, record: &Record, is_recorded_session: bool) {
         if let Record::OwnOperation(request, _) = record {
-            self.last_durable_request = *request;
+            self.durable_requests.extend(*request);
         }
         match (record, &mut self.logged) {
             (Record::Generation { continues_log: false, .. }, _) => self.logged = Some(VersionVector::default()),
@@ -143,9 +144,12 @@ impl Invariant<Replica> for CausalHistory {
         if let Some(reason) = replica.and_then(|replica| replica.misplaced_record.clone()) {
             return Err(reason);
         }
-        let is_durable = replica.is_some_and(|replica| replica.last_durable_request == Some(reply.operation));
         // A replica that replays a recording may get its own edit back from a peer.
-        if *reply.response == Response::Done && !is_durable && step.options.recording.is_none() {
+        if *reply.response != Response::Done || step.options.recording.is_some() {
+            return Ok(());
+        }
+        let durable_requests = &mut self.replicas.entry(step.node).or_default().durable_requests;
+        if !std::iter::from_fn(|| durable_requests.pop_front()).any(|request| request == reply.operation) {
             return Err("its disk lacks the operation".to_string());
         }
         Ok(())

@@ -10,9 +10,11 @@
 
 use super::super::data::AnyCrdt;
 use super::super::types::Crdt;
+use super::costs::Waste;
 use super::message::{MerkleNode, MerkleProgress, Message, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
+use quorate::internal::is_planted;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, SharedContent, Wire};
 use std::rc::Rc;
@@ -55,7 +57,9 @@ impl Replica {
         let depth = ctx.options().merkle_depth;
         let tree = build_tree(&snapshot.data, depth);
         let level = progress.level + 1;
-        let differs = |(child, digest): &(u32, &u64)| tree[level as usize].get(child).copied().unwrap_or(0) != **digest;
+        let skips_nothing = level < depth && is_planted(ctx, Waste::EqualSubtrees);
+        let differs =
+            |(child, digest): &(u32, &u64)| skips_nothing || tree[level as usize].get(child).copied().unwrap_or(0) != **digest;
         let their_children = nodes.iter().flat_map(|node| (node.index * 16..).zip(&node.children));
         let differing_children: Vec<u32> = their_children.filter(differs).map(|(child, _)| child).collect();
         let progress = progress_of_reply(progress, &snapshot, level);
@@ -151,7 +155,7 @@ fn nodes_with_child_digests(tree: &MerkleTree, level: u32, parents: &[u32]) -> R
 }
 
 /// Returns a predicate that tests whether a piece id belongs to one of `leaves`. `leaves` must be sorted.
-fn leaf_filter(leaves: &[u32], depth: u32) -> impl Fn(u64) -> bool {
+pub(super) fn leaf_filter(leaves: &[u32], depth: u32) -> impl Fn(u64) -> bool {
     move |piece_id| leaves.binary_search(&leaf_index(piece_id, depth)).is_ok()
 }
 

@@ -2,8 +2,8 @@
 //! A *dot* is an operation's id: the issuing replica (its *origin*) and a sequence number.
 
 use super::super::data::{AnyCrdt, AnyOperation};
-use super::super::types;
 use super::super::types::dot::{Dot, Origin, VersionVector};
+use super::super::types::{self, Crdt, CrdtConfig};
 use quorate_check::list::Change;
 use quorate_derive::{Fact, Message, Wire};
 use quorate_engine::{NodeId, OpId, SharedContent, Sink, Wire};
@@ -125,6 +125,18 @@ pub enum Record {
         /// Whether the records before this one are still valid.
         continues_log: bool,
     },
+}
+
+impl Record {
+    pub(super) fn apply_to(&self, state: &mut AnyCrdt, config: &CrdtConfig) {
+        match self {
+            Record::OwnOperation(_, envelope) | Record::ReceivedOperation(envelope) => {
+                state.apply(config, envelope.dot, &envelope.operation);
+            }
+            Record::MergedState(merged) => state.merge(config, &merged.data),
+            Record::Generation { .. } => {}
+        }
+    }
 }
 
 /// A client request: an operation on the data type and, for a recorded text edit, its causal dependencies.

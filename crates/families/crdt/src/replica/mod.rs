@@ -10,10 +10,11 @@
 //! | Demers et al. 1987, §1.3: anti-entropy by state or checksum | [`options::Dissemination::AntiEntropy`] |
 //! | DeCandia et al. 2007, §4.7: anti-entropy with Merkle trees, as in Dynamo | `merkle.rs` |
 //!
-//! A replica executes client operations one at a time, and propagates each operation only once it is durable. Data received from
-//! peers is logged without an fsync. That is safe because the fsync of the next local operation also makes that operation's
-//! causal dependencies durable.
+//! A replica has one fsync in progress at a time, which covers one client operation or, with group commit, all that were waiting.
+//! An operation takes effect and is propagated only once it is durable. Data received from peers is logged without an fsync. That
+//! is safe because the fsync of the next local operation also makes that operation's causal dependencies durable.
 
+pub(crate) mod costs;
 mod deltas;
 pub(crate) mod invariants;
 mod merkle;

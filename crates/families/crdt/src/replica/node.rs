@@ -11,7 +11,8 @@ use super::operations::OperationBuffer;
 use super::options::{Comparison, Dissemination, Options, Replication};
 use super::pinned::PinnedSnapshots;
 use super::texts::TextReportCause;
-use super::writes::PendingWrite;
+use super::writes::{PendingWrite, groups_writes};
+use quorate::costs::CostChecks;
 use quorate_engine::actions::ActionCheck;
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
@@ -36,7 +37,9 @@ pub struct Replica {
     pub(super) snapshot: Option<SharedState>,
     /// The snapshot taken at the start of the latest round. Kept only with [`Reply::RoundStart`].
     pub(super) round_start_snapshot: Option<SharedState>,
-    /// The local operation whose log record is being synced. There is at most one.
+    /// The state after all log records, including those of `pending_write`, which clients and peers must not see yet. It is
+    /// copied when operations first share a forced write, and then follows the log, so that no later group needs a copy.
+    pub(super) logged_state: Option<Box<AnyCrdt>>,
     pub(super) pending_write: Option<Box<PendingWrite>>,
     /// Client requests that have not started yet. Edits that replay a recorded editing session are in recording order.
     pub(super) waiting_requests: VecDeque<(OpId, Request)>,
@@ -55,6 +58,9 @@ pub struct Replica {
 impl Replica {
     /// Appends a record to the log without forcing it to disk.
     pub(super) fn append(&mut self, ctx: &mut Ctx<'_>, record: Record) {
+        if let Some(state) = &mut self.logged_state {
+            record.apply_to(state, &ctx.options().config);
+        }
         self.record_count += 1;
         ctx.append(record);
     }
@@ -138,13 +144,10 @@ impl Replica {
     }
 
     fn replay_record(&mut self, ctx: &mut Ctx<'_>, record: &Record) {
-        let config = &ctx.options().config;
+        record.apply_to(&mut self.state, &ctx.options().config);
         let envelope = match record {
             Record::Generation { number, .. } => return self.origin.generation = *number,
-            Record::MergedState(merged) => {
-                self.state.merge(config, &merged.data);
-                return self.mark_all_applied(ctx, &merged.version_vector);
-            }
+            Record::MergedState(merged) => return self.mark_all_applied(ctx, &merged.version_vector),
             Record::ReceivedOperation(envelope) => envelope,
             Record::OwnOperation(request_id, envelope) => {
                 // A logged operation takes effect even if the replica crashed before acknowledging it.
@@ -155,7 +158,6 @@ impl Replica {
                 envelope
             }
         };
-        self.state.apply(config, envelope.dot, &envelope.operation);
         self.mark_applied(ctx, envelope.dot);
         if ctx.options().replication == Replication::Operation {
             self.operations.delivered.insert(envelope.dot, Rc::clone(envelope));
@@ -174,6 +176,7 @@ impl Actor for Replica {
     type Monitor = CrdtMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let value = match &self.state {
@@ -193,6 +196,7 @@ impl Actor for Replica {
             record_count: 0,
             snapshot: None,
             round_start_snapshot: None,
+            logged_state: None,
             pending_write: None,
             waiting_requests: VecDeque::new(),
             was_request_missing: false,
@@ -246,7 +250,9 @@ impl Actor for Replica {
         }
         if options.kind == CrdtKind::Bounded && self.pending_write.is_none() && self.waiting_requests.is_empty() {
             // Share a bounded counter's decrement rights with other replicas. No client is waiting, so ignore a refusal.
-            let _ = self.start_write(ctx, None, &types::Request::TransferRights);
+            if self.start_write(ctx, None, &types::Request::TransferRights).is_ok() {
+                ctx.sync();
+            }
         }
         if let Some(recording) = &options.recording {
             let next_request_id = self.next_recorded_edit(ctx).map(|next| next.request_id);
@@ -282,10 +288,15 @@ impl Actor for Replica {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, durable_count: u64) {
         let Some(write) = self.pending_write.take_if(|write| write.required_durable_count <= durable_count) else { return };
-        self.complete_write(ctx, write.request_id, write.envelope);
+        self.complete_write(ctx, &write);
+        // Hold the next group back until all deferred messages are handled. Otherwise, their queue would grow under load.
+        let next_group = groups_writes(ctx).then(|| std::mem::take(&mut self.waiting_requests));
         while self.pending_write.is_none() {
             let Some((from, message)) = self.deferred_messages.pop_front() else { break };
             self.handle_message(ctx, from, message);
+        }
+        if let Some(requests) = next_group {
+            self.waiting_requests = requests;
         }
         self.make_progress(ctx);
     }

@@ -9,6 +9,7 @@ use super::super::mistakes::Mistake;
 use super::super::types::{Crdt, Dot, VersionVector};
 use super::message::{Envelope, Message, Record};
 use super::node::{Ctx, Replica};
+use super::options::Dissemination;
 use super::recording::RecordedEdit;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
@@ -82,7 +83,9 @@ impl Replica {
         let missing = ahead.flat_map(|(origin, first, last)| delivered.range(origin.dot(first)..=origin.dot(last)));
         let missing: Vec<Rc<Envelope>> = missing.map(|(_, envelope)| Rc::clone(envelope)).collect();
         if !missing.is_empty() {
-            ctx.send(from, Message::Operations(Rc::new(missing)));
+            let is_direct = ctx.options().dissemination == Dissemination::Direct;
+            let is_repeat = is_direct && missing.iter().all(|envelope| envelope.dot.origin.node == ctx.node());
+            ctx.repeating_if(is_repeat, |ctx| ctx.send(from, Message::Operations(Rc::new(missing))));
         }
         if wants_reply && !self.version_vector.covers(their_vector) {
             ctx.send(from, Message::VersionVector { vector: self.shared_version_vector(), wants_reply: false });

@@ -3,9 +3,12 @@
 use super::super::data::CrdtKind;
 use super::super::types::CrdtConfig;
 use super::recording::Recording;
-use quorate::options::conditions::{Condition, is, is_not};
-use quorate::options::{OptionError, OptionRules, Options as _, Values};
-use quorate::registry::Job;
+use quorate::internal::{
+    ADAPTIVE_RESEND, GROUP_COMMIT, TOLERATE_REORDERING, declare_group_commit, enable_in_schema_2, mark_added,
+};
+use quorate::options::conditions::{Condition, custom, is, is_not};
+use quorate::options::{Field, OptionError, OptionRules, Options as _, Values};
+use quorate::registry::{ClientOperation, Job};
 use quorate_derive::{Choice, Options};
 use quorate_epidemic::gossip::options::{Mode, Rounds};
 use std::rc::Rc;
@@ -68,6 +71,40 @@ pub enum Comparison {
     Digest,
     /// Compare Merkle trees, and exchange only the parts of the state that differ.
     Merkle,
+}
+
+pub(super) const AVOID_BACK_PROPAGATION: Field = Field::flag(
+    "avoid-back-propagation",
+    true,
+    "If true, a replica never sends a delta back to the peer from which it came (BP in Enes et al. 2019).",
+);
+pub(super) const REMOVE_REDUNDANCY: Field = Field::flag(
+    "remove-redundancy",
+    true,
+    "If true, a replica forwards only the part of a received delta that was new to it (RR in Enes et al. 2019).",
+);
+
+pub(crate) const ADDED_OPTIONS: &[Field] =
+    &[GROUP_COMMIT, AVOID_BACK_PROPAGATION, REMOVE_REDUNDANCY, ADAPTIVE_RESEND, TOLERATE_REORDERING];
+
+pub(crate) fn declare_added_options(rules: &mut OptionRules, kind: CrdtKind) {
+    declare_group_commit(rules);
+    if kind == CrdtKind::Text {
+        let has_no_recording = custom("a workload without recorded edits", |scope| {
+            !scope
+                .job
+                .workload
+                .iter()
+                .any(|operation| matches!(operation.ask, ClientOperation::Edit { required_version: Some(_), .. }))
+        });
+        rules.require(GROUP_COMMIT.name, has_no_recording);
+    }
+    mark_added(rules, AVOID_BACK_PROPAGATION.name);
+    mark_added(rules, REMOVE_REDUNDANCY.name);
+    enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+    enable_in_schema_2(rules, &TOLERATE_REORDERING);
+    let delta_options = [AVOID_BACK_PROPAGATION, REMOVE_REDUNDANCY, ADAPTIVE_RESEND, TOLERATE_REORDERING];
+    rules.require_all(&delta_options, &is("replication", "delta"));
 }
 
 fn uses_anti_entropy() -> Condition {

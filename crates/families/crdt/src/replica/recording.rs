@@ -208,7 +208,7 @@ impl Replica {
         }
         match &edit.prepared {
             None => return self.start_next_request(ctx),
-            Some(Ok(envelope)) => self.log_and_sync_write(ctx, Some(request_id), Rc::clone(envelope)),
+            Some(Ok(envelope)) => self.log_write(ctx, Some(request_id), Rc::clone(envelope)),
             Some(Err(reason)) => self.refuse(ctx, request_id, reason),
         }
         self.waiting_requests.pop_front();

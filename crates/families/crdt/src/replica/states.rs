@@ -2,9 +2,11 @@
 
 use super::super::data::AnyCrdt;
 use super::super::types::{Crdt, Origin, VersionVector};
+use super::costs::Waste;
 use super::message::{Fact, Record, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Options;
+use quorate::internal::is_planted;
 use quorate_engine::{NodeId, SharedContent};
 use quorate_epidemic::gossip::options::Reply;
 
@@ -50,6 +52,9 @@ impl Replica {
         let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
         let new_part = SharedContent::new(VersionedState { data, version_vector: vector.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
+        if is_planted(ctx, Waste::ForcesMerges) {
+            ctx.sync();
+        }
         self.mark_all_applied(ctx, vector);
         self.handle_state_change(ctx);
         new_part

@@ -28,7 +28,7 @@ impl Replica {
 
     /// Reports the positional changes that a request is about to make to the text.
     pub(super) fn report_edit(&self, ctx: &mut Ctx<'_>, envelope: &Rc<Envelope>, request: &Request) {
-        let Some(text) = self.text() else { return };
+        let AnyCrdt::Text(text) = self.state_for_next_write() else { return };
         let is_checked = text.length() <= CHECKED_TEXT_LENGTH_MAX;
         let changes = is_checked.then(|| Rc::new(positional_changes(&ctx.options().config, text, envelope, request)));
         ctx.fact(Fact::EditPrepared(envelope.dot, changes));

@@ -70,7 +70,24 @@ pub enum Record {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
 pub struct Tick;
 
+/// Names a message that is repeated until it is answered.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) enum Call {
+    Forward(OpId),
+    Store(OpId),
+    Get(u32),
+}
+
 impl Message {
+    pub(super) fn answered_call(&self) -> Option<Call> {
+        match *self {
+            Message::ForwardReply(request_id) => Some(Call::Forward(request_id)),
+            Message::Stored(request_id) => Some(Call::Store(request_id)),
+            Message::GetReply { read_number, .. } => Some(Call::Get(read_number)),
+            _ => None,
+        }
+    }
+
     /// Falsifies this message for a Byzantine sender: adds `1..=1024` to the amount of a forwarded increment.
     fn forged(&self, random: u64) -> Option<Message> {
         let Message::Forward { request_id, key, amount, generation } = *self else { return None };

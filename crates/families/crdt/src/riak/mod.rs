@@ -28,6 +28,7 @@
 //!
 //! Not implemented: sloppy quorums and hinted handoff, nodes that join and leave the ring, and deletion.
 
+mod costs;
 mod invariants;
 pub mod message;
 pub mod monitor;
@@ -39,9 +40,10 @@ use message::{Request, Response};
 use monitor::UNIQUE_ACTORS;
 use node::RiakNode;
 use quorate::history;
+use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
 use quorate::judge::{Cases, CasesOfChecks};
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
+use quorate::options::{Field, OptionRules, Options as _, Tuning, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
@@ -75,10 +77,15 @@ impl Declaration for RiakCounters {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["counted"]), &["unique-actors", "bucket-value", "survivors-kept", invariants::QUORUMS_MET])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["crdt/riak.toml", "crdt/riak-swarm.toml"];
+    const OPTIONS: &'static [Field] =
+        &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
+    const SCENARIOS: &'static [&'static str] = &["crdt/riak.toml", "crdt/riak-swarm.toml", "crdt/riak-cost-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        rules.tunes("interval", Tuning::ResendInterval);
         // Anti-entropy picks its peer among all nodes, not among the vnodes of a key.
         let vnodes_meet = custom("5 rounds of anti-entropy per node after the last fault and update", |scope| {
             quiet_rounds(scope) >= 5.0 * f64::from(scope.job.setup.nodes)
@@ -88,6 +95,7 @@ impl Declaration for RiakCounters {
 
     fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
         report::report(run, report);
+        report.set_closed_form(costs::closed_form(run, report));
     }
 }
 

@@ -1,10 +1,13 @@
 //! A Riak node, which coordinates client requests and stores the counters of its *vnodes* (virtual nodes, each a replica
 //! of some keys). A key's *preference list* names the nodes that store the key. A *put* is an increment, and a *get* is a read.
 
-use super::message::{Message, Record, Request, Response, Tick};
+use super::costs::Waste;
+use super::message::{Call, Message, Record, Request, Response, Tick};
 use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
+use quorate::costs::CostChecks;
+use quorate::internal::{Resends, is_planted};
 use quorate::journal::{Journal, SyncQueue};
 use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet, Entry};
@@ -33,6 +36,7 @@ pub struct RiakNode {
     pending_forwards: ChunkMap<OpId, (u32, i64)>,
     /// The latest generation that each peer has reported. A missing entry means generation 0.
     peer_generations: ChunkMap<NodeId, u8>,
+    resends: Resends<Call>,
 }
 
 /// A logged change that is applied and acknowledged once its record is durable.
@@ -79,8 +83,13 @@ impl RiakNode {
         if ctx.options().preference_list(key).contains(&ctx.node()) {
             return self.log_increment(ctx, request_id, key, amount, Requester::Client);
         }
-        self.pending_forwards.insert(request_id, (key, amount));
-        self.forward(ctx, request_id, key, amount);
+        let is_repeat = self.pending_forwards.insert(request_id, (key, amount)).is_some();
+        ctx.repeating_if(is_repeat, |ctx| self.forward(ctx, request_id, key, amount));
+        self.note_sent(ctx, &[ctx.options().forward_target(request_id, key)], Call::Forward(request_id));
+    }
+
+    fn note_sent(&mut self, ctx: &mut Ctx<'_>, peers: &[NodeId], call: Call) {
+        peers.iter().for_each(|peer| self.resends.sent(ctx, *peer, call, ctx.options().anti_entropy_interval));
     }
 
     fn forward(&self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32, amount: i64) {
@@ -123,7 +132,7 @@ impl RiakNode {
                         let tally = self.counter(key).tally(self.actor_id);
                         ctx.fact(Fact::Incremented { request_id, key, amount, actor: self.actor_id, tally });
                     }
-                    self.replicate(ctx, request_id, key, requester);
+                    ctx.repeating_if(!is_new, |ctx| self.replicate(ctx, request_id, key, requester));
                 }
                 LoggedChange::Merged { key, counter, reply_to } => {
                     self.apply_merge(ctx, key, &counter);
@@ -157,7 +166,11 @@ impl RiakNode {
         let (this_node, options) = (ctx.node(), ctx.options());
         let needs_acknowledgements = options.write_quorum > 1;
         let message = Message::Store(key, self.counter(key), needs_acknowledgements.then_some(request_id));
-        ctx.multicast(options.preference_list(key).into_iter().filter(|node| *node != this_node), message);
+        let peers = other_vnodes(ctx, key);
+        if needs_acknowledgements {
+            self.note_sent(ctx, &peers, Call::Store(request_id));
+        }
+        ctx.multicast(peers, message);
         self.pending_puts.insert(request_id, PendingPut { key, stored_on: ChunkSet::from([this_node]), requester });
         self.try_complete_put(ctx, request_id);
     }
@@ -177,9 +190,11 @@ impl RiakNode {
     fn start_get(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32) {
         self.last_read_number = self.last_read_number.wrapping_add(1);
         let (this_node, read_number) = (ctx.node(), self.last_read_number);
-        let preference_list = ctx.options().preference_list(key);
+        let mut preference_list = ctx.options().preference_list(key);
         let replies = preference_list.contains(&this_node).then(|| (this_node, self.counter(key))).into_iter().collect();
-        ctx.multicast(preference_list.into_iter().filter(|node| *node != this_node), Message::Get { read_number, key });
+        preference_list.retain(|node| *node != this_node);
+        self.note_sent(ctx, &preference_list, Call::Get(read_number));
+        ctx.multicast(preference_list, Message::Get { read_number, key });
         self.pending_gets.insert(read_number, PendingGet { request_id, key, replies, has_responded: false });
         self.try_complete_get(ctx, read_number);
     }
@@ -197,7 +212,8 @@ impl RiakNode {
             return;
         }
         let Some(get) = self.pending_gets.remove(&read_number) else { return };
-        for (node, _) in get.replies.into_iter().filter(|(_, counter)| *counter != joined) {
+        let repairs_all = is_planted(ctx, Waste::RepairsAll);
+        for (node, _) in get.replies.into_iter().filter(|(_, counter)| repairs_all || *counter != joined) {
             ctx.fact(Fact::Repaired { key: get.key, vnode: node });
             if node == ctx.node() {
                 self.log_merge(ctx, get.key, joined.clone(), None);
@@ -224,20 +240,37 @@ impl RiakNode {
 
     /// Retransmits unanswered requests. A read whose client already has a response is dropped instead, and skips read repair.
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
-        let (this_node, options) = (ctx.node(), ctx.options());
+        let interval = ctx.options().anti_entropy_interval;
         self.pending_gets.retain(|_, get| !get.has_responded);
-        for (read_number, get) in &self.pending_gets {
-            let unanswered = options.preference_list(get.key).into_iter().filter(|node| !get.replies.contains_key(node));
-            ctx.multicast(unanswered.filter(|node| *node != this_node), Message::Get { read_number: *read_number, key: get.key });
+        self.resends.retain(|_, call| match call {
+            Call::Forward(request_id) => self.pending_forwards.contains_key(&request_id),
+            Call::Store(request_id) => self.pending_puts.contains_key(&request_id),
+            Call::Get(read_number) => self.pending_gets.contains_key(&read_number),
+        });
+        for (&read_number, get) in &self.pending_gets {
+            let mut overdue = other_vnodes(ctx, get.key);
+            overdue.retain(|node| {
+                !get.replies.contains_key(node) && self.resends.try_resend(ctx, *node, Call::Get(read_number), interval)
+            });
+            ctx.multicast(overdue, Message::Get { read_number, key: get.key });
         }
-        for (request_id, put) in &self.pending_puts {
-            let missing = options.preference_list(put.key).into_iter().filter(|node| !put.stored_on.contains(node));
-            ctx.multicast(missing, Message::Store(put.key, self.counter(put.key), Some(*request_id)));
+        for (&request_id, put) in &self.pending_puts {
+            let mut overdue = other_vnodes(ctx, put.key);
+            overdue.retain(|node| {
+                !put.stored_on.contains(node) && self.resends.try_resend(ctx, *node, Call::Store(request_id), interval)
+            });
+            ctx.multicast(overdue, Message::Store(put.key, self.counter(put.key), Some(request_id)));
         }
-        for (request_id, (key, amount)) in &self.pending_forwards {
-            self.forward(ctx, *request_id, *key, *amount);
+        for (&request_id, &(key, amount)) in &self.pending_forwards {
+            if self.resends.try_resend(ctx, ctx.options().forward_target(request_id, key), Call::Forward(request_id), interval) {
+                self.forward(ctx, request_id, key, amount);
+            }
         }
     }
+}
+
+fn other_vnodes(ctx: &Ctx<'_>, key: u32) -> Vec<NodeId> {
+    ctx.options().preference_list(key).into_iter().filter(|node| *node != ctx.node()).collect()
 }
 
 pub(super) fn join_counters(ours: &PnCounter, theirs: &PnCounter) -> PnCounter {
@@ -255,6 +288,7 @@ impl Actor for RiakNode {
     type Monitor = CounterMonitor;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = super::invariants::CHECKS;
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
 
     fn summary(&self) -> StateSummary {
         let values = [("increments", self.logged_request_ids.len() as u64), ("unfinished", self.pending_puts.len() as u64)];
@@ -273,6 +307,7 @@ impl Actor for RiakNode {
             last_read_number: 0,
             pending_forwards: ChunkMap::new(),
             peer_generations: ChunkMap::new(),
+            resends: Resends::default(),
         }
     }
 
@@ -306,6 +341,9 @@ impl Actor for RiakNode {
     }
 
     fn message(&mut self, ctx: &mut Ctx<'_>, from: NodeId, message: Message) {
+        if let Some(call) = message.answered_call() {
+            self.resends.answered(ctx, from, call);
+        }
         match message {
             Message::Forward { request_id, key, amount, generation } if generation == self.actor_id.generation => {
                 self.log_increment(ctx, request_id, key, amount, Requester::Node(from));
@@ -355,7 +393,7 @@ impl Actor for RiakNode {
             let peer = others.get(ctx.choose(u64::from(others.len())) as u32);
             ctx.send(peer, Message::Digests(self.shared_digests(ctx, peer)));
         }
-        self.retransmit(ctx);
+        ctx.repeating(|ctx| self.retransmit(ctx));
         ctx.set_timer(Tick, ctx.options().anti_entropy_interval);
     }
 

@@ -33,6 +33,7 @@ pub struct Options {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
+#[variant(also = super::costs::Waste)]
 pub enum Mistake {
     /// A vnode that lost its disk keeps its old actor id and counts from zero again. Other vnodes drop its new increments as
     /// duplicates.

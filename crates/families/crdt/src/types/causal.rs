@@ -131,7 +131,7 @@ impl<S: CausalSemantics> CausalStore<S> {
 }
 
 /// The id of the piece that holds the causal context. A *piece* is a part of the state that Merkle trees compare as a unit.
-const CONTEXT_PIECE_ID: u64 = u64::MAX;
+pub(crate) const CONTEXT_PIECE_ID: u64 = u64::MAX;
 
 impl<S: CausalSemantics> Crdt for CausalStore<S> {
     type Operation = Change<S::Payload>;

@@ -1,0 +1,160 @@
+//! What the hybrid counter may cost on top of Raft: an increment takes one record and no message, and a replica has at most one
+//! proposal in flight. Raft's own messages are judged where Raft runs alone.
+
+use super::message::{Message, Record, Request, Timer};
+use super::monitor::Fact;
+use super::node::HybridReplica;
+use super::options::ReadMode;
+use super::tally::Tallies;
+use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, Repeats, Step};
+use quorate::prelude::*;
+use quorate_consensus::raft;
+use quorate_epidemic::internal::{Allowance, RepeatAudit, require};
+
+pub(super) const CHECKS: CostChecks<HybridReplica> = CostChecks::of::<Model>(&[
+    (
+        Cost::Messages,
+        "beside Raft's messages, a replica sends only proposals of new increments, and a linearizable read asks each replica once",
+    ),
+    (
+        Cost::Syncs,
+        "an increment and each change of the committed totals is logged once, and there are no more forced writes than records",
+    ),
+    (Cost::Retries, "a repeat waits for `retry`"),
+    (Cost::Idle, "with fast reads, a replica proposes once per `sync-interval`"),
+]);
+
+#[derive(Default)]
+struct Model {
+    allowed: Allowance<(NodeId, Purpose)>,
+    replicas: ChunkMap<NodeId, Observed>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    Propose,
+    Correct,
+    Read,
+}
+
+/// A replica since its last start.
+#[derive(Default)]
+struct Observed {
+    has_restarted: bool,
+    /// The sender of the append that was Raft's latest input.
+    appending: Option<NodeId>,
+    /// Set once such an append has committed something, and until Raft gets any other input.
+    leader: Option<NodeId>,
+    is_proposing: bool,
+    /// The tally of the latest proposal.
+    proposed: u64,
+    proposal_times: Repeats<()>,
+    attempt_times: Repeats<NodeId>,
+    unanswered_reads: ChunkMap<NodeId, RepeatAudit<u32>>,
+    responses: Budget<(NodeId, u32)>,
+    logged_requests: ChunkSet<OpId>,
+    logged_tallies: Tallies,
+    forced_writes: Budget<()>,
+}
+
+impl Observed {
+    fn follow_leader(&mut self, event: CostEvent<'_, HybridReplica>) {
+        match event {
+            CostEvent::Received(from, Message::Raft(raft::message::Message::Append(..))) => self.appending = Some(from),
+            CostEvent::Received(_, Message::Raft(_) | Message::Committed(_)) | CostEvent::Timer(Timer::Raft(_)) => {
+                self.appending = None
+            }
+            CostEvent::Synced if self.leader.is_none() => self.appending = None,
+            CostEvent::Fact(Fact::Learned(_)) => self.leader = self.appending,
+            _ => {}
+        }
+        self.leader = self.leader.filter(|leader| self.appending == Some(*leader));
+    }
+}
+
+impl Model {
+    fn grant_to_others(&mut self, step: &Step<'_, HybridReplica>, purpose: Purpose) {
+        (0..step.nodes).map(NodeId).filter(|peer| *peer != step.node).for_each(|peer| self.allowed.grant((peer, purpose)));
+    }
+
+    fn judge_message(&mut self, step: &Step<'_, HybridReplica>, to: NodeId, message: &Message, audit: &mut Audit) {
+        let (replica, interval) = (self.replicas.entry(step.node).or_default(), step.options.retry_interval);
+        let result = match *message {
+            Message::Raft(_) => return,
+            Message::Propose(_) => {
+                audit.judge(
+                    Cost::Messages,
+                    replica.leader.map(|leader| require(to == leader, format_args!("it knows that {leader} leads"))),
+                );
+                if audit.has_exact_clocks() {
+                    audit.judge(Cost::Retries, replica.attempt_times.check(to, step.at, interval, "the proposal"));
+                }
+                self.allowed.spend(&(to, Purpose::Propose), "no proposal is new or overdue")
+            }
+            Message::Committed(_) => self.allowed.spend(&(to, Purpose::Correct), "no proposal of that peer calls for it"),
+            Message::TallyRequest(read_number) => {
+                let unanswered = replica.unanswered_reads.entry(to).or_default();
+                if unanswered.is_open(read_number) {
+                    return unanswered.judge_repeat(step, read_number, interval, audit);
+                }
+                unanswered.open(read_number, step.at);
+                self.allowed.spend(&(to, Purpose::Read), "no linearizable read lacks that tally")
+            }
+            Message::TallyResponse { read_number, .. } => {
+                replica.responses.spend((to, read_number), 1, 0, "answers to that read")
+            }
+        };
+        audit.judge(Cost::Messages, result);
+    }
+}
+
+impl CostModel<HybridReplica> for Model {
+    fn observe(&mut self, step: &Step<'_, HybridReplica>, event: CostEvent<'_, HybridReplica>, audit: &mut Audit) {
+        self.allowed.observe(event);
+        let (replica, has_fast_reads) = (self.replicas.entry(step.node).or_default(), step.options.read_mode == ReadMode::Fast);
+        replica.follow_leader(event);
+        match event {
+            CostEvent::Request(_, Request::Read) if !has_fast_reads => self.grant_to_others(step, Purpose::Read),
+            CostEvent::Timer(Timer::Retry) if replica.is_proposing => self.grant_to_others(step, Purpose::Propose),
+            CostEvent::Received(from, Message::Propose(proposal))
+                if replica.has_restarted || replica.logged_tallies.get(proposal.origin) > proposal.expected_tally =>
+            {
+                self.allowed.grant((from, Purpose::Correct));
+            }
+            CostEvent::Received(from, Message::TallyRequest(read_number)) => replica.responses.grant((from, *read_number), 1),
+            CostEvent::Received(from, &Message::TallyResponse { read_number, .. }) => {
+                replica.unanswered_reads.entry(from).or_default().close(read_number..=read_number, step.at);
+            }
+            CostEvent::Sent(to, message) => self.judge_message(step, to, message, audit),
+            CostEvent::Fact(&Fact::Proposed(tally)) => {
+                audit.judge(
+                    Cost::Messages,
+                    require(!replica.is_proposing && tally > replica.proposed, "a proposal is in flight, or nothing is new"),
+                );
+                if has_fast_reads && audit.has_exact_clocks() {
+                    audit.judge(
+                        Cost::Idle,
+                        replica.proposal_times.check((), step.at, step.options.sync_interval, "its last proposal"),
+                    );
+                }
+                replica.is_proposing = true;
+                replica.proposed = tally;
+                replica.attempt_times = Repeats::default();
+                self.grant_to_others(step, Purpose::Propose);
+            }
+            CostEvent::Fact(Fact::ProposalCommitted { .. }) => replica.is_proposing = false,
+            CostEvent::Appended(record) => {
+                replica.forced_writes.grant((), 1);
+                let is_news = match record {
+                    Record::Increment(request, _) => replica.logged_requests.insert(*request),
+                    Record::Committed(tallies) => replica.logged_tallies.merge(tallies),
+                    _ => true,
+                };
+                audit.judge(Cost::Syncs, require(is_news, "its log has all of that"));
+            }
+            CostEvent::Sync => audit.judge(Cost::Syncs, replica.forced_writes.spend((), 1, 0, "forced writes for its records")),
+            CostEvent::Restart => *replica = Observed { has_restarted: true, ..Observed::default() },
+            _ => {}
+        }
+    }
+}
