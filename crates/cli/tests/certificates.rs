@@ -231,6 +231,12 @@ fn a_certificate_of_the_release_3397d09d_is_verified() {
 }
 
 #[test]
+fn a_certificate_that_links_a_write_across_a_crash_still_verifies() {
+    let folder = TestFolder::with("run.json", include_str!("released-certificate-of-a-cut-write.json"));
+    check_finding(folder.run(&words("verify run.json")), 0, &["VERIFIED"]);
+}
+
+#[test]
 fn checks_and_metrics_that_were_added_since_are_no_difference() {
     let folder = certified();
     let (version, verify) = (("\"quorate\": \"", "\"quorate\": \"9"), || folder.run(&words("verify changed.json")));

@@ -14,7 +14,9 @@ pub use crate::events::{
 };
 pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
-pub use crate::waits::{Awaited, Delay, MessageName, Owners, Step, StepId, WaitGraph, begin_wait, end_wait, request_wait_graph};
+pub use crate::waits::{
+    Awaited, Delay, MessageName, Owners, Step, StepId, WaitGraph, begin_wait, end_wait, name_timeout, request_wait_graph,
+};
 
 #[inline]
 pub fn planted_mistake_name<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Option<&'static str> {

@@ -115,7 +115,7 @@ pub(crate) fn describe_evidence(trace: &Trace, evidence: &str) -> String {
 }
 
 /// Describes an operation's request, such as `write 5`.
-pub(crate) fn describe_request(operation: &TracedOperation) -> String {
+pub fn describe_request(operation: &TracedOperation) -> String {
     match operation.request.starts_with(char::is_uppercase) {
         true => describe_value(&operation.request),
         false => one_line(&operation.request).into_owned(),

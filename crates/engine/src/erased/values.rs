@@ -130,6 +130,10 @@ impl<T: Wire + Comparable + Clone + Debug> WireValue for T {
 struct DynSink<'a>(&'a mut dyn Sink);
 
 impl Sink for DynSink<'_> {
+    fn operation_id(&mut self, operation: crate::id::OpId) {
+        self.0.operation_id(operation);
+    }
+
     fn u8(&mut self, value: u8) {
         self.0.u8(value);
     }

@@ -22,7 +22,7 @@ use crate::outcome::Outcome;
 use crate::retries::RetryCause;
 use crate::setup::Settings;
 use crate::time::Time;
-use crate::waits::WaitRecorder;
+use crate::waits::{WaitRecorder, mentioned_operations};
 use crate::wire::Wire;
 use crate::world::ReplyBody;
 use std::fmt::{Debug, Formatter};
@@ -274,7 +274,7 @@ impl<A: Actor> Recording<A> {
     ) {
         self.waits.take_if(|waits| waits.is_full());
         self.waits(|waits| match content() {
-            MessageContent::Message(mut message) => waits.send(at, header, fate, &mut message),
+            MessageContent::Message(mut message) => waits.send(at, header, fate, &mut || mentioned_operations(&mut message)),
             MessageContent::Request(operation, _) => waits.send_request(at, header, fate, operation),
             MessageContent::Response(operation, _) => waits.send_response(at, header, fate, operation),
         });

@@ -6,52 +6,82 @@ use crate::context::Context;
 use crate::id::{NodeId, OpId};
 use crate::time::Time;
 
-/// An operation begins to wait for this reason, or with `None` stops waiting.
-pub(crate) type HoldNote = (OpId, Option<Delay>);
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum HoldNote {
+    Begin(OpId, Delay),
+    End(OpId),
+    Timeout(Option<(OpId, &'static str)>),
+}
 
 /// Notes that the operation waits at this node from now on, unless it already does.
 #[inline]
 pub fn begin_wait<A: Actor>(ctx: &mut Context<'_, A>, operation: OpId, reason: Delay) {
-    if let Some(notes) = &mut ctx.observations.holds {
-        notes.push((operation, Some(reason)));
-    }
+    ctx.observations.holds.iter_mut().for_each(|notes| notes.push(HoldNote::Begin(operation, reason)));
 }
 
 /// Ends the operation's wait at this node, if it has one.
 #[inline]
 pub fn end_wait<A: Actor>(ctx: &mut Context<'_, A>, operation: OpId) {
+    ctx.observations.holds.iter_mut().for_each(|notes| notes.push(HoldNote::End(operation)));
+}
+
+/// For timeouts that share one timer: gives the operation and the name of one that is due, or `None` if it has no operation.
+#[inline]
+pub fn name_timeout<A: Actor>(ctx: &mut Context<'_, A>, timeout: impl FnOnce() -> Option<(OpId, &'static str)>) {
     if let Some(notes) = &mut ctx.observations.holds {
-        notes.push((operation, None));
+        notes.push(HoldNote::Timeout(timeout()));
     }
 }
 
 impl WaitRecorder {
     /// Takes the notes of the running handler, before its effects.
     pub(crate) fn take_holds(&mut self, at: Time, node: NodeId, notes: &mut Option<Vec<HoldNote>>) {
-        let mut resumed = Vec::new();
-        for (operation, reason) in notes.iter_mut().flat_map(|notes| notes.drain(..)) {
-            if let Some(reason) = reason {
-                let handler = self.node(node).handler;
+        let notes = notes.iter_mut().flat_map(|notes| notes.drain(..));
+        let mut resumed: Vec<OpId> = notes.filter_map(|note| self.add_note(at, node, note)).collect();
+        if resumed.is_empty() {
+            return;
+        }
+        // Any effect of the handler may be for a resumed operation, or for one of its own.
+        let handler = self.node(node).handler;
+        let step = Step { awaited: Awaited::Nothing, ..self.after(handler, at, node, Delay::None) };
+        if !step.owners.are_uncertain {
+            resumed.extend(self.graph.operations(step.owners).iter().filter(|own| self.clients.contains_key(*own)));
+        }
+        let owners = self.graph.add_owners(resumed);
+        self.node(node).cause = self.push(Step { owners, ..step });
+    }
+
+    /// Returns the operation whose wait has ended.
+    fn add_note(&mut self, at: Time, node: NodeId, note: HoldNote) -> Option<OpId> {
+        let handler = self.node(node).handler;
+        match note {
+            HoldNote::Begin(operation, reason) => {
                 let owners = self.graph.add_owners(vec![operation]);
                 let begin = self.push(Step { owners, awaited: Awaited::Nothing, ..self.after(handler, at, node, Delay::None) });
                 self.node(node).holds.entry(operation).or_insert((begin, reason));
-            } else if let Some((begin, reason)) = self.node(node).holds.remove(&operation) {
-                self.push(Step { is_handler: true, ..self.after(begin, at, node, reason) });
-                resumed.push(operation);
+                None
             }
-        }
-        if !resumed.is_empty() {
-            // Any effect of the handler may be for a resumed operation, or for one of its own.
-            let handler = self.node(node).handler;
-            let step = Step { awaited: Awaited::Nothing, ..self.after(handler, at, node, Delay::None) };
-            resumed.extend(
-                self.graph
-                    .operations(step.owners)
-                    .iter()
-                    .filter(|own| !step.owners.are_uncertain && self.clients.contains_key(*own)),
-            );
-            let owners = self.graph.add_owners(resumed);
-            self.node(node).cause = self.push(Step { owners, ..step });
+            HoldNote::End(operation) => {
+                let (begin, reason) = self.node(node).holds.remove(&operation)?;
+                self.push(Step { is_handler: true, ..self.after(begin, at, node, reason) });
+                Some(operation)
+            }
+            // A pause has delayed the timer, and must stay an item.
+            HoldNote::Timeout(_) if self.graph.step(handler).delay != Delay::Timer => None,
+            HoldNote::Timeout(timeout) => {
+                // The operation that last set the shared timer has nothing to do with this timeout.
+                let inherited = std::mem::take(&mut self.graph.steps[handler as usize].owners);
+                for operation in Vec::from(self.graph.operations(inherited)) {
+                    self.graph.visits.entry((operation, node)).or_default().pop_if(|visit| *visit == handler);
+                }
+                let (operation, name) = timeout?;
+                let since = *self.graph.visits.get(&(operation, node))?.last()?;
+                let awaited = Awaited::Timeout(self.graph.timeout_names.len() as u32);
+                self.graph.timeout_names.push(name);
+                let owners = self.graph.add_owners(vec![operation]);
+                self.push(Step { owners, awaited, is_handler: true, ..self.after(since, at, node, Delay::Timer) });
+                Some(operation)
+            }
         }
     }
 }

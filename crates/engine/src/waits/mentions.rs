@@ -4,14 +4,15 @@ use crate::falsify::{ListEdit, SignedField, Signers};
 use crate::id::OpId;
 use crate::signature::Forger;
 use crate::wire::fields::DEPTH_MAX;
-use crate::wire::{FieldVisitor, WireField};
+use crate::wire::{FieldVisitor, Sink, Wire, WireField};
 
 /// Bounds the work for messages that share large contents.
 const FIELDS_MAX: usize = 100_000;
 
-/// Changes no field.
-pub(super) fn mentioned_operations(message: &mut dyn WireField) -> Vec<OpId> {
+/// Reads the encoding, which lacks shared and signed parts, and the fields, which a hand-written [`Wire`] may not list.
+pub(crate) fn mentioned_operations(message: &mut (impl Wire + 'static)) -> Vec<OpId> {
     let mut finder = Finder::default();
+    message.encode(&mut finder);
     finder.visit(message);
     finder.operations
 }
@@ -32,6 +33,18 @@ impl Finder {
             field.accept(self);
             self.depth -= 1;
         }
+    }
+}
+
+impl Sink for Finder {
+    fn u8(&mut self, _: u8) {}
+    fn u32(&mut self, _: u32) {}
+    fn u64(&mut self, _: u64) {}
+    fn bytes(&mut self, _: &[u8]) {}
+    fn add_size_and_digest(&mut self, _: u64, _: u64) {}
+
+    fn operation_id(&mut self, operation: OpId) {
+        self.operations.push(operation);
     }
 }
 

@@ -1,12 +1,10 @@
 //! Adds the steps of a message to the wait graph, from its sender's queues to its receiver's handler.
 
-use super::mentions::mentioned_operations;
 use super::{Awaited, Delay, MessageName, Step, StepId, WaitRecorder};
-use crate::id::NodeId;
+use crate::id::{NodeId, OpId};
 use crate::ledger::DropCause;
 use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey};
-use crate::wire::WireField;
 
 impl WaitRecorder {
     /// Gives the stages of the message that is sent next, each with the time from the send to its end. The last is the flight.
@@ -14,12 +12,18 @@ impl WaitRecorder {
         self.next_stages = stages.to_vec();
     }
 
-    pub(crate) fn send(&mut self, at: Time, header: MessageHeader, fate: Result<Time, DropCause>, message: &mut dyn WireField) {
+    pub(crate) fn send(
+        &mut self,
+        at: Time,
+        header: MessageHeader,
+        fate: Result<Time, DropCause>,
+        mentions: &mut dyn FnMut() -> Vec<OpId>,
+    ) {
         let (name, from) = (MessageName::Protocol(header.kind), header.from);
         let cause = self.node(from).cause;
         let mut step =
             Step { awaited: Awaited::Message { name, from, to: header.to }, ..self.after(cause, at, from, Delay::None) };
-        let mut operations = if self.clients.is_empty() { Vec::new() } else { mentioned_operations(message) };
+        let mut operations = if self.clients.is_empty() { Vec::new() } else { mentions() };
         // One finished operation is enough to tell that the message belongs to other work.
         let finished = operations.iter().copied().rfind(|operation| self.graph.ends.contains_key(operation));
         operations.retain(|operation| self.clients.contains_key(operation));

@@ -10,7 +10,8 @@ mod messages;
 mod recorder;
 
 pub(crate) use holds::HoldNote;
-pub use holds::{begin_wait, end_wait};
+pub use holds::{begin_wait, end_wait, name_timeout};
+pub(crate) use mentions::mentioned_operations;
 pub(crate) use recorder::WaitRecorder;
 
 use crate::collections::{ChunkMap, ChunkSet, HashMap};
@@ -78,6 +79,8 @@ pub enum Awaited {
         to: NodeId,
     },
     Timer(u8),
+    /// An index into [`WaitGraph::timeout_names`].
+    Timeout(u32),
     ForcedWrite,
     /// `loss` is set if a request or response of the attempt was lost.
     Answer {
@@ -129,6 +132,7 @@ pub struct WaitGraph {
     pub gains_by_time: ChunkSet<(Time, Option<UpdateId>, StepId)>,
     /// The handlers that stated a fact, with its kind.
     pub facts: Vec<(StepId, usize)>,
+    pub timeout_names: Vec<&'static str>,
     /// When messages of each sender were lost.
     pub losses: HashMap<NodeId, Vec<Time>>,
     /// The start and the end of each pause.

@@ -214,6 +214,12 @@ pub trait Sink {
     #[inline]
     fn count_values(&mut self, _count: u64) {}
 
+    /// Writes the id of a client's operation as four bytes. The bill of a latency follows the messages that have it.
+    #[inline]
+    fn operation_id(&mut self, operation: crate::id::OpId) {
+        self.u32(operation.0);
+    }
+
     /// Writes eight bytes in two's complement.
     fn i64(&mut self, value: i64) {
         self.u64(value as u64);

@@ -74,7 +74,7 @@ impl Wire for NodeId {
 impl Wire for OpId {
     #[inline]
     fn encode(&self, sink: &mut impl Sink) {
-        sink.u32(self.0);
+        sink.operation_id(*self);
     }
 
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {

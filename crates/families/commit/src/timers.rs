@@ -3,6 +3,7 @@
 use crate::TxId;
 use quorate::deadlines::Deadlines;
 use quorate::prelude::*;
+use quorate_engine::internal::name_timeout;
 
 /// The single engine timer that drives a node's [`TimerQueue`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
@@ -61,6 +62,20 @@ impl TimerQueue {
     pub fn take_due<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>) -> Vec<TimerId> {
         let expired = self.deadlines.earliest().map(|earliest| self.deadlines.take_due(earliest));
         self.deadlines.arm(ctx, Timer::Deadline);
+        expired.iter().flatten().for_each(|timer| name_timeout(ctx, || Some(operation_and_name(*timer))));
         expired.unwrap_or_default()
+    }
+}
+
+fn operation_and_name(timer: TimerId) -> (OpId, &'static str) {
+    match timer {
+        TimerId::CoordinatorTimeout(tx) => (tx.operation, "CoordinatorTimeout"),
+        TimerId::BallotTimeout(tx) => (tx.operation, "BallotTimeout"),
+        TimerId::ResendDecision(tx) => (tx.operation, "ResendDecision"),
+        TimerId::DecisionTimeout(tx) => (tx.operation, "DecisionTimeout"),
+        TimerId::AttemptTimeout(tx) => (tx.operation, "AttemptTimeout"),
+        TimerId::LockTimeout(tx) => (tx.operation, "LockTimeout"),
+        TimerId::DecideHeuristically(tx) => (tx.operation, "DecideHeuristically"),
+        TimerId::Retry(operation) => (operation, "Retry"),
     }
 }

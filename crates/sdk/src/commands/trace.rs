@@ -15,6 +15,7 @@ use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_lab::internal::{BilledRun, MeasuredPart, entry_of, event_tables, log_seed, measured_part};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
+use quorate_trace::internal::describe_request;
 use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, otlp, selection_for, shiviz};
 use std::path::Path;
 
@@ -99,7 +100,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
             return write_output(flags, &counted_svg(&plan, seed, &counted).map_err(run_error)?);
         }
         Some(MeasuredPart::Path(subject)) => {
-            if let Ok(bill) = BilledRun::new(&plan, seed).map_err(run_error)?.bill(&subject) {
+            if let Ok(bill) = BilledRun::new(&plan, seed, describe_request).map_err(run_error)?.bill(&subject) {
                 return write_output(flags, &path_svg(&plan, seed, &bill, &format!("{}: ", plan.summary)).map_err(run_error)?);
             }
         }

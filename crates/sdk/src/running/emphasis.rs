@@ -27,7 +27,7 @@ pub(crate) fn path_svg(plan: &Plan, seed: u64, bill: &Bill<'_>, heading: &str) -
     let segments = segments.into_iter().map(|segment| Segment {
         start: in_trace(segment.start),
         end: in_trace(segment.end),
-        message: segment.message.and_then(|(name, at)| Some((trace.kinds.iter().position(|kind| kind.name == name)?, at))),
+        message: segment.message.map(|(name, at)| (name.to_string(), at)),
         label: segment.label,
     });
     let caption = format!("{} The band marks the critical path.", bill.describe_path());

@@ -36,8 +36,8 @@ pub enum Marked {
 pub struct Segment {
     pub start: (NodeId, Time),
     pub end: (NodeId, Time),
-    /// The kind of a message, as an index into [`Trace::kinds`], and when it was sent.
-    pub message: Option<(usize, Time)>,
+    /// The kind of a message, and when it was sent.
+    pub message: Option<(String, Time)>,
     pub label: String,
 }
 
@@ -54,12 +54,15 @@ impl Emphasis {
     /// The indices of the marked arrows.
     pub(super) fn select(&self, trace: &Trace, arrows: &[Arrow]) -> ChunkSet<usize> {
         let Marked::Messages { period: (from, until), counts, operation } = &self.marked else {
-            return self.segments().iter().filter_map(|segment| arrow_of(segment, arrows)).collect();
+            return self.segments().iter().filter_map(|segment| arrow_of(trace, segment, arrows)).collect();
         };
         let mut marked = ChunkSet::new();
         for (name, count) in counts {
             let is_candidate = |arrow: &Arrow| {
-                trace.kinds[arrow.kind].name == *name && !arrow.is_duplicate && (from..=until).contains(&&arrow.sent_at)
+                trace.kinds[arrow.kind].name == *name
+                    && arrow.from.0.max(arrow.to.0) < trace.nodes
+                    && !arrow.is_duplicate
+                    && (from..=until).contains(&&arrow.sent_at)
             };
             let mut candidates: Vec<usize> = (0..arrows.len()).filter(|index| is_candidate(&arrows[*index])).collect();
             candidates.compact_sort_by_key(|index| (trace.events[arrows[*index].event].operation != *operation, *index));
@@ -98,20 +101,20 @@ impl Emphasis {
 }
 
 /// The arrow of a message also spans its queues, so it may be longer than the segment.
-fn arrow_of(segment: &Segment, arrows: &[Arrow]) -> Option<usize> {
-    let (kind, sent_at) = segment.message?;
+fn arrow_of(trace: &Trace, segment: &Segment, arrows: &[Arrow]) -> Option<usize> {
+    let (kind, sent_at) = segment.message.as_ref().map(|(kind, at)| (kind.as_str(), *at))?;
     let first = arrows.partition_point(|arrow| arrow.sent_at < sent_at);
     let mut simultaneous = (first..arrows.len()).take_while(|index| arrows[*index].sent_at == sent_at);
     simultaneous.find(|index| {
         let arrow = &arrows[*index];
-        (arrow.from, arrow.to, arrow.kind, arrow.loss) == (segment.start.0, segment.end.0, kind, None)
+        (arrow.from, arrow.to, trace.kinds[arrow.kind].name, arrow.loss) == (segment.start.0, segment.end.0, kind, None)
             && arrow.ended_at >= segment.end.1
     })
 }
 
 /// Shortens the arrows of the path to their flights, because their time in queues is marked on the lines of the nodes.
-pub(super) fn align_arrows(segments: &[Segment], arrows: &mut [Arrow]) {
-    let found: Vec<_> = segments.iter().filter_map(|segment| Some((arrow_of(segment, arrows)?, segment))).collect();
+pub(super) fn align_arrows(trace: &Trace, segments: &[Segment], arrows: &mut [Arrow]) {
+    let found: Vec<_> = segments.iter().filter_map(|segment| Some((arrow_of(trace, segment, arrows)?, segment))).collect();
     for (index, segment) in found {
         (arrows[index].sent_at, arrows[index].ended_at) = (segment.start.1, segment.end.1);
     }
@@ -126,12 +129,14 @@ impl Diagram<'_> {
             let (Some(y1), Some(y2)) = (self.y(start.0), self.y(end.0)) else { continue };
             let (x1, x2) = (self.x(start.1), self.x(end.1));
             self.svg.begin_tooltip_group(label);
-            self.svg.line((x1, y1), (x2, y2), PATH_COLOUR, 10.0, " opacity=\"0.4\" stroke-linecap=\"round\"");
+            // A wait must stay visible behind the bar of an operation.
+            let thickness = if start.0 == end.0 { (self.spacing / 2.0).min(22.0) } else { 10.0 };
+            self.svg.line((x1, y1), (x2, y2), PATH_COLOUR, thickness, " opacity=\"0.4\"");
             self.svg.end_tooltip_group();
             let width = text_width(label, 12);
             let positions = if start.0 == end.0 {
                 let xs = [(x1 + x2 - width) / 2.0].into_iter().chain(label_xs_along(x1, x2 - x1 - width));
-                xs.flat_map(|x| [(x, y1 + 23.0), (x, y1 - 14.0), (x, y1 + 37.0)]).collect()
+                xs.flat_map(|x| [(x, y1 + 25.0), (x, y1 - 16.0), (x, y1 + 39.0)]).collect()
             } else {
                 self.positions_beside(&((x1, y1), (x2, y2)), (width + 8.0, 18.0))
             };

@@ -134,7 +134,7 @@ fn draw(
     let replicas = choose_replicas(trace, &arrows);
     arrows.retain(|arrow| [arrow.from, arrow.to].iter().all(|node| is_client(*node) || replicas.nodes.contains(node)));
     let marked_arrows = emphasis.map(|emphasis| emphasis.select(trace, &arrows));
-    align_arrows(path, &mut arrows);
+    align_arrows(trace, path, &mut arrows);
     let marked_excerpt =
         emphasis.zip(marked_arrows.as_ref()).and_then(|(emphasis, marked)| emphasis.excerpt(trace, &arrows, marked));
     let excerpt = marked_excerpt.or_else(|| Some(view?.excerpt.clone())).unwrap_or_else(|| choose_excerpt(trace, &arrows));
@@ -196,7 +196,7 @@ fn draw(
     };
     let (mut title, mut subtitle) = diagram.describe(run_info, evidence);
     if let Some(emphasis) = emphasis {
-        (title, subtitle) = (emphasis.title.clone(), format!("{} {subtitle}", emphasis.caption));
+        (title, subtitle) = (emphasis.title.clone(), format!("{subtitle} {}", emphasis.caption));
     }
     subtitle.extend(view.iter().flat_map(|view| &view.scope).map(|sentence| format!(" {sentence}.")));
     subtitle.extend(replicas.note.map(|note| format!(" {note}.")));

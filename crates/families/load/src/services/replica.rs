@@ -11,6 +11,7 @@ use super::server::Server;
 use super::shutdown::{self, Phase};
 use quorate::objects::job::{Request, Response};
 use quorate::prelude::*;
+use quorate_engine::internal::name_timeout;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Replica {
@@ -144,6 +145,13 @@ impl Replica {
     }
 
     fn handle_alarm(&mut self, ctx: &mut Ctx<'_>, alarm: Alarm) {
+        name_timeout(ctx, || match alarm {
+            Alarm::Processed { task } => Some((self.server.operation_of(task)?, "ServiceTime")),
+            Alarm::Timeout { call, .. } => Some((self.caller.operation_of(call)?, "Timeout")),
+            Alarm::Retry { call } => Some((self.caller.operation_of(call)?, "Retry")),
+            Alarm::Hedge { call } => Some((self.caller.operation_of(call)?, "Hedge")),
+            _ => None,
+        });
         match alarm {
             Alarm::Processed { task } => self.handle_processed(ctx, task),
             Alarm::Timeout { call, attempt } => self.end_attempt(ctx, call, attempt, Ending::Timeout),

@@ -31,6 +31,10 @@ pub(super) struct Server {
 }
 
 impl Server {
+    pub(super) fn operation_of(&self, task: u64) -> Option<OpId> {
+        self.running.get(&task).map(|task| task.work.operation)
+    }
+
     pub(super) fn request_count(&self) -> usize {
         self.queue.len() + self.running.len()
     }

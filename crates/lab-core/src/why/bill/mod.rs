@@ -16,13 +16,17 @@ use crate::run::logged::{LoggedRun, record_whole_seed};
 use path::{Item, critical_path};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::internal::{Delay, WaitGraph, request_wait_graph, wait_graph};
+use quorate_engine::trace::TracedOperation;
 use quorate_engine::{Nanos, NodeId};
 use std::cmp::Reverse;
 use waits::{Wait, list_waits};
 use words::Words;
 
 /// A finished run with its wait graph.
-pub struct BilledRun<'p>(LoggedRun<'p>);
+pub struct BilledRun<'p> {
+    run: LoggedRun<'p>,
+    describe_request: fn(&TracedOperation) -> String,
+}
 
 /// The critical paths of one wait, or of several.
 pub struct Bill<'r> {
@@ -54,21 +58,21 @@ impl<'p> BilledRun<'p> {
     ///
     /// # Errors
     /// Like [`crate::run::run_seed`].
-    pub fn new(plan: &'p Plan, seed: u64) -> Result<BilledRun<'p>, RunFailure> {
-        record_whole_seed(plan, seed, request_wait_graph).map(BilledRun)
+    pub fn new(plan: &'p Plan, seed: u64, describe_request: fn(&TracedOperation) -> String) -> Result<BilledRun<'p>, RunFailure> {
+        record_whole_seed(plan, seed, request_wait_graph).map(|run| BilledRun { run, describe_request })
     }
 
     /// # Errors
     /// Returns the reason if the run has no such wait.
     pub fn bill<'r>(&'r self, subject: &'r BillSubject) -> Result<Bill<'r>, String> {
-        let run = &self.0;
+        let run = &self.run;
         let graph = wait_graph(&run.trace).ok_or_else(|| {
             let millions = WaitGraph::STEPS_MAX / 3_000_000;
             format!("a bill covers about {millions} million messages at most; use a shorter duration or fewer nodes")
         })?;
         let (mut waits, unfinished_count) = list_waits(run, graph, &subject.source)?;
         waits.compact_sort_by_key(|wait| (wait.until.since(wait.from), Reverse(wait.end)));
-        let (selected, words) = (subject.part.select(&waits), Words { run, graph });
+        let (selected, words) = (subject.part.select(&waits), Words { run, graph, describe_request: self.describe_request });
         let (mut totals, mut path) = (ChunkMap::<(Delay, Option<&str>), Total>::new(), Vec::new());
         for wait in selected {
             path = critical_path(graph, &run.outcome.operations, wait.followed, wait.from, wait.end);

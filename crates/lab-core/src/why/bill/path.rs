@@ -112,7 +112,9 @@ impl Walk<'_> {
             return None;
         }
         let in_handler = self.visits(position).take_while(|visit| *visit > position.id);
-        let mut holds = in_handler.filter(|visit| matches!(self.graph.step(*visit).delay, Delay::Lock | Delay::Queue));
+        let is_hold =
+            |step: &Step| matches!((step.delay, step.awaited), (Delay::Lock | Delay::Queue, _) | (_, Awaited::Timeout(_)));
+        let mut holds = in_handler.filter(|visit| is_hold(self.graph.step(*visit)));
         holds.find(|hold| self.begin_of(*hold) < step.at)
     }
 
@@ -130,9 +132,12 @@ impl Walk<'_> {
             }
             let visit = if step.is_handler || step.delay == Delay::Timer { self.visits(position).next() } else { None };
             if let Some(visit) = visit {
-                if is_local && self.ends_batch(position, visit) {
+                if is_local
+                    && visit < position.id
+                    && let Some(delay) = self.turn_given_by(position.id)
+                {
                     let since = self.ready_since(position).unwrap_or(visit);
-                    return self.wait(&chain, position.id, Delay::Batch, since);
+                    return self.wait(&chain, position.id, delay, since);
                 }
                 if found.is_none_or(|(latest, _)| visit >= latest) {
                     found = Some((visit, chain.len()));
@@ -180,22 +185,20 @@ impl Walk<'_> {
         next
     }
 
-    /// Whether this handler finishes earlier work, and so lets the operation leave with the next batch.
-    fn ends_batch(&self, position: Position, visit: StepId) -> bool {
-        let step = self.graph.step(position.id);
-        let Some(departure) = self.departure.map(|id| self.graph.step(id)) else { return false };
-        if !matches!(self.followed, Followed::Operation(_)) || visit > position.id {
-            return false;
-        }
+    /// The kind of wait, if this handler finishes earlier work and so lets the operation leave, alone or in the next batch.
+    fn turn_given_by(&self, id: StepId) -> Option<Delay> {
+        let Followed::Operation(_) = self.followed else { return None };
+        let (step, departure) = (self.graph.step(id), self.graph.step(self.departure?));
         let is_earlier_work = !step.owners.are_uncertain && !self.graph.operations(step.owners).is_empty();
-        match (step.awaited, departure.awaited) {
+        let is_batched = match (step.awaited, departure.awaited) {
             (Awaited::ForcedWrite, Awaited::ForcedWrite) => true,
             (Awaited::Message { .. }, Awaited::ForcedWrite) => is_earlier_work && !self.graph.batched_kinds.is_empty(),
-            (Awaited::Message { .. }, Awaited::Message { name, .. }) => {
-                self.graph.batched_kinds.contains(&name) && self.first_send(departure, name).is_some()
+            (Awaited::Message { .. }, Awaited::Message { name, .. }) if self.first_send(departure, name).is_some() => {
+                is_earlier_work && self.graph.batched_kinds.contains(&name)
             }
-            _ => false,
-        }
+            _ => return None,
+        };
+        if is_batched { Some(Delay::Batch) } else { self.other_operation(id).map(|_| Delay::Queue) }
     }
 
     /// Since when the operation could have left. A forced write that ended during the wait has not delayed a message.

@@ -2,19 +2,21 @@
 
 use super::path::{Followed, Item};
 use super::subject::{ConvergenceStart, Part, Source};
-use super::words::kind_name;
+use super::words::{kind_name, kind_words};
 use super::{Bill, Total};
 use crate::escape::one_line;
 use crate::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, time_unit};
 use crate::report::text::layout::paragraph;
 use crate::statistics::LatencyScope;
+use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::internal::{Awaited, Delay};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{SECOND, format_duration, seconds};
 use quorate_engine::{NodeId, OpId, Time};
 use serde_json::{Value, json};
+use std::cmp::Reverse;
 
-/// The sum of a longer path has one term for all items of a kind.
+/// The sum of a longer path has one term for all items of a kind, and begins with the largest.
 const TERMS_MAX: usize = 8;
 /// The text omits the middle of a longer path.
 const ROWS_MAX: usize = 40;
@@ -54,7 +56,21 @@ impl Bill<'_> {
                 text += &row(item.from, self.path[omitted.end].from, &words);
             }
         }
-        text
+        text + &self.sums_by_kind()
+    }
+
+    /// Empty if the line would only repeat the path.
+    fn sums_by_kind(&self) -> String {
+        let mut sums: ChunkMap<Delay, u64> = ChunkMap::new();
+        self.path.iter().for_each(|item| *sums.entry(item.delay).or_default() += item.duration());
+        let mut sums = Vec::from_iter(sums);
+        if sums.len() == self.path.len() {
+            return String::new();
+        }
+        sums.compact_sort_by_key(|(_, sum)| Reverse(*sum));
+        let parts: Vec<String> =
+            sums.iter().map(|(delay, sum)| format!("{} {}", kind_words(*delay), format_nanos(*sum))).collect();
+        format!("\n{}", paragraph("  In all: ", &parts.join(", ")))
     }
 
     fn total_row(&self, total: &Total) -> String {
@@ -108,6 +124,7 @@ impl Bill<'_> {
     pub fn describe_path(&self) -> String {
         let (from, until) = self.period();
         let (start, length) = (format_duration(from.0 / 1_000 * 1_000), format_nanos(until.since(from)));
+        let request = self.words.describe_request;
         let last = self.words.place(self.last_node());
         let operations = &self.words.run.trace.operations;
         let operation = self.operation().and_then(|id| operations.iter().find(|operation| operation.id == id));
@@ -118,7 +135,7 @@ impl Bill<'_> {
                 OperationStatus::Unknown | OperationStatus::Unsent => "had no result",
             };
             let origin = if operation.invoked == from { "its invocation" } else { "the start of the wait" };
-            return format!("Operation {} ({}) {result} {length} after {origin} at {start}.", operation.id.0, operation.request);
+            return format!("Operation {} ({}) {result} {length} after {origin} at {start}.", operation.id.0, request(operation));
         }
         let origin = match self.subject.source {
             Source::Convergence(_) if from == Time::ZERO => "the start of the run",
@@ -130,7 +147,7 @@ impl Bill<'_> {
         let event = match (self.longest.followed, operation) {
             _ if self.path.is_empty() => return format!("No time passed after {origin}."),
             (Followed::Update(_), Some(operation)) => {
-                format!("The last replica, {last}, got the update of operation {} ({})", operation.id.0, operation.request)
+                format!("The last replica, {last}, got the update of operation {} ({})", operation.id.0, request(operation))
             }
             (Followed::Update(_), None) => format!("The last replica, {last}, changed its state"),
             _ => format!("The event occurred at {last},"),
@@ -149,6 +166,14 @@ impl Bill<'_> {
                 Some((_, duration, count)) => (*duration, *count) = (*duration + item.duration(), *count + 1),
                 None => terms.push((words, item.duration(), 1)),
             }
+        }
+        if is_long {
+            terms.compact_sort_by_key(|(_, duration, _)| Reverse(*duration));
+        }
+        if terms.len() > TERMS_MAX {
+            let rest = terms.split_off(TERMS_MAX - 2);
+            let count: u64 = rest.iter().map(|(.., count)| count).sum();
+            terms.push((format!("in {count} smaller items"), rest.iter().map(|(_, duration, _)| duration).sum(), 1));
         }
         let (units_per_second, _) = time_unit(seconds(until.since(from)));
         let mut text = format_nanos(until.since(from));

@@ -5,7 +5,7 @@ use crate::numbers::count_with_noun;
 use crate::run::logged::LoggedRun;
 use quorate_engine::NodeId;
 use quorate_engine::internal::{Awaited, Delay, MessageName, WaitGraph};
-use quorate_engine::trace::{TraceEvent, TraceEventKind};
+use quorate_engine::trace::{TraceEvent, TraceEventKind, TracedOperation};
 
 /// The name in JSON, the words in text, and the word that joins those to the name of a message or timer.
 fn wording(delay: Delay) -> (&'static str, &'static str, &'static str) {
@@ -24,7 +24,7 @@ fn wording(delay: Delay) -> (&'static str, &'static str, &'static str) {
         Delay::Timer => ("timer", "timer", " "),
         Delay::Batch => ("batch", "batch", " awaiting "),
         Delay::Lock => ("lock", "lock", ""),
-        Delay::Queue => ("queue", "queue", ""),
+        Delay::Queue => ("queue", "queue", " awaiting "),
         Delay::OtherMessage => ("other-message", "wait", " for "),
         Delay::Paused => ("paused", "pause", ""),
         Delay::Down => ("down", "downtime", ""),
@@ -40,10 +40,15 @@ pub(super) fn kind_name(delay: Delay) -> &'static str {
     wording(delay).0
 }
 
+pub(super) fn kind_words(delay: Delay) -> &'static str {
+    if delay == Delay::Flight { "links" } else { wording(delay).1 }
+}
+
 #[derive(Clone, Copy)]
 pub(super) struct Words<'r> {
     pub(super) run: &'r LoggedRun<'r>,
     pub(super) graph: &'r WaitGraph,
+    pub(super) describe_request: fn(&TracedOperation) -> String,
 }
 
 impl<'r> Words<'r> {
@@ -59,6 +64,7 @@ impl<'r> Words<'r> {
                 let kind = TraceEventKind::Timer(timer.into());
                 trace.text(&TraceEvent { at: item.until, node: item.node, kind, cause: None, operation: None })
             }
+            Awaited::Timeout(index) => self.graph.timeout_names[index as usize],
             Awaited::ForcedWrite if item.delay == Delay::Batch => "disk",
             Awaited::ForcedWrite | Awaited::Answer { .. } | Awaited::Nothing => return None,
         })
@@ -87,7 +93,7 @@ impl<'r> Words<'r> {
             (Delay::Flight | Delay::LinkQueue | Delay::Transmission | Delay::LinkOrder, Awaited::Message { from, to, .. }) => {
                 format!(" from {} to {}", self.place(from), self.place(to))
             }
-            (Delay::Batch | Delay::OtherMessage, Awaited::Message { from, to, .. }) => {
+            (Delay::Batch | Delay::Queue | Delay::OtherMessage, Awaited::Message { from, to, .. }) => {
                 format!(" from {} at {}", self.place(from), self.place(to))
             }
             (_, Awaited::Answer { from, loss }) => {

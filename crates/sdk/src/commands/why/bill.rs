@@ -10,6 +10,7 @@ use quorate_lab::expect::{Expectation, StoppingRule, VerdictStatus};
 use quorate_lab::internal::{BillSubject, BilledRun};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{run_seed_result, summarise};
+use quorate_trace::internal::describe_request;
 use serde_json::{Value, json};
 
 /// A bill as text and as JSON, or the reason why the run has none.
@@ -24,7 +25,7 @@ fn make_bill(
     subject: &BillSubject,
 ) -> Result<PrintedBill, CliError> {
     let run_error = |failure| scenario.run_error(seed, &failure);
-    let run = BilledRun::new(plan, seed).map_err(run_error)?;
+    let run = BilledRun::new(plan, seed, describe_request).map_err(run_error)?;
     let bill = run.bill(subject);
     if let Some(file) = &flags.plot {
         let bill = bill.as_ref().map_err(|reason| CliError::Input(format!("--plot: there is no path to draw: {reason}")))?;

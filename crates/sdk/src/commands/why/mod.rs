@@ -45,7 +45,8 @@ pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Statu
     if let Some((bill, key, value)) = bill::explain_bound(scenario, flags, &plan, influences.seed, &influences.property)? {
         document[key] = value;
         text = match influences.faults.is_empty() {
-            true => format!("{bill}\nOf {} other seeds, {} fail.\n", influences.seeds, influences.failures.in_others),
+            true if influences.seeds == 0 => bill,
+            true => format!("{bill}\nOther seeds that fail: {} of {}.\n", influences.failures.in_others, influences.seeds),
             false => format!("{bill}\n{text}"),
         };
     }

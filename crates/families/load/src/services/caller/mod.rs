@@ -116,6 +116,10 @@ fn report_denied_retry(ctx: &mut Ctx<'_>, edge: usize, limit: &'static str) {
 }
 
 impl Caller {
+    pub(super) fn operation_of(&self, call: u64) -> Option<OpId> {
+        self.calls.get(&call).map(|call| call.work.operation)
+    }
+
     pub(super) fn new(settings: &Settings, node: NodeId) -> Caller {
         let upstream = |edge: &Edge| Upstream {
             pool: Pool::new(&settings.services[edge.callee], &edge.options, node),
