@@ -48,7 +48,7 @@ fn a_first_probe_is_no_retry() {
 #[test]
 fn raft_waits_for_overtaken_appends() {
     let settings = format!("nodes = 5\nnetwork.latency.uniform = ['80ms', '120ms']\n{SLOW_RAFT}");
-    check(&settings, 200, [&["raft.bytes_per_commit > 500", "messages(role = retry) > 200"], &["raft.bytes_per_commit < 250"]]);
+    check(&settings, 200, [&["raft.bytes_per_commit > 500B", "messages(role = retry) > 200"], &["raft.bytes_per_commit < 250B"]]);
 }
 
 #[test]
@@ -71,6 +71,6 @@ fn rival_candidates_soon_have_a_leader() {
 fn a_snapshot_frees_the_space_that_it_replaces() {
     for protocol in ["raft", "multi-paxos"] {
         let settings = format!("nodes = 3\ndisks.capacity = '8KB'\nprotocol.{protocol}.snapshot-every = 10");
-        check(&settings, 100, [&["ops.unknown > 0"], &["ops.unknown == 0"]]);
+        check(&settings, 100, [&["ops.ok < 130"], &["ops.unknown == 0", "ops.ok > 160"]]);
     }
 }

@@ -188,6 +188,8 @@ impl Declaration for RaftDeclaration {
         "raft/cost-swarm.toml",
         "raft/recovery-cost-swarm.toml",
         "raft/distance-cost-swarm.toml",
+        "raft/election-cost-swarm.toml",
+        "raft/operator-cost-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

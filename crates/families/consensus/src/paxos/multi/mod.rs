@@ -103,6 +103,7 @@ impl Declaration for MultiPaxos {
         "paxos/multi-cost-swarm.toml",
         "paxos/multi-recovery-cost-swarm.toml",
         "paxos/multi-distance-cost-swarm.toml",
+        "paxos/multi-election-cost-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

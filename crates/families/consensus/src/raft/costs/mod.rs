@@ -45,6 +45,8 @@ enum Cause {
     PreVote,
     TimeoutNow,
     LaterTerm,
+    /// A request for a vote that a server must ignore while it hears from a leader.
+    Challenge,
     Other,
 }
 
@@ -71,6 +73,10 @@ struct Server {
     /// Whether the server has seen an operator's command, other members or a replaced disk. The rules that need the members then rest.
     has_seen_change: bool,
     has_seen_read: bool,
+    /// One for each command of an operator.
+    handovers_allowed: u32,
+    /// A leader without a vote hands over unasked.
+    has_vote: bool,
     office: Option<Office>,
 }
 
@@ -157,7 +163,10 @@ impl NodeCosts<Raft> for Server {
                 self.check_backlog(step.options, judge);
                 self.receive(step, from, message);
             }
-            CostEvent::Request(_, Request::Change(_)) => self.note_change(),
+            CostEvent::Request(_, Request::Change(_)) => {
+                self.handovers_allowed += 1;
+                self.note_change();
+            }
             CostEvent::Request(operation, request) if !request.may_change_state() && step.options.read_mode != ReadMode::Log => {
                 self.has_seen_read = true;
                 self.office.iter_mut().for_each(|office| office.leadership.note_read(operation));
@@ -226,10 +235,14 @@ impl Server {
                 }
                 term
             }
-            Message::RequestVote { term, .. } => {
+            Message::RequestVote { term, is_pre_vote, is_transfer, .. } => {
                 self.storage.await_log();
                 if !is_voter(step.options, from) {
                     self.note_change();
+                }
+                if term > self.term && (is_pre_vote || (step.options.check_quorum && !is_transfer)) {
+                    self.cause = Cause::Challenge;
+                    return;
                 }
                 term
             }
@@ -287,6 +300,7 @@ impl Server {
             }
             Message::Append(_, ref append) => {
                 let (count, batch_max) = (append.entries.0.len() as u64, options.batch_max as u64);
+                judge.require_prompt(append.commit >= self.applied, "it has committed later entries");
                 judge.at_most(Cost::Bytes, count, batch_max, "entries");
                 let is_full = count >= batch_max || append.previous.index + count >= self.last_index;
                 judge.require(Cost::Messages, is_full, "the batch has room for more of the waiting entries");
@@ -310,11 +324,10 @@ impl Server {
                 let is_due = !is_pre_vote || (options.pre_vote && self.cause == Cause::Timer(Timer::Election));
                 judge.require(Cost::Messages, is_due, "no pre-vote is due");
             }
-            Message::Vote(Vote { is_pre_vote: true, is_granted: true, .. }) => {
-                judge.require(Cost::Retries, self.office.is_none(), "it is the leader");
-                if let Some(heard_at) = self.leader_heard_at {
-                    judge.require_wait(Cost::Retries, heard_at, options.election_min, "its last contact with a leader");
-                }
+            Message::Vote(Vote { is_pre_vote: true, is_granted: true, .. }) => self.support_candidate(options, judge),
+            Message::TimeoutNow { .. } if self.has_vote && self.cause != Cause::Timer(Timer::QuorumCheck) => {
+                judge.require(Cost::Messages, self.handovers_allowed > 0, "no operator has asked for another handover");
+                self.handovers_allowed = self.handovers_allowed.saturating_sub(1);
             }
             Message::AppendResponse { term, result: AppendResult::Matches(index), .. } => {
                 self.acknowledged = self.acknowledged.max((term, index))
@@ -331,10 +344,20 @@ impl Server {
         }
     }
 
+    fn support_candidate(&self, options: &Options, judge: &mut Judge<'_>) {
+        judge.require(Cost::Retries, self.office.is_none(), "it is the leader");
+        if let Some(heard_at) = self.leader_heard_at {
+            judge.require_wait(Cost::Retries, heard_at, options.election_min, "its last contact with a leader");
+        }
+    }
+
     fn store(&mut self, step: &Step<'_>, record: &Record, judge: &mut Judge<'_>) {
         match *record {
             Record::Term(term, voted_for) => {
                 judge.require(Cost::Syncs, (term, voted_for) != (self.term, self.voted_for), "neither has changed");
+                if self.cause == Cause::Challenge {
+                    self.support_candidate(step.options, judge);
+                }
                 (self.term, self.voted_for) = (term, voted_for);
                 if voted_for.is_some() && step.run.added_option(CANDIDATE_BACKOFF.name) != Some(1) {
                     self.quiet_since = step.at;
@@ -370,7 +393,12 @@ impl Server {
             Fact::Started { term, last_included, .. } => (self.term, self.last_index) = (term, last_included),
             Fact::Stored { index, .. } => self.last_index = index,
             Fact::Applied { index, .. } => self.applied = index,
-            Fact::Configured(ref configuration) if **configuration != options.initial_members => self.note_change(),
+            Fact::Configured(ref configuration) => {
+                self.has_vote = configuration.voters.iter().any(|server| server.node == step.node);
+                if **configuration != options.initial_members {
+                    self.note_change();
+                }
+            }
             Fact::Snapshot { last, .. } => {
                 self.snapshots.take(last, options.takes_snapshots.then_some(options.snapshot_every), step.run, judge)
             }
@@ -393,7 +421,7 @@ impl Server {
                 self.quiet_since = step.at;
                 self.asked.clear();
                 // A learner campaigns only to commit its entries, and then hands over.
-                self.has_seen_change |= !is_voter(options, step.node);
+                self.has_seen_change |= !self.has_vote;
             }
             Fact::Elected(_) => {
                 let lease = if options.read_mode == ReadMode::Lease { options.lease_duration() } else { 0 };
