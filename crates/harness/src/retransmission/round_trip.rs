@@ -7,7 +7,7 @@
 //! In all functions, `least` is the protocol's configured interval. No timeout is shorter.
 
 use quorate_engine::Nanos;
-use quorate_engine::time::SECOND;
+use quorate_engine::time::{MILLISECOND, SECOND};
 
 /// RFC 6298, §2.5.
 const TIMEOUT_MAX: Nanos = 60 * SECOND;
@@ -22,6 +22,8 @@ pub(super) struct RoundTrip {
     estimate: Option<Estimate>,
     /// The least timeout of new requests until one of them has been measured.
     backed_off: Nanos,
+    /// The time of a recent fast answer. It falls at once, and at most doubles in a round trip.
+    fastest: Option<Nanos>,
 }
 
 /// SRTT and RTTVAR.
@@ -44,17 +46,30 @@ pub(super) struct OpenRequest {
     first_sent_at: Nanos,
     /// The timeout at the time of the first transmission.
     first_timeout: Nanos,
+    /// [`RoundTrip::fastest`] at that time, or 0.
+    fastest: Nanos,
     pub(super) repeated_at: Option<Nanos>,
 }
 
 impl RoundTrip {
     /// How long a request waits before its first repeat.
     pub(super) fn timeout(self, least: Nanos) -> Nanos {
-        self.estimate.map_or(initial_timeout(least), Estimate::timeout).max(self.backed_off).max(least)
+        self.estimate.map_or(initial_timeout(least), Estimate::timeout).max(self.backed_off).min(self.ceiling()).max(least)
+    }
+
+    /// An answer may be late because it had to wait for the repeat of another message, so long timeouts would breed longer ones.
+    /// Only a link on which all answers are slow justifies more than a second.
+    fn ceiling(self) -> Nanos {
+        self.fastest.unwrap_or(0).saturating_mul(4).max(SECOND)
     }
 
     pub(super) fn open(self, now: Nanos, least: Nanos) -> OpenRequest {
-        OpenRequest { first_sent_at: now, first_timeout: self.timeout(least), repeated_at: None }
+        OpenRequest {
+            first_sent_at: now,
+            first_timeout: self.timeout(least),
+            fastest: self.fastest.unwrap_or(0),
+            repeated_at: None,
+        }
     }
 
     pub(super) fn is_overdue(self, request: OpenRequest, now: Nanos, least: Nanos) -> bool {
@@ -62,7 +77,7 @@ impl RoundTrip {
             return now.saturating_sub(request.first_sent_at) >= self.timeout(least);
         };
         let wait = self.estimate.map_or(initial_timeout(least), |estimate| 2 * estimate.timeout());
-        now.saturating_sub(repeated_at) >= wait.max(least)
+        now.saturating_sub(repeated_at) >= wait.min(self.ceiling()).max(least)
     }
 
     /// Learns from the answer to a request.
@@ -70,6 +85,8 @@ impl RoundTrip {
         let elapsed = now.saturating_sub(request.first_sent_at);
         // A pause of this node or a partition can make `elapsed` arbitrarily long, and says nothing about the link.
         let limit = request.first_timeout.saturating_mul(2).min(TIMEOUT_MAX);
+        let allowed = self.fastest.map_or(limit / 2, |fastest| fastest.max(request.fastest.saturating_mul(2)));
+        self.fastest = Some(elapsed.min(allowed).max(MILLISECOND));
         if request.repeated_at.is_some() {
             // Karn's rule: the answer may belong to any copy, so `elapsed` is only an upper bound on the round trip.
             self.backed_off = self.backed_off.max(elapsed.saturating_add(elapsed / 8).min(limit));
@@ -129,7 +146,7 @@ mod tests {
 
     #[test]
     fn a_timeout_that_is_too_short_doubles_until_nothing_is_repeated() {
-        for (mut link, doublings) in [(RoundTrip::default(), 3), (measured(2), 6)] {
+        for (mut link, doublings) in [(RoundTrip::default(), 3), (measured(2), 10)] {
             let repeated: Vec<u32> = (0..50).filter(|_| !repeats(&mut link, 5_000).is_empty()).collect();
             assert_eq!(repeated, Vec::from_iter(0..doublings));
         }
@@ -143,6 +160,15 @@ mod tests {
         assert_eq!(link.timeout(LEAST), 600 * MILLISECOND);
         repeats(&mut link, 100);
         assert_eq!(link.timeout(LEAST), 250 * MILLISECOND);
+    }
+
+    #[test]
+    fn a_series_of_outages_does_not_make_a_fast_link_look_slow() {
+        let mut link = measured(2);
+        for _ in 0..6 {
+            repeats(&mut link, 10_000);
+        }
+        assert_eq!(link.timeout(LEAST), 1_000 * MILLISECOND);
     }
 
     #[test]
