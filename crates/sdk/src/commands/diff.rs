@@ -16,6 +16,10 @@ use std::path::PathBuf;
 /// The name of a synthetic metric that is 1 for a failed run and 0 otherwise.
 const FAILED: &str = "failed";
 
+/// These parts of `messages.total` are compared only on request, because each further metric widens all intervals.
+const ON_REQUEST: [&str; 5] =
+    ["messages.own", "messages.idle", "messages.after_loss", "messages.needless", "messages.vs_formula"];
+
 /// The comparison at one point of a sweep, that is, one combination of parameter values. Plain runs count as a single point.
 struct PointComparison {
     /// The parameter values, such as `nodes=3 network.loss=0.1`. Empty for plain runs.
@@ -42,8 +46,9 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
     refuse_scenarios(loader, flags)?;
     let [chosen, less, more] = [&flags.metric, &flags.less, &flags.more].map(|lists| items(lists));
     let (before, after) = (StoredResult::open(loader, &flags.before)?, StoredResult::open(loader, &flags.after)?);
-    let common: Vec<String> =
+    let mut common: Vec<String> =
         before.columns().into_iter().filter(|name| after.columns().contains(name)).chain([FAILED.to_string()]).collect();
+    common.retain(|name| !ON_REQUEST.contains(&name.as_str()));
     let mut names: Vec<String> = common.iter().filter(|name| chosen.is_empty() || chosen.contains(name)).cloned().collect();
     for text in chosen.iter().chain(&less).chain(&more) {
         if !common.contains(text) && !names.contains(text) {
