@@ -32,6 +32,10 @@ pub trait FieldVisitor {
     #[doc(hidden)]
     fn datum(&mut self, _read: &dyn Fn() -> Datum) {}
 
+    /// Gives the ids of the operations in a shared value that lists no fields.
+    #[doc(hidden)]
+    fn operation_ids(&mut self, _read: &dyn Fn() -> Vec<crate::id::OpId>) {}
+
     /// Visits the fields of a struct or of a variant. `names` has one name for each; that of a wrapper's only field is empty.
     fn fields(&mut self, names: &[&'static str], fields: &mut [&mut dyn WireField]);
 

@@ -5,13 +5,11 @@
 
 mod clients;
 mod holds;
-mod mentions;
 mod messages;
 mod recorder;
 
 pub(crate) use holds::HoldNote;
 pub use holds::{begin_wait, end_wait, name_timeout};
-pub(crate) use mentions::mentioned_operations;
 pub(crate) use recorder::WaitRecorder;
 
 use crate::collections::{ChunkMap, ChunkSet, HashMap};

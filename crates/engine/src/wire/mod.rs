@@ -4,6 +4,7 @@
 
 #[doc(hidden)]
 pub mod fields;
+pub(crate) mod mentions;
 mod standard;
 
 use crate::falsify::{IsStatic, VisitShared};
@@ -342,7 +343,9 @@ impl<T: Wire> SharedContent<T> {
     }
 
     fn visit(&mut self, visitor: &mut dyn FieldVisitor, _: IsStatic<'_, T>) {
-        let Some(mut value) = self.shared.value.wire_copy() else { return };
+        let Some(mut value) = self.shared.value.wire_copy() else {
+            return visitor.operation_ids(&|| mentions::encoded_operations(&self.shared.value));
+        };
         value.wire_fields(visitor);
         if visitor.has_changed() {
             *self = SharedContent::new(*value);

@@ -143,7 +143,9 @@ impl Walk<'_> {
                     found = Some((visit, chain.len()));
                 }
                 if let Some((latest, _)) = found.filter(|_| step.delay == Delay::Timer) {
-                    let since = self.earlier_send(position).filter(|_| is_local).unwrap_or(latest);
+                    // An update cannot leave a replica before it arrives. An operation's visit elsewhere may have been in vain.
+                    let ready = if matches!(self.followed, Followed::Update(_)) { latest } else { visit };
+                    let since = self.earlier_send(position).filter(|_| is_local).unwrap_or(ready);
                     return self.wait(&chain, position.id, Delay::Timer, since);
                 }
             }

@@ -90,6 +90,9 @@ impl<'r> Words<'r> {
     pub(super) fn describe(self, item: &Item) -> String {
         let mut text = self.label(item);
         text += &match (item.delay, item.awaited) {
+            (Delay::Flight, Awaited::Message { from, to, .. }) if from == to => {
+                format!(" between {} and a service", self.place(from))
+            }
             (Delay::Flight | Delay::LinkQueue | Delay::Transmission | Delay::LinkOrder, Awaited::Message { from, to, .. }) => {
                 format!(" from {} to {}", self.place(from), self.place(to))
             }

@@ -1,10 +1,10 @@
 //! Finds the operations that the fields of a message name.
 
+use super::fields::DEPTH_MAX;
+use super::{FieldVisitor, Sink, Wire, WireField};
 use crate::falsify::{ListEdit, SignedField, Signers};
 use crate::id::OpId;
 use crate::signature::Forger;
-use crate::wire::fields::DEPTH_MAX;
-use crate::wire::{FieldVisitor, Sink, Wire, WireField};
 
 /// Bounds the work for messages that share large contents.
 const FIELDS_MAX: usize = 100_000;
@@ -14,6 +14,12 @@ pub(crate) fn mentioned_operations(message: &mut (impl Wire + 'static)) -> Vec<O
     let mut finder = Finder::default();
     message.encode(&mut finder);
     finder.visit(message);
+    finder.operations
+}
+
+pub(super) fn encoded_operations(value: &impl Wire) -> Vec<OpId> {
+    let mut finder = Finder::default();
+    value.encode(&mut finder);
     finder.operations
 }
 
@@ -49,6 +55,10 @@ impl Sink for Finder {
 }
 
 impl FieldVisitor for Finder {
+    fn operation_ids(&mut self, read: &dyn Fn() -> Vec<OpId>) {
+        self.operations.extend(read());
+    }
+
     fn name(&mut self, name: &'static str) {
         self.is_in_operation_id = name == "OpId";
     }
