@@ -53,7 +53,7 @@ fn early_repeats_name_their_timer() {
 
 #[test]
 fn loss_is_named() {
-    check("coordination-pattern", 10, &["network.loss=0.2"], &["retries after a loss"]);
+    check("coordination-pattern", 10, &["network.loss=0.2"], &["retries after a loss", "network.loss"]);
 }
 
 #[test]

@@ -4,10 +4,11 @@ use super::options::{TunedOptions, list_waits};
 use super::timeouts::RoundTrip;
 use super::{Diagnosis, Symptom, has_faults};
 use crate::expect::RunResults;
-use crate::numbers::{format_count, format_number};
+use crate::numbers::{count_with_noun, format_count, format_number};
 use crate::run::{MessageAccount, RunReport};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::internal::HasAdditions;
+use quorate_engine::ledger::DropCause;
 use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;
 use std::cmp::Reverse;
@@ -56,17 +57,24 @@ fn explain_excess(run: &RunReport<'_>, account: &MessageAccount<'_>, form: &Clos
     parts.retain(|(count, _)| *count >= SHARE_MIN * excess);
     parts.compact_sort_by_key(|(count, _)| Reverse(*count as u64));
     let per_unit = |count: f64| format_number(libm::round(count / form.units as f64 * 100.0) / 100.0);
-    let text = format!(
+    let mut text = format!(
         "{} messages per {}, for a closed form of {}: {}",
         per_unit((account.own + account.retries.sent()) as f64),
         form.unit,
         format_number(form.messages_per_unit),
         parts.iter().map(|(count, cause)| format!("{} {cause}", per_unit(*count))).collect::<Vec<_>>().join("; ")
     );
+    let mut keys: Vec<String> = key.flatten().filter(|_| rest >= SHARE_MIN * excess).into_iter().map(String::from).collect();
+    // A loss also causes elections and recoveries.
+    let lost = run.outcome.ledger.between_replicas().dropped[DropCause::Loss as usize];
+    if lost > 0 {
+        text += &format!("; links lost {} in all (network.loss)", count_with_noun(lost, "message"));
+        keys.push("network.loss".into());
+    }
     Diagnosis {
         symptom: if is_explained { Symptom::AboveClosedForm } else { Symptom::UnexplainedCost },
         text,
-        keys: key.flatten().filter(|_| rest >= SHARE_MIN * excess).into_iter().map(String::from).collect(),
+        keys,
         is_expected: form.units < UNITS_MIN || has_faults(&run.outcome),
     }
 }
@@ -124,7 +132,8 @@ fn explain_early(run: &RunReport<'_>, options: &TunedOptions<'_>, amount: &str) 
     for (index, round_trip) in RoundTrip::all(&run.outcome).into_iter().enumerate() {
         let waits = round_trip.shorter_waits(options, Tuning::ResendInterval);
         if !waits.is_empty() {
-            let found = options.with_cure(Tuning::AdaptiveResend, diagnosis(&round_trip.compare(&waits), options.keys(&waits)));
+            let found = options
+                .with_cure(Tuning::AdaptiveResend, diagnosis(&round_trip.compare(&waits, &run.outcome), options.keys(&waits)));
             return Diagnosis { is_expected: index > 0 && has_faults(&run.outcome), ..found };
         }
     }
@@ -133,6 +142,6 @@ fn explain_early(run: &RunReport<'_>, options: &TunedOptions<'_>, amount: &str) 
     }
     let waits = options.waits_below(Tuning::ResendInterval, Nanos::MAX);
     let hint = if waits.is_empty() { String::new() } else { format!("; see {}", list_waits(&waits)) };
-    let cause = format!("nodes repeat work that is still in progress{hint}");
+    let cause = format!("nodes retried although nothing was lost{hint}");
     options.with_cure(Tuning::AdaptiveResend, diagnosis(&cause, options.keys(&waits)))
 }

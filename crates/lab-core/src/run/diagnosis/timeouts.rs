@@ -39,6 +39,10 @@ impl RoundTrip {
         RoundTrip::of("a round trip", &outcome.ledger.delays(), 0.5)
     }
 
+    fn slow(outcome: &Outcome) -> Option<RoundTrip> {
+        RoundTrip::of("a slow round trip", &outcome.ledger.delays(), 0.95)
+    }
+
     /// The typical round trip, and then longer ones, which explain a symptom but are none.
     pub(super) fn all(outcome: &Outcome) -> Vec<RoundTrip> {
         let Some(typical) = RoundTrip::typical(outcome) else { return Vec::new() };
@@ -47,8 +51,7 @@ impl RoundTrip {
             time: typical.time.saturating_add(disk.busy.saturating_add(disk.waited) / disk.writes),
             ..typical
         });
-        let slow = RoundTrip::of("a slow round trip", &outcome.ledger.delays(), 0.95);
-        [Some(typical), with_write, slow].into_iter().flatten().collect()
+        [Some(typical), with_write, RoundTrip::slow(outcome)].into_iter().flatten().collect()
     }
 
     pub(super) fn shorter_waits(self, options: &TunedOptions<'_>, tuning: Tuning) -> Vec<Wait> {
@@ -59,10 +62,13 @@ impl RoundTrip {
         format!("{} ({}{})", self.name, if self.is_exact { "" } else { "about " }, format_nanos(self.time))
     }
 
-    pub(super) fn compare(self, waits: &[Wait]) -> String {
+    pub(super) fn compare(self, waits: &[Wait], outcome: &Outcome) -> String {
         let verb = if waits.len() == 1 { "is" } else { "are" };
         let relation = if waits.iter().all(|(_, wait)| *wait < self.time) { "below" } else { "not above" };
-        format!("{} {verb} {relation} {}", list_waits(waits), self.describe())
+        // With regions, a value just above the typical round trip is still too short.
+        let slow = RoundTrip::slow(outcome).filter(|slow| slow.time / 3 > self.time / 2);
+        let slow = slow.map_or_else(String::new, |slow| format!(" and {}", slow.describe()));
+        format!("{} {verb} {relation} {}{slow}", list_waits(waits), self.describe())
     }
 }
 
@@ -76,7 +82,7 @@ pub(super) fn short_timeouts(run: &RunReport<'_>, options: &TunedOptions<'_>) ->
         if waits.is_empty() {
             return None;
         }
-        let mut diagnosis = Diagnosis::new(Symptom::ShortTimeout, round_trip.compare(&waits), options.keys(&waits));
+        let mut diagnosis = Diagnosis::new(Symptom::ShortTimeout, round_trip.compare(&waits, &run.outcome), options.keys(&waits));
         if !affects_elections {
             return Some(diagnosis);
         }
