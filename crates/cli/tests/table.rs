@@ -499,10 +499,15 @@ fn the_scenario_of_a_cell_repeats_its_runs() {
 fn a_cell_is_drawn_or_refused_with_the_names_to_choose_from() {
     let folder = folder_with_table(&small_table("[[rows]]\nname = \"few\"\nmeasure = \"messages.total\"\nwithout = [\"six\"]"));
     let cases = [
-        ("small.toml", "messages | six", 0, &[">small: messages | six<", ">n5<"][..]),
+        (
+            "small.toml",
+            "messages | six",
+            0,
+            &[">small: messages | six: 56 messages = 30 push-pull + 26 push-pull-reply<", ">n5<"][..],
+        ),
         ("museum", "1 | seeds", 0, &[" is violated here<"]),
         ("guarantees", "Raft | guarantee | crash", 0, &[">crash<", "combines partition, crash"]),
-        ("guarantees", "Raft | time", 0, &["Shown: 18 s to 18", "the second one is measured"]),
+        ("guarantees", "Raft | time", 0, &["Shown: 18.0022 s to 18", "2.2ms = 0.1 request + ", "the second one is measured"]),
         ("small.toml", "messages", 2, &["write 'ROW | COLUMN'", "2  \"six\""]),
         ("small.toml", "e | six", 2, &["several rows match \"e\""]),
         ("small.toml", "1 | 3", 2, &["no column matches \"3\""]),
