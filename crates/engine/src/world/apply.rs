@@ -194,7 +194,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn supersede(&mut self, node: NodeId, old: UpdateId, new: UpdateId) {
         self.recorder.log(|log| log.add(self.now, LogEntry::Superseded { node, old, new }));
-        self.recorder.waits(|waits| waits.gain(self.now, node, Some(new)));
+        self.recorder.waits(|waits| [old, new].into_iter().for_each(|update| waits.gain(self.now, node, Some(update))));
         self.convergence.supersede(self.now, node, old, new);
     }
 

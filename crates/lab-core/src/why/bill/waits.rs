@@ -109,7 +109,10 @@ fn event_waits(run: &LoggedRun<'_>, graph: &WaitGraph, query: &Query) -> Result<
         }
     };
     let waits: Option<Vec<Wait>> = measured.iter().map(resolve).collect();
-    Ok((waits.ok_or("has a wait that a fault ends, and not the protocol")?, answer.unfinished_count))
+    Ok((
+        waits.ok_or("has a wait that no step of the protocol ends, such as one that ends with a fault")?,
+        answer.unfinished_count,
+    ))
 }
 
 /// Finds the steps of the events that end the waits. The latency of a message or a write ends with its last step.
