@@ -54,11 +54,15 @@ impl Process {
         let stalled_intervals = if is_stalled { sequencer.stalled_intervals + 1 } else { 0 };
         sequencer.stalled_number = first_missing;
         sequencer.stalled_intervals = stalled_intervals;
-        if stalled_intervals > timeout_intervals && allows_takeover {
+        let (unused_grants, interval) = (sequencer.unused_grants.clone(), ctx.options().heartbeat_interval);
+        // The patience begins with the first repeat of the grant, which `adaptive-resend` may postpone.
+        let awaited = unused_grants.iter().find(|(_, number)| **number == first_missing);
+        let postponed = awaited.map_or(0, |(id, _)| channel_state.waits.grants.timeout(ctx, id.origin, interval) / interval - 1);
+        if u64::from(stalled_intervals) > u64::from(timeout_intervals) + postponed && allows_takeover {
             self.start_takeover(ctx, channel);
         } else if stalled_intervals > 0 {
-            for (id, number) in sequencer.unused_grants.clone() {
-                if !self.channel_mut(channel).waits.grants.try_resend(ctx, id.origin, number, ctx.options().heartbeat_interval) {
+            for (id, number) in unused_grants {
+                if !self.channel_mut(channel).waits.grants.try_resend(ctx, id.origin, number, interval) {
                     continue;
                 }
                 let grant = Message::Grant { channel, epoch, number, id };

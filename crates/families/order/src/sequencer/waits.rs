@@ -2,6 +2,7 @@
 //! `tolerate-reordering`, it does so at every opportunity.
 
 use super::node::Ctx;
+use super::options::MessagePattern;
 use crate::resending::is_adaptive;
 use quorate::internal::{ReorderWindow, Resends};
 
@@ -16,6 +17,8 @@ pub(super) struct Waits {
     acks: Resends<u64>,
     /// With `adaptive-resend`: the highest number that this epoch's sequencer has called stable.
     confirmed_upto: u64,
+    /// Likewise, the number up to which that sequencer has all messages.
+    available_upto: u64,
 }
 
 impl Waits {
@@ -26,6 +29,7 @@ impl Waits {
             resends.retain(|_, _| false);
         }
         self.confirmed_upto = 0;
+        self.available_upto = 0;
     }
 
     pub(super) fn acknowledged(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
@@ -34,9 +38,10 @@ impl Waits {
         }
     }
 
-    pub(super) fn confirmed(&mut self, ctx: &mut Ctx<'_>, stable_upto: u64) {
+    pub(super) fn confirmed(&mut self, ctx: &mut Ctx<'_>, durable_upto: u64, stable_upto: u64) {
         if is_adaptive(ctx) {
             self.confirmed_upto = self.confirmed_upto.max(stable_upto);
+            self.available_upto = self.available_upto.max(durable_upto);
             self.acks.answered_upto(ctx, ctx.node(), stable_upto);
         }
     }
@@ -53,7 +58,12 @@ impl Waits {
     /// A gap needs no timer, because each later message and each heartbeat ask again.
     pub(super) fn try_request(&mut self, ctx: &mut Ctx<'_>, first_missing: u64, highest_known: u64) -> bool {
         let interval = ctx.options().heartbeat_interval;
+        // If senders broadcast, the sequencer may lack the message too, and its silence would pass for a long round trip.
+        let may_be_in_vain = ctx.options().pattern == MessagePattern::UnicastUnicastBroadcast
+            && is_adaptive(ctx)
+            && first_missing > self.available_upto;
         self.reordering.patience(ctx, first_missing, highest_known, interval) == 0
+            && !may_be_in_vain
             && self.requests.try_send(ctx, ctx.node(), first_missing, interval)
     }
 }
