@@ -5,6 +5,7 @@ use super::epoch::{Epoch, OnGap};
 use super::message::{Entry, Envelope, Progress};
 use super::waits::Waits;
 use crate::MessageId;
+use quorate::internal::CandidateBackoff;
 use quorate::prelude::*;
 
 /// One process's view of a channel.
@@ -39,6 +40,8 @@ pub(super) struct Channel {
     pub(super) missed_heartbeats: u32,
     pub(super) role: Role,
     pub(super) waits: Waits,
+    /// Stretches the patience of a candidate that has met a higher rival, until there is a sequencer.
+    pub(super) backoff: CandidateBackoff,
 }
 
 /// A message that has a sequence number but is not delivered yet.

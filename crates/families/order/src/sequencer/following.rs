@@ -151,6 +151,7 @@ impl Process {
         channel_state.missed_heartbeats = 0;
         channel_state.highest_known_number = channel_state.highest_known_number.max(durable_upto);
         channel_state.stable_upto = channel_state.stable_upto.max(stable_upto);
+        channel_state.backoff.reset();
         channel_state.waits.confirmed(ctx, durable_upto, stable_upto);
         self.deliver_ready(ctx, channel, epoch);
     }

@@ -48,7 +48,7 @@ use crate::stored_by_majority::STORED_BY_MAJORITY;
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
-use quorate::internal::{ADAPTIVE_RESEND, TOLERATE_REORDERING, enable_in_schema_2};
+use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING, declare_candidate_backoff, enable_in_schema_2};
 use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, join_fields};
@@ -63,6 +63,8 @@ fn declare_waits(rules: &mut OptionRules) {
     resending::declare(rules, "resend");
     rules.tunes("heartbeat", Tuning::ResendInterval);
     enable_in_schema_2(rules, &TOLERATE_REORDERING);
+    declare_candidate_backoff(rules);
+    rules.require(CANDIDATE_BACKOFF.name, is("takeover", "quorum"));
 }
 
 fn promise_progress(rules: &mut OptionRules, majority_survives: Condition) {
@@ -91,8 +93,8 @@ impl Declaration for FixedSequencer {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement", STORED_BY_MAJORITY])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 2 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 3 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING, CANDIDATE_BACKOFF];
     const SCENARIOS: &'static [&'static str] = &[
         "order/fixed-sequencer.toml",
         "order/sequencer-failover.toml",
@@ -145,7 +147,7 @@ impl Declaration for SequencerPerChannel {
         "order/channels-cost-swarm.toml",
     ];
     const OPTIONS: &'static [Field] =
-        &join_fields::<{ PerChannelOptions::FIELDS.len() + 2 }>(&[PerChannelOptions::FIELDS, Self::ADDED_OPTIONS]);
+        &join_fields::<{ PerChannelOptions::FIELDS.len() + 3 }>(&[PerChannelOptions::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = FixedSequencer::ADDED_OPTIONS;
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {

@@ -9,6 +9,7 @@ use super::fact::Fact;
 use super::message::{Entry, Message, Record};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
+use quorate::internal::CandidateBackoff;
 use quorate::prelude::*;
 
 /// Maximum number of recovered entries in one `Sequenced` message at the start of an epoch.
@@ -33,7 +34,7 @@ impl Process {
                 channel_state.missed_heartbeats = channel_state.missed_heartbeats.saturating_add(1);
                 // Each further timeout without a sequencer passes the turn to the next candidate.
                 let missed = channel_state.missed_heartbeats;
-                if missed > timeout_intervals
+                if u64::from(missed) > channel_state.backoff.scale(timeout_intervals.into())
                     && self.candidate_for_attempt(ctx, channel, missed / (timeout_intervals + 1) - 1) == me
                 {
                     self.start_takeover(ctx, channel);
@@ -118,6 +119,13 @@ impl Process {
         }
         if options.mistake != Some(Mistake::SkipsSeal) && epoch > channel_state.sealed_epoch {
             channel_state.sealed_epoch = epoch;
+            if let Role::TakingOver(own) = &channel_state.role {
+                // Two candidates whose seals cross both give up. Only the lower one backs off, or they would meet again.
+                channel_state.backoff = CandidateBackoff::of(ctx);
+                if epoch > own.epoch {
+                    channel_state.backoff.note_contention(epoch.round.into());
+                }
+            }
             if epoch > current_epoch {
                 channel_state.follow_epoch(epoch);
             }
@@ -155,6 +163,7 @@ impl Process {
         let recovered_entries =
             recover_order(delivered_upto, delivered_ids, own_entries.iter().chain(reported_entries), |envelope| envelope.id);
         channel_state.follow_epoch(epoch);
+        channel_state.backoff.reset();
         let accepted_numbers: Vec<u64> = channel_state.accepted.keys().copied().collect();
         accepted_numbers.into_iter().for_each(|number| channel_state.discard_accepted(number));
         let mut sequencer = SequencerState::new(delivered_upto + recovered_entries.len() as u64 + 1);
