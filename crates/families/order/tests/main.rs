@@ -6,7 +6,7 @@ mod recovery;
 use quorate_engine::setup::Setup;
 use quorate_harness::options::Value;
 use quorate_testkit::conformance::assert_mistakes_violate;
-use quorate_testkit::script::{assert_no_violation, job, setup_with_faults};
+use quorate_testkit::script::{Key, ToNode, assert_no_violation, assert_passed, job, setup_with_faults, write_at};
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite =
@@ -46,4 +46,11 @@ fn a_delivery_before_a_majority_has_stored_the_message_is_caught() {
     let mistakes =
         ["fixed-sequencer", "sequencer-per-channel", "token-ring", "moving-sequencer"].map(|name| (name, "delivers-unstable"));
     assert_mistakes_violate(&SUITE, "stored-by-majority", &mistakes);
+}
+
+#[test]
+fn a_lone_token_holder_numbers_more_messages_than_its_window() {
+    let workload = [(); 5].map(|()| write_at(1_000, ToNode(0), Key(0)));
+    let report = SUITE.run_protocol("token-ring", &[("window", Value::Integer(1))], &setup_with_faults(1, Vec::new()), &workload);
+    assert_passed(&report, "token-ring");
 }

@@ -266,8 +266,14 @@ impl Process {
             });
         }
         self.advance_stable_and_deliver(ctx, &mut held.token);
+        let is_only_member = held.token.ring.len() < 2;
         self.held_token = Some(held);
-        self.pass_token(ctx);
+        if is_only_member {
+            // The token will not come round again for the messages that still wait.
+            self.process_held_token(ctx);
+        } else {
+            self.pass_token(ctx);
+        }
     }
 
     /// Passes the token to the next member. A process that is alone in the ring keeps the token.
