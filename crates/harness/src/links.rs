@@ -240,11 +240,15 @@ impl<B: Clone> Links<B> {
             }
             self.is_timer_set = true;
             if peer.tick_backoff() {
+                let mut has_repeated = false;
                 for (body, number) in peer.unacknowledged.iter().zip(peer.acknowledged + 1..) {
                     if self.resends.try_resend(ctx, *to, number, options.resend_interval) {
                         ctx.send(*to, Packet::Again { number, body: body.clone() });
+                        has_repeated = true;
                     }
                 }
+                // The backoff pauses until a message is overdue. Otherwise, the two waits would add up.
+                peer.ticks -= u32::from(!has_repeated);
             }
         }
         if self.is_timer_set {

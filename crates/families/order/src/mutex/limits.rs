@@ -160,7 +160,9 @@ impl Observed {
                 let ticks = self.ticks - self.links.entry(to).or_default().waits_since_tick;
                 judge.require(Cost::Messages, uses_acks, "its links are given");
                 judge.require(Cost::Retries, ticks > 1, "the link has not waited for a whole interval");
-                judge.backs_off(ticks);
+                if !judge.is_adaptive {
+                    judge.backs_off(ticks);
+                }
                 judge.repeat_at_tick(interval, to, "copies", number);
             }
             _ => {}

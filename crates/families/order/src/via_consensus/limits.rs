@@ -26,6 +26,9 @@ const ENVELOPE_BYTES: usize = 20;
 #[derive(Default)]
 struct Observed {
     writes_in_progress: u32,
+    leader: Option<NodeId>,
+    /// A proposal to another leader need not wait for a round trip.
+    leader_count: u32,
 }
 
 impl Limits<Process> for Observed {
@@ -34,17 +37,22 @@ impl Limits<Process> for Observed {
     fn observe(&mut self, step: &Step<'_, Process>, event: CostEvent<'_, Process>, judge: &mut Judge<'_>) {
         let me = step.node;
         match event {
-            CostEvent::Sent(_, message @ (Message::Propose(envelope) | Message::ProposeRetry(envelope))) => {
+            CostEvent::Sent(to, message @ (Message::Propose(envelope) | Message::ProposeRetry(envelope))) => {
                 judge.size(message, ENVELOPE_BYTES);
                 judge.require(Cost::Messages, envelope.id.origin == me, "only the origin proposes a message");
+                self.leader_count += u32::from(self.leader.replace(to) != Some(to));
+                let proposal = (self.leader_count, u64::from(envelope.id.number));
+                judge.per_step(1, me, "proposals", envelope.id);
                 if matches!(message, Message::Propose(_)) {
                     judge.once(me, "proposals", envelope.id);
-                    judge.open(me, "proposals", envelope.id);
+                    judge.open(me, "proposals", proposal);
                 } else {
-                    judge.repeat_at_tick(step.options.retry_interval, me, "proposals", envelope.id);
+                    judge.repeat_at_tick(step.options.retry_interval, me, "proposals", proposal);
                 }
             }
-            CostEvent::Fact(Fact::Delivered { id, .. }) => judge.close(me, "proposals", *id),
+            CostEvent::Fact(Fact::Delivered { id, .. }) if id.origin == me => {
+                judge.close(me, "proposals", (self.leader_count, u64::from(id.number)))
+            }
             CostEvent::Appended(record) => {
                 judge.allow(me, "forced writes", ());
                 match record {

@@ -41,8 +41,9 @@ pub struct Process {
     /// Per channel: (count, running digest) of the durable deliveries.
     digest_by_channel: ChunkMap<u32, (u64, u64)>,
     retry_timer: ResendTimer,
-    /// Measures the time from a proposal to its delivery, whoever leads.
+    /// Measures the time from a proposal to its delivery, under the leader `proposed_to`.
     proposals: Resends<u32>,
+    proposed_to: Option<NodeId>,
 }
 
 /// An action deferred until its log record is durable.
@@ -124,8 +125,13 @@ impl Process {
         // If no leader is known, the retry timer proposes the message again.
         let Some(leader) = self.raft.server().leader() else { return };
         if leader == ctx.node() {
-            self.submit_to_raft(ctx, envelope);
-        } else if self.proposals.try_send(ctx, ctx.node(), envelope.id.number, ctx.options().retry_interval) {
+            return self.submit_to_raft(ctx, envelope);
+        }
+        // A new leader may lack the open proposals, and the wait for its election is no round trip.
+        if crate::resending::is_adaptive(ctx) && self.proposed_to.replace(leader) != Some(leader) {
+            self.proposals = Resends::default();
+        }
+        if self.proposals.try_send(ctx, ctx.node(), envelope.id.number, ctx.options().retry_interval) {
             if is_planted(ctx, Waste::ProposesToAll) {
                 return ctx.broadcast(to_message(envelope));
             }
@@ -230,6 +236,7 @@ impl Actor for Process {
             digest_by_channel: ChunkMap::new(),
             retry_timer: ResendTimer::default(),
             proposals: Resends::default(),
+            proposed_to: None,
         }
     }
 
