@@ -82,7 +82,12 @@ struct Proposal {
     value: i64,
     /// Whether the proposal will have waited for a whole period when the timer fires next.
     is_due: bool,
+    /// The periods in a row in which `adaptive-resend` has held back the repeat.
+    skipped_periods: u8,
 }
+
+/// A motion also waits for crashed voters, so long measurements must not delay its end by much once they are back.
+const SKIPPED_PERIODS_MAX: u8 = 3;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Voter {
@@ -105,7 +110,7 @@ impl Voter {
         if is_first {
             ctx.set_timer(Resend, ctx.options().resend);
         }
-        self.proposals.entry(motion).or_insert(Proposal { value, is_due: is_first });
+        self.proposals.entry(motion).or_insert(Proposal { value, is_due: is_first, skipped_periods: 0 });
         self.resends.sent(ctx, ctx.node(), motion, ctx.options().resend);
         ctx.fact(Fact::Proposed { motion, value });
         for to in (0..ctx.nodes()).map(NodeId) {
@@ -198,11 +203,16 @@ impl Actor for Voter {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         for (&motion, proposal) in self.proposals.iter_mut().take(RESENT_COUNT_MAX) {
-            if !mem::replace(&mut proposal.is_due, true)
-                || !self.resends.try_resend(ctx, ctx.node(), motion, ctx.options().resend)
-            {
+            if !mem::replace(&mut proposal.is_due, true) {
                 continue;
             }
+            if proposal.skipped_periods == SKIPPED_PERIODS_MAX {
+                self.resends.repeated(ctx, ctx.node(), motion, ctx.options().resend);
+            } else if !self.resends.try_resend(ctx, ctx.node(), motion, ctx.options().resend) {
+                proposal.skipped_periods += 1;
+                continue;
+            }
+            proposal.skipped_periods = 0;
             let tally = self.tallies.get(&(motion, proposal.value));
             for to in (0..ctx.nodes()).map(NodeId).filter(|node| tally.is_none_or(|tally| !tally.voters.contains(node))) {
                 let value = attacker::value_for(ctx.options(), motion, proposal.value, to);
