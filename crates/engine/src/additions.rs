@@ -27,8 +27,8 @@ pub trait HasAdditions {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct OutcomeAdditions {
     pub findings: Vec<Finding>,
-    /// The number of cases that each expected check of cost has judged.
-    pub cost_cases: Vec<(&'static str, u64)>,
+    /// The number of cases that each expected check of cost has judged, or why it had none.
+    pub cost_cases: Vec<Finding>,
     pub faults: FaultTimeline,
     /// Facts without a kind have the name "".
     pub fact_counts: Vec<(&'static str, u64)>,

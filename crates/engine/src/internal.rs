@@ -1,6 +1,6 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
-pub use crate::actions::costs::{expected_costs, set_expected_costs};
+pub use crate::actions::costs::{expected_costs, is_cost_name, set_expected_costs};
 pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};

@@ -210,8 +210,10 @@ fn add_monitored(report: &mut Report, property: &'static str) {
 }
 
 fn add_cost_checks(report: &mut Report) {
-    for (name, case_count) in report.outcome.additions().cost_cases.clone() {
-        report.judge(name, judge::monitored(name, &report.outcome).with_cases(case_count as usize));
+    for seen in report.outcome.additions().cost_cases.clone() {
+        let (name, case_count) = (seen.check, seen.cases.unwrap_or(0) as usize);
+        let finding = seen.or_else(|| judge::monitored(name, &report.outcome).with_cases(case_count));
+        report.judge(name, finding);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::Step;
 use crate::actor::Actor;
+use crate::finding::Finding;
 use crate::id::{NodeId, OpId};
 use crate::settings::Settings;
 
@@ -102,6 +103,16 @@ impl Audit {
         }
     }
 
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        let reason = match (self.is_calm, self.has_exact_clocks) {
+            (false, _) => "the run has no case for this check; some rules of cost apply only without faults, loss and duplicates",
+            (true, false) => "the run has no case for this check; rules about time apply only if no clock drifts",
+            (true, true) => "the run has no case for this check",
+        };
+        let finding = |count| if count == 0 { Finding::nothing_seen(reason) } else { Finding::default() };
+        self.cases.iter().map(|&(check, count)| Finding { check, cases: Some(count), ..finding(count) }).collect()
+    }
+
     /// Whether the run has no faults, its links neither lose, duplicate nor corrupt messages, and no queue has overflowed so far.
     /// Messages may still be late, and overtake each other.
     pub fn is_calm(&self) -> bool {
@@ -135,6 +146,11 @@ impl<A: Actor> CostChecks<A> {
     pub const fn checks(&self) -> &'static [(Cost, &'static str)] {
         self.checks
     }
+}
+
+/// Whether any protocol can have a check of cost with this name.
+pub fn is_cost_name(name: &str) -> bool {
+    [Cost::Messages, Cost::Bytes, Cost::Syncs, Cost::Retries, Cost::Idle, Cost::Delays].iter().any(|cost| cost.name() == name)
 }
 
 /// The names of the checks of cost that a run judges.

@@ -3,11 +3,12 @@
 use super::World;
 use super::actions::abbreviate;
 use crate::actions::{Audit, CostEvent, CostModel, Step};
-use crate::actor::Actor;
+use crate::actor::{Actor, Message};
 use crate::clock::Spread;
 use crate::collections::ChunkSet;
 use crate::description::RunDescription;
 use crate::fault::Fault;
+use crate::finding::Finding;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::monitor::PropertyViolation;
@@ -15,6 +16,7 @@ use crate::random::Probability;
 use crate::schedule::Schedule;
 use crate::script::Fate;
 use crate::setup::Link;
+use std::fmt::Debug;
 
 /// Shows an event to the cost model, if the run has one. A method would borrow the whole world.
 macro_rules! audit {
@@ -56,8 +58,7 @@ impl<A: Actor> Auditor<A> {
         let mut violations = Vec::new();
         for (property, reason) in self.audit.failures.drain(..) {
             if is_liable && self.violated.insert((step.node, property)) {
-                violations
-                    .push(PropertyViolation { property, evidence: format!("{}, but {reason}", describe(step.node, event)) });
+                violations.push(PropertyViolation { property, evidence: evidence(step, event, &reason) });
             }
         }
         violations
@@ -81,10 +82,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         violations.into_iter().for_each(|violation| self.record_violation(node, violation));
     }
 
-    /// Returns the number of cases that each check has judged.
-    pub(crate) fn finish_audit(&mut self) -> Vec<(&'static str, u64)> {
+    /// Returns each check's finding, as far as its number of cases decides that.
+    pub(crate) fn finish_audit(&mut self) -> Vec<Finding> {
         audit!(self, NodeId(0), CostEvent::End);
-        self.auditor.take().map_or_else(Vec::new, |auditor| auditor.audit.cases)
+        self.auditor.take().map_or_else(Vec::new, |auditor| auditor.audit.findings())
     }
 }
 
@@ -105,21 +106,24 @@ fn has_exact_clocks(run: &RunDescription) -> bool {
         && !run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Drift(..)))
 }
 
-fn describe<A: Actor>(node: NodeId, event: CostEvent<'_, A>) -> String {
-    match event {
-        CostEvent::Received(from, message) => format!("{node} receives {} from {from}", abbreviate(message)),
-        CostEvent::Request(operation, request) => format!("{node} receives operation {} {}", operation.0, abbreviate(request)),
-        CostEvent::Timer(_) => format!("a timer of {node} fires"),
-        CostEvent::Durable(record) => format!("{node} has forced {}", abbreviate(record)),
-        CostEvent::Synced => format!("a forced write of {node} ends"),
-        CostEvent::Restart => format!("{node} restarts"),
-        CostEvent::Sent(to, message) => format!("{node} sends {} to {to}", abbreviate(message)),
-        CostEvent::Replied(operation, response) => {
-            format!("{node} answers {} to the client of operation {}", abbreviate(response), operation.0)
-        }
-        CostEvent::Appended(record) => format!("{node} logs {}", abbreviate(record)),
-        CostEvent::Sync => format!("{node} forces a write"),
-        CostEvent::Fact(fact) => format!("{node} reports {}", abbreviate(fact)),
-        CostEvent::End => "the run ends".to_string(),
-    }
+/// The content of the event comes last, because reports cut long evidence.
+fn evidence<A: Actor>(step: &Step<'_, A>, event: CostEvent<'_, A>, reason: &str) -> String {
+    let node = step.node;
+    let kind = |message: &A::Message| A::message_kinds(step.options)[message.kind()].name;
+    let (action, content): (String, Option<&dyn Debug>) = match event {
+        CostEvent::Received(from, message) => (format!("{node} receives {} from {from}", kind(message)), Some(message)),
+        CostEvent::Request(operation, request) => (format!("{node} receives operation {}", operation.0), Some(request)),
+        CostEvent::Timer(_) => (format!("a timer of {node} fires"), None),
+        CostEvent::Durable(record) => (format!("{node} has forced a record"), Some(record)),
+        CostEvent::Synced => (format!("a forced write of {node} ends"), None),
+        CostEvent::Restart => (format!("{node} restarts"), None),
+        CostEvent::Sent(to, message) => (format!("{node} sends {} to {to}", kind(message)), Some(message)),
+        CostEvent::Replied(operation, response) => (format!("{node} answers operation {}", operation.0), Some(response)),
+        CostEvent::Appended(record) => (format!("{node} logs a record"), Some(record)),
+        CostEvent::Sync => (format!("{node} forces a write"), None),
+        CostEvent::Fact(fact) => (format!("{node} reports a fact"), Some(fact)),
+        CostEvent::End => ("the run ends".to_string(), None),
+    };
+    let content = content.map_or_else(String::new, |content| format!("; content: {}", abbreviate(content)));
+    format!("{action}, but {reason}{content}")
 }

@@ -118,3 +118,30 @@ fn waste_fails_only_a_run_that_expects_its_check() {
     });
     assert!(digests.iter().all(|digest| *digest == digests[0]), "a check has changed the run");
 }
+
+#[test]
+fn a_check_of_cost_gives_its_reason_first() {
+    let cases = [
+        ("variant = 'votes-to-all'", "no-extra-messages", "sends vote to n2, but n2 does not need this message; content: Vote"),
+        ("network.loss = 0.0001", "no-extra-delays", "only without faults, loss and duplicates"),
+    ];
+    for (setting, check, reason) in cases {
+        let text = format!(
+            "schema = 2\nname = 'why'\nnodes = 3\nduration = '1s'\nprotocol = 'paxos-commit'\n{setting}\nexpect.lean = '{check}'
+            workload.clients = [{{ every = '200ms', until = '300ms', mix.updates = 1, keys = 1 }}]"
+        );
+        let plan = parse(&SUITE, &text);
+        let report = run_seed(&plan, 1, Verify::IfExpected).expect("the scenario is valid");
+        let evidence = report.check(check).expect("the check is expected").evidence();
+        assert!(evidence.contains(reason), "{evidence}");
+    }
+}
+
+#[test]
+#[should_panic(expected = "paxos-commit does not have the check of cost")]
+fn a_check_of_cost_of_other_protocols_is_refused() {
+    parse(
+        &SUITE,
+        "schema = 2\nname = 'x'\nnodes = 3\nduration = '1s'\nprotocol = 'paxos-commit'\nexpect.x = 'no-extra-idle-traffic'",
+    );
+}

@@ -130,6 +130,10 @@ impl<'a> Names<'a> {
             return Ok(());
         }
         let checks: Vec<&str> = check_names(&scope).collect();
+        if quorate_engine::internal::is_cost_name(token.text) {
+            let error = token.error(format!("{} does not have the check of cost {}", scope.protocol.name, token.describe()));
+            return Err(error.with_help(format!("its checks are: {}", checks.join(", "))));
+        }
         let suggestion = did_you_mean(token.text, checks.iter().copied());
         let error = token.error(format!("{} is neither a check nor a comparison{suggestion}", token.describe()));
         Err(error.with_help(format!("checks are: {}; a comparison looks like messages.total <= 1000", checks.join(", "))))

@@ -17,8 +17,6 @@ pub(super) struct Model {
     handler: Option<Handler>,
     /// Whether the last event was a durable record, whose handler has yet to run.
     is_completing_write: bool,
-    /// Whether timers measure true time.
-    has_true_clocks: bool,
     /// Whether disks keep what is durable.
     has_sound_disks: bool,
 }
@@ -189,10 +187,9 @@ impl Model {
         match self.handler.take() {
             Some(previous) => self.end_handler(step, previous, audit),
             None => {
-                let faults = || step.run.faults.iter().map(|scheduled| &scheduled.fault);
-                self.has_true_clocks = step.run.clocks.is_empty() && !faults().any(|fault| matches!(fault, Fault::Drift(..)));
-                self.has_sound_disks = !faults()
-                    .any(|fault| matches!(fault, Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Leave(_) | Fault::Join(_)));
+                let mut faults = step.run.faults.iter().map(|scheduled| &scheduled.fault);
+                self.has_sound_disks =
+                    !faults.any(|fault| matches!(fault, Fault::Wipe(_) | Fault::Corrupt(..) | Fault::Leave(_) | Fault::Join(_)));
             }
         }
         self.handler = Some(Handler { node: step.node, at: step.at, trigger, transactions: ChunkSet::new() });
@@ -214,8 +211,8 @@ impl Model {
         }
     }
 
-    fn judge_wait(&self, now: Time, wait: Option<Wait>, audit: &mut Audit) {
-        let Some((start, least)) = wait.filter(|_| self.has_true_clocks) else { return };
+    fn judge_wait(now: Time, wait: Option<Wait>, audit: &mut Audit) {
+        let Some((start, least)) = wait.filter(|_| audit.has_exact_clocks()) else { return };
         let waited = now.since(start);
         let error = || format!("it has waited only {}, and must wait {}", format_duration(waited), format_duration(least));
         audit.judge(Cost::Retries, if waited < least { Err(error()) } else { Ok(()) });
@@ -259,7 +256,7 @@ impl Model {
         // The backoff is random, and at least half of its nominal value.
         let backoff = |count| view.backoff(aborted_at, Tally { count, last: None }, options.initial_backoff / 2);
         let wait = retry_count.checked_sub(1).and_then(backoff);
-        self.judge_wait(step.at, wait, audit);
+        Model::judge_wait(step.at, wait, audit);
     }
 
     fn receive<A: CostRules>(&mut self, step: &Step<'_, A>, from: NodeId, message: &A::Message, audit: &Audit) {
@@ -311,7 +308,7 @@ impl Model {
             audit.judge(Cost::Delays, if due < step.at { Err(format!("it could have sent that at {due}")) } else { Ok(()) });
         }
         let wait = A::wait(&view, to, kind);
-        self.judge_wait(step.at, wait, audit);
+        Model::judge_wait(step.at, wait, audit);
         if let Some(account) = self.account(step.node, tx) {
             account.sent.add(kind, to, step.at);
         }
@@ -363,7 +360,7 @@ impl Model {
             Fact::Precommitted(tx) | Fact::Voted { tx, .. } | Fact::Applied { tx, .. } => tx,
             Fact::TimedOut(tx) => {
                 let wait = self.view(step, step.node, tx, audit).and_then(|view| A::wait_for_timeout(&view));
-                self.judge_wait(step.at, wait.filter(|_| self.is_timeout()), audit);
+                Model::judge_wait(step.at, wait.filter(|_| self.is_timeout()), audit);
                 // The node may ask itself.
                 self.allow_forcing(step, tx, Kind::Inquiry, audit);
                 tx
@@ -371,7 +368,7 @@ impl Model {
             Fact::Decided { tx, commit } => {
                 let is_unexplained = |state: &&TransactionState| !(commit || state.has_no_vote || state.is_recovering);
                 let silent = self.transactions.get(&tx).filter(is_unexplained).filter(|_| audit.is_calm());
-                self.judge_wait(step.at, silent.map(|state| (state.began_at, A::abort_timeout(step.options))), audit);
+                Model::judge_wait(step.at, silent.map(|state| (state.began_at, A::abort_timeout(step.options))), audit);
                 // The node may tell itself.
                 self.allow_forcing(step, tx, Kind::Decision(commit), audit);
                 tx
