@@ -70,7 +70,9 @@ fn a_sweep_keeps_the_expectations_that_a_built_in_scenario_had() {
     let mut manifest: serde_json::Value = serde_json::from_str(&folder.read("old/sweep.json")).unwrap();
     (manifest["file"], manifest["commit"]) = ("built-in:course/dinner.toml".into(), "0".repeat(40).into());
     folder.write("old/sweep.json", manifest.to_string());
-    assert_contains(&sweep("course/dinner").success(), &["nodes=4: held", "nodes=7: failed"]);
+    let resumed = sweep("course/dinner");
+    assert_eq!(resumed.status, 0, "{}", resumed.stderr);
+    assert_contains(&resumed.stdout, &["nodes=4: held", "nodes=7: failed"]);
 }
 
 #[test]

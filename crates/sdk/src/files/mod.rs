@@ -104,7 +104,8 @@ pub(crate) fn scenario_files(path: &Path) -> io::Result<Vec<PathBuf>> {
             }
             _ => false,
         };
-        may_be_ours && !is_of_result && !file.ends_with("Cargo.toml") && !(file.is_file() && fs::read(file).is_ok_and(is_foreign))
+        let is_skipped = is_of_result || file.ends_with("Cargo.toml");
+        may_be_ours && !is_skipped && !(file.is_file() && fs::read(file).is_ok_and(is_foreign))
     })?;
     if files.is_empty() {
         return Err(io::Error::new(ErrorKind::NotFound, "the folder has no .toml or .json file with a scenario"));

@@ -93,7 +93,7 @@ pub(super) fn describe_briefly(axes: &[sweep::Axis], point: u64) -> String {
 /// Like [`describe_briefly`], but a symbol gets an equals sign: `r = 2`.
 pub(super) fn describe_for_legend(axes: &[sweep::Axis], point: u64) -> String {
     let describe = |(key, value): (&str, &str)| match labels::short_label(key) {
-        _ if ["protocol", "case"].contains(&&*key) => describe_value(key, value),
+        _ if ["protocol", "case"].contains(&key) => describe_value(key, value),
         label if labels::is_symbol(&label) => format!("{label} = {}", describe_value(key, value)),
         label => format!("{label} {}", describe_value(key, value)),
     };
