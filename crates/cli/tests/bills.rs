@@ -138,6 +138,64 @@ fn a_transaction_waits_for_a_lock() {
 }
 
 #[test]
+fn a_held_back_broadcast_does_not_blame_a_bystander() {
+    let scenario = r#"
+nodes = 3
+protocol.lamport-broadcast = {}
+network = { latency = "10ms" }
+disks = [{ nodes = "all", sync = "5ms" }]
+faults = [{ at = "1s", partition = { isolate = 1 }, for = "12ms" }]
+workload.updates = [{ at = "1s", from = 0 }, { at = "1030ms", from = 1 }, { at = "1208ms", from = 1 }]
+"#;
+    // The lost broadcast arrives again at 1210 ms, during the forced write of the unrelated operation 2.
+    let (busy, start) = (folder(scenario), "100 timer Resend, 10 nudge, 10 clock");
+    check_path(&busy, "s.toml --operation 1", &format!("{start}, 63 other-work, 5 disk"));
+    assert!(!collapse_whitespace(&busy.run(&words("why s.toml --operation 1")).success()).contains("operation 2"));
+    let idle = folder(&scenario.replace("1208ms", "2s"));
+    check_path(&idle, "s.toml --operation 1", &format!("{start}, 60 other-message again, 5 disk"));
+    assert!(idle.json(&words("why s.toml --operation 1"))["bill"]["path"]["items"][3]["other_operation"].is_null());
+}
+
+#[test]
+fn a_forced_write_of_other_work_does_not_split_a_backoff() {
+    let scenario = r#"
+nodes = 3
+protocol.paxos-commit = {}
+network = { latency = "10ms" }
+disks = [{ nodes = "all", sync = "1ms" }]
+workload.transactions = [{ at = "1s", from = 0, updates = 2 }, { at = "1005ms", from = 0, updates = 2 }]
+"#;
+    // The backoff is 9/16 s. Meanwhile, a write of operation 0 takes along the record of the abort.
+    check_path(&folder(scenario), "s.toml --operation 1", "562.5 timer Retry, 1 disk, 10 prepare, 1 disk, 1 disk, 10 accepted");
+}
+
+#[test]
+fn an_election_is_listed_even_if_another_operation_announces_the_leader() {
+    let scenario = r#"
+nodes = 3
+protocol.multi-paxos = {}
+network = { latency = "10ms", loss = 0.2 }
+workload.updates = [{ at = "1ms", from = 0 }, { at = "2ms", from = 1 }, { at = "3ms", from = 2 }]
+"#;
+    // n1 misses the first heartbeat, and learns of the leader from an accept.
+    let text = collapse_whitespace(&folder(scenario).run(&words("why s.toml --seed 3 --operation 1")).success());
+    assert_contains(&text, &["158.8 timer Election + 10 prepare + 10 promise", "accept from n0 to n1"]);
+}
+
+#[test]
+fn an_unanswered_operation_names_its_lost_messages() {
+    let scenario = r#"
+nodes = 3
+protocol.two-phase-commit = { participants = 2 }
+network = { latency = "10ms" }
+faults = [{ at = "500ms", partition = { isolate = 1 } }]
+workload.transactions = [{ at = "1s", from = 2, updates = 2 }]
+"#;
+    let text = folder(scenario).run(&words("why s.toml --operation 0 --set duration=1100ms")).success();
+    assert_contains(&collapse_whitespace(&text), &["lost meanwhile: prepare from n2 to n1"]);
+}
+
+#[test]
 fn the_bills_of_each_protocols_first_scenario_add_up() {
     let is_cheap = |protocol: &Value| ["pbft", "lease-lock", "services", "bully"].iter().any(|name| protocol["name"] == *name);
     for protocol in common::select(common::simulated_protocols(), is_cheap) {

@@ -72,7 +72,7 @@ impl WaitRecorder {
                 // The operation that last set the shared timer has nothing to do with this timeout.
                 let inherited = std::mem::take(&mut self.graph.steps[handler as usize].owners);
                 for operation in Vec::from(self.graph.operations(inherited)) {
-                    self.graph.visits.entry((operation, node)).or_default().pop_if(|visit| *visit == handler);
+                    self.forget_visit(operation, node, handler);
                 }
                 let (operation, name) = timeout?;
                 let since = *self.graph.visits.get(&(operation, node))?.last()?;

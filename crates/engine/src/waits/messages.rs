@@ -104,7 +104,7 @@ impl WaitRecorder {
 
     fn note_loss(&mut self, at: Time, step: StepId, cause: DropCause) {
         match self.graph.step(step).awaited {
-            Awaited::Message { name: MessageName::Protocol(_), from, .. } => self.graph.losses.entry(from).or_default().push(at),
+            Awaited::Message { name: MessageName::Protocol(_), .. } => self.graph.losses.push((at, step)),
             _ => self.client_of(step).into_iter().for_each(|client| client.loss = Some(cause)),
         }
     }

@@ -49,6 +49,8 @@ pub enum Delay {
     Queue,
     /// A node waits for a message that other work causes.
     OtherMessage,
+    /// An operation waits for one of the handlers that share a forced write, and only the protocol knows for which.
+    OtherWork,
     Paused,
     Down,
     UntilCrash,
@@ -131,8 +133,10 @@ pub struct WaitGraph {
     /// The handlers that stated a fact, with its kind.
     pub facts: Vec<(StepId, usize)>,
     pub timeout_names: Vec<&'static str>,
-    /// When messages of each sender were lost.
-    pub losses: HashMap<NodeId, Vec<Time>>,
+    /// The requests for forced writes whose records had piled up during the preceding write.
+    pub grouped_writes: ChunkSet<StepId>,
+    /// When each message between replicas was lost, and a step of it, in order of time.
+    pub losses: Vec<(Time, StepId)>,
     /// The start and the end of each pause.
     pub pauses: ChunkMap<NodeId, Vec<(Time, Time)>>,
 }

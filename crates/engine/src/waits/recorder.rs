@@ -35,9 +35,11 @@ pub(super) struct NodeWaits {
     pub(super) holds: ChunkMap<OpId, (StepId, Delay)>,
     /// The owners of the records that no forced write covers yet.
     appended: Vec<Owners>,
+    /// The handler that appended the first of those records.
+    first_appender: Option<StepId>,
     requested_writes: VecDeque<StepId>,
-    /// The forced writes of which the node has not been told yet.
-    completed_writes: VecDeque<StepId>,
+    /// The forced writes of which the node has not been told yet, each with the owners of the step that requested it.
+    completed_writes: VecDeque<(StepId, Owners)>,
     disk_free_since: Time,
     digest: Option<u64>,
     last_crash: StepId,
@@ -151,7 +153,8 @@ impl WaitRecorder {
     }
 
     pub(crate) fn append(&mut self, node: NodeId) {
-        let cause = self.node(node).cause;
+        let NodeWaits { handler, cause, .. } = *self.node(node);
+        self.node(node).first_appender.get_or_insert(handler);
         let owners = self.graph.step(cause).owners;
         let appended = &mut self.node(node).appended;
         if appended.last() != Some(&owners) {
@@ -171,6 +174,10 @@ impl WaitRecorder {
         };
         let request = self.push(Step { owners, awaited: Awaited::ForcedWrite, ..self.after(cause, at, node, Delay::None) });
         self.node(node).requested_writes.push_back(request);
+        let (handler, first_appender) = (self.node(node).handler, self.node(node).first_appender.take());
+        if self.graph.step(handler).awaited == Awaited::ForcedWrite && first_appender.is_some_and(|first| first != handler) {
+            self.graph.grouped_writes.insert(request);
+        }
     }
 
     /// A disk completes its writes in the order of their requests.
@@ -179,13 +186,23 @@ impl WaitRecorder {
         let free_since = std::mem::replace(&mut self.node(node).disk_free_since, at);
         let started = self.extend(request, free_since, node, Delay::DiskQueue);
         let completed = self.push(self.after(started, at, node, Delay::Disk));
-        self.node(node).completed_writes.push_back(completed);
+        let requesters = self.graph.step(self.graph.step(request).previous).owners;
+        self.node(node).completed_writes.push_back((completed, requesters));
     }
 
     pub(crate) fn notify_of_write(&mut self, at: Time, node: NodeId) {
-        if let Some(completed) = self.node(node).completed_writes.pop_front() {
-            self.start_handler(self.after(completed, at, node, Delay::Paused));
+        let Some((completed, requesters)) = self.node(node).completed_writes.pop_front() else { return };
+        let handler = self.start_handler(self.after(completed, at, node, Delay::Paused));
+        // A write also takes along records for which nobody waits, so it need not have advanced their operations.
+        for operation in Vec::from(self.graph.operations(self.graph.step(handler).owners)) {
+            if self.graph.operations(requesters).binary_search(&operation).is_err() {
+                self.forget_visit(operation, node, handler);
+            }
         }
+    }
+
+    pub(super) fn forget_visit(&mut self, operation: OpId, node: NodeId, handler: StepId) {
+        self.graph.visits.entry((operation, node)).or_default().pop_if(|visit| *visit == handler);
     }
 
     pub(crate) fn change_status(&mut self, at: Time, node: NodeId, change: TraceEventKind) {

@@ -21,7 +21,7 @@ pub(super) struct Item {
     pub(super) awaited: Awaited,
     /// The step that ends the item.
     pub(super) step: StepId,
-    /// Another operation, whose work this is, or whose work ends the wait.
+    /// Another operation, whose work this is, or which is ahead in a batch, a lock or a queue.
     pub(super) other_operation: Option<OpId>,
 }
 
@@ -86,7 +86,7 @@ impl Walk<'_> {
     fn step_back(&mut self, position: Position) -> Position {
         if let Some(hold) = self.hold_ended_by(position) {
             let item = self.item(hold, self.begin_of(hold));
-            self.add(Item { other_operation: self.other_operation(position.id), ..item });
+            self.add(Item { other_operation: self.sole_other_operation(position.id), ..item });
             return self.before(hold);
         }
         if self.is_own(position.id) {
@@ -149,6 +149,12 @@ impl Walk<'_> {
                     return self.wait(&chain, position.id, Delay::Timer, since);
                 }
             }
+            // Whatever started the preceding write says nothing about the record that the operation needed.
+            if let (Followed::Operation(_), Some((visit, _))) = (self.followed, found)
+                && self.graph.grouped_writes.contains(&position.id)
+            {
+                return self.wait(&chain, position.id, Delay::OtherWork, visit);
+            }
             is_local &= !matches!(step.awaited, Awaited::Message { .. });
             chain.push(position.id);
             position = self.before(position.id);
@@ -164,7 +170,9 @@ impl Walk<'_> {
     /// The step `chain[index]` has ended the wait since `visit`. `is_complete` says whether the chain reaches back that far.
     fn end_detour(&mut self, chain: &[StepId], index: usize, visit: StepId, is_complete: bool) -> Position {
         let is_message = matches!(self.graph.step(chain[index]).awaited, Awaited::Message { .. });
-        if is_message && (!is_complete || self.other_operation(chain[index]).is_some()) {
+        // Another operation may only pass on the result of an election or a retransmission, for which both have waited.
+        let has_timer = chain[index..].iter().any(|id| self.graph.step(*id).delay == Delay::Timer);
+        if is_message && (!is_complete || !has_timer && self.other_operation(chain[index]).is_some()) {
             return self.wait(&chain[..index], chain[index], Delay::OtherMessage, visit);
         }
         let floor = self.graph.step(visit).at;
@@ -183,7 +191,9 @@ impl Walk<'_> {
     /// Adds the steps of `chain`, and before them one item from the step `since` to the step `end`.
     fn wait(&mut self, chain: &[StepId], end: StepId, delay: Delay, since: StepId) -> Position {
         let next = self.follow_all(chain, Position::at(since));
-        self.add(Item { delay, ..self.item(end, self.graph.step(since).at) });
+        // The work that ends a wait need not be the reason for it.
+        let other_operation = self.other_operation(end).filter(|_| delay == Delay::Batch);
+        self.add(Item { delay, other_operation, ..self.item(end, self.graph.step(since).at) });
         next
     }
 
@@ -194,13 +204,14 @@ impl Walk<'_> {
         let is_earlier_work = !step.owners.are_uncertain && !self.graph.operations(step.owners).is_empty();
         let is_batched = match (step.awaited, departure.awaited) {
             (Awaited::ForcedWrite, Awaited::ForcedWrite) => true,
+            (Awaited::Message { name: MessageName::Request, .. }, Awaited::ForcedWrite) => false,
             (Awaited::Message { .. }, Awaited::ForcedWrite) => is_earlier_work && !self.graph.batched_kinds.is_empty(),
             (Awaited::Message { .. }, Awaited::Message { name, .. }) if self.first_send(departure, name).is_some() => {
                 is_earlier_work && self.graph.batched_kinds.contains(&name)
             }
             _ => return None,
         };
-        if is_batched { Some(Delay::Batch) } else { self.other_operation(id).map(|_| Delay::Queue) }
+        if is_batched { Some(Delay::Batch) } else { self.other_operation(id).map(|_| Delay::OtherMessage) }
     }
 
     /// Since when the operation could have left. A forced write that ended during the wait has not delayed a message.
@@ -253,6 +264,11 @@ impl Walk<'_> {
         (is_other && is_concurrent || step.delay == Delay::UntilInvocation).then_some(other)
     }
 
+    /// Work for several operations is not blamed on one of them.
+    fn sole_other_operation(&self, id: StepId) -> Option<OpId> {
+        self.other_operation(id).filter(|_| self.graph.operations(self.graph.step(id).owners).len() == 1)
+    }
+
     fn before(&self, id: StepId) -> Position {
         Position { id: self.graph.step(id).previous, successor: id }
     }
@@ -263,7 +279,7 @@ impl Walk<'_> {
 
     fn item(&self, id: StepId, from: Time) -> Item {
         let Step { at: until, node, delay, awaited, .. } = *self.graph.step(id);
-        Item { from: from.max(self.start), until, node, delay, awaited, step: id, other_operation: self.other_operation(id) }
+        Item { from: from.max(self.start), until, node, delay, awaited, step: id, other_operation: self.sole_other_operation(id) }
     }
 
     /// A paused host neither works nor advances its queue, so pauses are cut out of such items.

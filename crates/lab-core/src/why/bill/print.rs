@@ -268,7 +268,7 @@ impl Bill<'_> {
             "start_ns": item.from.0,
             "duration_ns": item.duration(),
             "other_operation": item.other_operation.map(|operation| operation.0),
-            "lost_messages": self.words.lost_messages(item) + u64::from(loss.is_some()),
+            "lost_messages": self.words.lost_messages(item).len() + usize::from(loss.is_some()),
         })
     }
 }

@@ -4,8 +4,11 @@ use super::path::Item;
 use crate::numbers::count_with_noun;
 use crate::run::logged::LoggedRun;
 use quorate_engine::NodeId;
-use quorate_engine::internal::{Awaited, Delay, MessageName, WaitGraph};
+use quorate_engine::internal::{Awaited, Delay, MessageName, Step, WaitGraph};
 use quorate_engine::trace::{TraceEvent, TraceEventKind, TracedOperation};
+
+/// An item only counts its further lost messages.
+const NAMED_LOSSES_MAX: usize = 3;
 
 /// The name in JSON, the words in text, and the word that joins those to the name of a message or timer.
 fn wording(delay: Delay) -> (&'static str, &'static str, &'static str) {
@@ -24,8 +27,9 @@ fn wording(delay: Delay) -> (&'static str, &'static str, &'static str) {
         Delay::Timer => ("timer", "timer", " "),
         Delay::Batch => ("batch", "batch", " awaiting "),
         Delay::Lock => ("lock", "lock", ""),
-        Delay::Queue => ("queue", "queue", " awaiting "),
+        Delay::Queue => ("queue", "queue", ""),
         Delay::OtherMessage => ("other-message", "wait", " for "),
+        Delay::OtherWork => ("other-work", "wait for other work", ""),
         Delay::Paused => ("paused", "pause", ""),
         Delay::Down => ("down", "downtime", ""),
         Delay::UntilCrash => ("until-crash", "wait until the crash", ""),
@@ -96,7 +100,7 @@ impl<'r> Words<'r> {
             (Delay::Flight | Delay::LinkQueue | Delay::Transmission | Delay::LinkOrder, Awaited::Message { from, to, .. }) => {
                 format!(" from {} to {}", self.place(from), self.place(to))
             }
-            (Delay::Batch | Delay::Queue | Delay::OtherMessage, Awaited::Message { from, to, .. }) => {
+            (Delay::Batch | Delay::OtherMessage, Awaited::Message { from, to, .. }) => {
                 format!(" from {} at {}", self.place(from), self.place(to))
             }
             (_, Awaited::Answer { from, loss }) => {
@@ -111,15 +115,41 @@ impl<'r> Words<'r> {
             _ => ", caused by",
         };
         text.extend(item.other_operation.map(|other| format!("{relation} operation {}", other.0)));
-        let lost = Some(self.lost_messages(item)).filter(|count| *count > 0);
-        text.extend(lost.map(|count| format!(", which lost {} meanwhile", count_with_noun(count, "message"))));
-        text
+        text + &self.describe_losses(item)
     }
 
-    /// The messages of the node that were lost while it waited for a timer.
-    pub(super) fn lost_messages(self, item: &Item) -> u64 {
-        let Some(losses) = self.graph.losses.get(&item.node).filter(|_| item.delay == Delay::Timer) else { return 0 };
-        (losses.partition_point(|at| *at < item.until) - losses.partition_point(|at| *at < item.from)) as u64
+    fn describe_losses(self, item: &Item) -> String {
+        let lost = self.lost_messages(item);
+        if lost.is_empty() {
+            return String::new();
+        }
+        if item.delay == Delay::Timer {
+            return format!(", which lost {} meanwhile", count_with_noun(lost.len() as u64, "message"));
+        }
+        let flight = |step: &&Step| Item { delay: Delay::Flight, awaited: step.awaited, other_operation: None, ..*item };
+        let mut names: Vec<String> = lost.iter().take(NAMED_LOSSES_MAX).map(|step| self.describe(&flight(step))).collect();
+        names.extend((lost.len() > NAMED_LOSSES_MAX).then(|| format!("and {} more", lost.len() - NAMED_LOSSES_MAX)));
+        format!("; lost meanwhile: {}", names.join(", "))
+    }
+
+    /// The messages that were lost during the item: from a node that waits for a timer, to one that waits for other work, or of
+    /// the operation whose client waits.
+    pub(super) fn lost_messages(self, item: &Item) -> Vec<&'r Step> {
+        let graph = self.graph;
+        let is_relevant = |lost: &&Step| {
+            let Awaited::Message { name, from, to } = lost.awaited else { return false };
+            match (item.delay, graph.operations(graph.step(item.step).owners)) {
+                (Delay::Timer, _) => from == item.node,
+                (Delay::OtherMessage | Delay::OtherWork, _) => to == item.node,
+                (Delay::ClientTimeout | Delay::Unanswered, [operation]) if !lost.owners.are_uncertain => {
+                    let owners = graph.operations(lost.owners);
+                    owners.contains(operation) && (owners.len() == 1 || graph.first_sends.contains_key(&(*operation, from, name)))
+                }
+                _ => false,
+            }
+        };
+        let [first, end] = [item.from, item.until].map(|time| graph.losses.partition_point(|(at, _)| *at < time));
+        graph.losses[first..end].iter().map(|(_, step)| graph.step(*step)).filter(is_relevant).collect()
     }
 
     pub(super) fn node(self, node: NodeId) -> String {
