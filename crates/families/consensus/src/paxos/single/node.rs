@@ -9,7 +9,7 @@ use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, P
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
 use quorate::costs::CostChecks;
-use quorate::internal::Resends;
+use quorate::internal::{CandidateBackoff, Resends};
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
@@ -255,6 +255,10 @@ impl Paxos {
         let accepted = acceptor.accepted_in_range(.., now).next().map(|(_, proposal)| proposal);
         if ballot > previous_promise {
             self.log_acceptor_state(ctx, Record::Promised(key, ballot));
+            // A proposer is at work on the key. A ballot of this node would only spoil its attempt.
+            if <CandidateBackoff>::of(ctx).is_on() {
+                self.undecided_keys.remove(&key);
+            }
         }
         self.when_durable(ctx, AfterSync::Promise(from, key, ballot, accepted));
     }

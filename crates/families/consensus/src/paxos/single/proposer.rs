@@ -182,6 +182,10 @@ impl Paxos {
         let others = ctx.others();
         let silent_nodes = |responders| others.iter().filter(move |node| !ChunkSet::contains(responders, node));
         match &proposer.phase {
+            // Without a client, it leaves the key to its rival. If that fails, the catch-up timer proposes again.
+            Phase::Preempted if proposer.backoff.is_on() && !self.waiting_clients.contains_key(&key) => {
+                return self.stop_proposing(ctx, key);
+            }
             Phase::Preempted => return self.start_ballot(ctx, key),
             Phase::PersistingPromise => {}
             _ if !self.open_phases.try_resend(ctx, self.me, key, ctx.options().retry_min) => {}
