@@ -138,6 +138,19 @@ fn a_transaction_waits_for_a_lock() {
 }
 
 #[test]
+fn an_inquiry_during_a_timeout_is_not_on_the_path() {
+    // The votes are lost. The participants ask after 5 s, but the coordinator waits for its 10 s anyway.
+    let scenario = r#"
+        nodes = 4
+        protocol.two-phase-commit = { participants = 3, retries = 0 }
+        network.latency = "2ms"
+        workload.transactions = [{ at = "1s", from = 3, updates = 3 }]
+        faults = [{ at = "1001ms", for = "1s", degrade = { around = 3, loss = 1.0 } }]
+    "#;
+    check_path(&folder(scenario), "s.toml --operation 0", "10000 timer CoordinatorTimeout");
+}
+
+#[test]
 fn a_held_back_broadcast_does_not_blame_a_bystander() {
     let scenario = r#"
 nodes = 3

@@ -16,6 +16,7 @@ pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
 pub use crate::waits::{
     Awaited, Delay, MessageName, Owners, Step, StepId, WaitGraph, begin_wait, end_wait, name_timeout, request_wait_graph,
+    start_timeout,
 };
 
 #[inline]

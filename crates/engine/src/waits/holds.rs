@@ -1,6 +1,6 @@
 //! The waits that only a protocol can name, such as that for a lock. Noting them does not change a run.
 
-use super::{Awaited, Delay, Step, WaitRecorder};
+use super::{Awaited, Delay, Step, StepId, WaitRecorder};
 use crate::actor::Actor;
 use crate::context::Context;
 use crate::id::{NodeId, OpId};
@@ -10,6 +10,7 @@ use crate::time::Time;
 pub(crate) enum HoldNote {
     Begin(OpId, Delay),
     End(OpId),
+    StartTimeout(OpId, &'static str),
     Timeout(Option<(OpId, &'static str)>),
 }
 
@@ -23,6 +24,12 @@ pub fn begin_wait<A: Actor>(ctx: &mut Context<'_, A>, operation: OpId, reason: D
 #[inline]
 pub fn end_wait<A: Actor>(ctx: &mut Context<'_, A>, operation: OpId) {
     ctx.observations.holds.iter_mut().for_each(|notes| notes.push(HoldNote::End(operation)));
+}
+
+/// Notes that a timeout of [`name_timeout`] runs from now on. Otherwise it counts from the operation's last step at this node.
+#[inline]
+pub fn start_timeout<A: Actor>(ctx: &mut Context<'_, A>, operation: OpId, name: &'static str) {
+    ctx.observations.holds.iter_mut().for_each(|notes| notes.push(HoldNote::StartTimeout(operation, name)));
 }
 
 /// For timeouts that share one timer: gives the operation and the name of one that is due, or `None` if it has no operation.
@@ -51,14 +58,23 @@ impl WaitRecorder {
         self.node(node).cause = self.push(Step { owners, ..step });
     }
 
+    fn push_begin(&mut self, at: Time, node: NodeId, operation: OpId) -> StepId {
+        let (handler, owners) = (self.node(node).handler, self.graph.add_owners(vec![operation]));
+        self.push(Step { owners, awaited: Awaited::Nothing, ..self.after(handler, at, node, Delay::None) })
+    }
+
     /// Returns the operation whose wait has ended.
     fn add_note(&mut self, at: Time, node: NodeId, note: HoldNote) -> Option<OpId> {
         let handler = self.node(node).handler;
         match note {
             HoldNote::Begin(operation, reason) => {
-                let owners = self.graph.add_owners(vec![operation]);
-                let begin = self.push(Step { owners, awaited: Awaited::Nothing, ..self.after(handler, at, node, Delay::None) });
+                let begin = self.push_begin(at, node, operation);
                 self.node(node).holds.entry(operation).or_insert((begin, reason));
+                None
+            }
+            HoldNote::StartTimeout(operation, name) => {
+                let begin = self.push_begin(at, node, operation);
+                self.node(node).timeouts.insert((operation, name), begin);
                 None
             }
             HoldNote::End(operation) => {
@@ -75,7 +91,8 @@ impl WaitRecorder {
                     self.forget_visit(operation, node, handler);
                 }
                 let (operation, name) = timeout?;
-                let since = *self.graph.visits.get(&(operation, node))?.last()?;
+                let last_visit = *self.graph.visits.get(&(operation, node))?.last()?;
+                let since = self.node(node).timeouts.remove(&(operation, name)).unwrap_or(last_visit);
                 let awaited = Awaited::Timeout(self.graph.timeout_names.len() as u32);
                 self.graph.timeout_names.push(name);
                 let owners = self.graph.add_owners(vec![operation]);

@@ -9,7 +9,7 @@ mod messages;
 mod recorder;
 
 pub(crate) use holds::HoldNote;
-pub use holds::{begin_wait, end_wait, name_timeout};
+pub use holds::{begin_wait, end_wait, name_timeout, start_timeout};
 pub(crate) use recorder::WaitRecorder;
 
 use crate::collections::{ChunkMap, ChunkSet, HashMap};

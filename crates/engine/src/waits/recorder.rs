@@ -33,6 +33,8 @@ pub(super) struct NodeWaits {
     /// The cause of the handler's next effect: the handler, or the step in which it has resumed an operation.
     pub(super) cause: StepId,
     pub(super) holds: ChunkMap<OpId, (StepId, Delay)>,
+    /// The step that started each named timeout.
+    pub(super) timeouts: ChunkMap<(OpId, &'static str), StepId>,
     /// The owners of the records that no forced write covers yet.
     appended: Vec<Owners>,
     /// The handler that appended the first of those records.

@@ -4,7 +4,7 @@ use crate::TxId;
 use quorate::deadlines::Deadlines;
 use quorate::internal::Resends;
 use quorate::prelude::*;
-use quorate_engine::internal::name_timeout;
+use quorate_engine::internal::{name_timeout, start_timeout};
 
 /// The single engine timer that drives a node's [`TimerQueue`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]
@@ -63,6 +63,8 @@ pub struct TimerQueue {
 impl TimerQueue {
     /// Schedules `timer` to fire after `delay`, replacing any earlier deadline for that timer.
     pub fn set<A: Actor<Timer = Timer>>(&mut self, ctx: &mut Context<'_, A>, timer: TimerId, delay: Nanos) {
+        let (operation, name) = operation_and_name(timer);
+        start_timeout(ctx, operation, name);
         self.deadlines.set(ctx, timer, delay);
         self.deadlines.arm(ctx, Timer::Deadline);
     }

@@ -1,11 +1,11 @@
 //! Names the items of a bill.
 
 use super::path::Item;
-use crate::numbers::count_with_noun;
+use crate::numbers::{count_with_noun, format_nanos};
 use crate::run::logged::LoggedRun;
-use quorate_engine::NodeId;
 use quorate_engine::internal::{Awaited, Delay, MessageName, Step, WaitGraph};
 use quorate_engine::trace::{TraceEvent, TraceEventKind, TracedOperation};
+use quorate_engine::{Nanos, NodeId};
 
 /// An item only counts its further lost messages.
 const NAMED_LOSSES_MAX: usize = 3;
@@ -109,6 +109,7 @@ impl<'r> Words<'r> {
             }
             _ => format!(" at {}", self.place(item.node)),
         };
+        text.extend(self.whole_duration(item).map(|whole| format!(", the last part of {}", format_nanos(whole))));
         let relation = match item.delay {
             Delay::Batch | Delay::Lock | Delay::Queue => ", behind",
             Delay::UntilInvocation => ":",
@@ -116,6 +117,13 @@ impl<'r> Words<'r> {
         };
         text.extend(item.other_operation.map(|other| format!("{relation} operation {}", other.0)));
         text + &self.describe_losses(item)
+    }
+
+    /// The duration of a flight or a forced write that was already under way when the wait began.
+    fn whole_duration(self, item: &Item) -> Option<Nanos> {
+        let step = self.graph.step(item.step);
+        let whole = step.at.since(self.graph.step(step.previous).at);
+        (matches!(item.delay, Delay::Flight | Delay::Transmission | Delay::Disk) && item.duration() < whole).then_some(whole)
     }
 
     fn describe_losses(self, item: &Item) -> String {

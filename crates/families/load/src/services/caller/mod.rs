@@ -17,6 +17,7 @@ use super::server::Task;
 use breaker::{Breaker, Transition};
 use pool::Pool;
 use quorate::prelude::*;
+use quorate_engine::internal::start_timeout;
 use retry::{Backoff, RetryBudget};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -187,11 +188,13 @@ impl Replica {
         ctx.send(edge.node(replica), Msg::Call(request));
         ctx.fact(Event::Sent);
 
+        start_timeout(ctx, call.work.operation, "Timeout");
         let timeout = timeout.map(|timeout| self.agenda.add(timeout, Alarm::Timeout { call: id, attempt }));
         let (position, breaker_epoch) = (pool.record_attempt(options, replica), breaker.epoch());
         let pending = Attempt { edge: call.edge, replica, request, sent, position, breaker_epoch, timeout, is_resent: false };
         self.caller.attempts.insert((id, attempt), pending);
         if options.hedging_delay > 0 && attempt < options.attempts {
+            start_timeout(ctx, call.work.operation, "Hedge");
             progress.hedge = Some(self.agenda.add(options.hedging_delay, Alarm::Hedge { call: id }));
         }
     }
