@@ -4,6 +4,8 @@ use quorate_effort::sample;
 use quorate_engine::MessagePurpose;
 use quorate_engine::internal::{HasAdditions, retries};
 use quorate_harness::registry::Registry;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, run_seed};
 use quorate_lab::text::{Files, Override, Source, parse_with};
 
@@ -25,13 +27,15 @@ struct Costs {
     retries: u64,
 }
 
-fn costs(changes: &[&str]) -> Costs {
+fn plan(changes: &[&str]) -> Plan {
     let (source, files) = (Source { name: "costs.toml".to_string(), bytes: SCENARIO.as_bytes() }, Files::default());
     let overrides: Vec<Override> = changes.iter().map(|change| Override::parse(change).unwrap()).collect();
     let registry = Registry::new().and_family(&quorate_order::FAMILY);
-    let plan =
-        parse_with(&registry, &source, &overrides, &files).unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)));
-    let outcome = run_seed(&plan, 1, Verify::IfExpected).unwrap().outcome;
+    parse_with(&registry, &source, &overrides, &files).unwrap_or_else(|errors| panic!("{}", errors.plain(&source, &files)))
+}
+
+fn costs(changes: &[&str]) -> Costs {
+    let outcome = run_seed(&plan(changes), 1, Verify::IfExpected).unwrap().outcome;
     let form = outcome.additions().closed_form.as_ref().unwrap();
     let counted = outcome.ledger.by_kind().filter(|(kind, _)| {
         !matches!(kind.role, MessagePurpose::Heartbeat | MessagePurpose::Client) && !form.idle_kinds.contains(&kind.name)
@@ -89,4 +93,14 @@ fn a_sequencer_waits_for_overtaken_messages() {
 #[test]
 fn first_acknowledgements_are_no_retries() {
     assert_eq!(costs(&["schema=1", "protocol=ricart-agrawala", "network.latency=1ms"]), Costs { ratio: 1.0, retries: 0 });
+}
+
+#[test]
+fn a_sequencer_with_a_stalled_disk_may_replace_itself() {
+    let stalls = ["network.latency=2ms", "disks.sync={lognormal={median='20ms',p99='900ms'}}", "duration=8s"];
+    let load = ["workload.clients[0].until=5s", "workload.clients[0].rate=20/s"];
+    let plan = plan(&[&stalls[..], &load, &["protocol=sequencer-per-channel", "expect.few=no-extra-messages"]].concat());
+    let run = run_seed(&plan, 1, Verify::IfExpected).unwrap();
+    assert!(run.outcome.ledger.by_kind().any(|(kind, counts)| kind.name == "seal" && counts.sent > 0));
+    assert_eq!(run.expectations[0].standing, VerdictStatus::Held, "{}", run.expectations[0].observed);
 }

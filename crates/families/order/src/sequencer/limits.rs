@@ -78,6 +78,7 @@ struct ObservedChannel {
     last_heartbeat: Time,
     has_news_on_disk: bool,
     has_sealed: bool,
+    has_taken_over: bool,
     delivered_upto: u64,
     /// The lowest position that each candidate has named in a seal.
     sealed_after: ChunkMap<NodeId, u64>,
@@ -237,12 +238,7 @@ impl Observed {
         judge.require(Cost::Messages, options.allows_takeover() && replicas.contains(&to), "the recipient has no vote");
         judge.require(Cost::Bytes, delivered_upto >= observed.delivered_upto, "it asks for entries that it has delivered");
         // A sequencer that replaces itself repeats its first seal in the same step.
-        judge.per_step(
-            1 + u64::from(options.pattern == MessagePattern::UnicastUnicastBroadcast),
-            to,
-            "seals",
-            u64::from(channel),
-        );
+        judge.per_step(1 + u64::from(replicas[0] == step.node || observed.has_taken_over), to, "seals", u64::from(channel));
         if observed.round == 0 && replicas[0] != step.node && !judge.has_restarted() && !observed.has_sealed {
             let silence = u64::from(options.missed_heartbeats_max) * options.heartbeat_interval;
             judge.waited(Cost::Retries, observed.last_heartbeat, silence, "the sequencer's last heartbeat");
@@ -382,7 +378,10 @@ impl Limits<Process> for Observed {
                 self.linger_ticks += 1;
                 judge.periodic(Cost::Messages, step.options.batch_linger, step.node, "incomplete batches", ());
             }
-            CostEvent::Fact(Fact::BecameSequencer { .. }) => self.is_taking_over = true,
+            CostEvent::Fact(Fact::BecameSequencer { channel, .. }) => {
+                self.is_taking_over = true;
+                self.channel(*channel).has_taken_over = true;
+            }
             CostEvent::Fact(Fact::Broadcast(envelope)) if !self.is_recovering => {
                 judge.open(step.node, "submissions", envelope.id)
             }
