@@ -61,6 +61,8 @@ pub struct DiskLoad {
     pub writes: u64,
     pub busy: Nanos,
     pub waited: Nanos,
+    /// The duration of the longest write.
+    pub longest: Nanos,
 }
 
 /// The further fields of a [`Finding`].

@@ -81,6 +81,14 @@ fn bottlenecks_are_named() {
 }
 
 #[test]
+fn an_overload_without_a_queue_names_the_pipeline_or_a_stalling_disk() {
+    let raft = ["protocol.raft={pipeline=1,batch=1}", "network.latency=20ms"];
+    check("raft", 60, &raft, &["no disk, host or link has a backlog", "batch (1)", "pipeline (1)"]);
+    let stalls = ["schema=2", "disks.sync={lognormal={median='50ms',p99='2s'}}", "workload.clients[0].timeout=8s"];
+    check("three-phase-commit", 40, &stalls, &["(disks.sync), and the longest took"]);
+}
+
+#[test]
 fn nodes_that_a_full_disk_stopped_are_named() {
     check("raft", 100, &["disks.capacity=2KB"], &["stopped n", "disks.capacity", "reclaim-space=true"]);
 }

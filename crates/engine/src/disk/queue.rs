@@ -49,6 +49,7 @@ impl SyncQueue {
         let wait = now.since(first_write.requested_at);
         self.load.writes += 1;
         self.load.busy = self.load.busy.saturating_add(self.current_done_at.since(now));
+        self.load.longest = self.load.longest.max(self.current_done_at.since(now));
         self.load.waited = self.load.waited.saturating_add(wait);
         Some(wait)
     }

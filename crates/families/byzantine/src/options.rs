@@ -17,7 +17,7 @@ pub struct Options {
     #[option(name = "status-every", default = "100ms", tunes = ResendInterval)]
     pub status_interval: Nanos,
     /// Maximum number of requests in one proposal.
-    #[option(name = "batch", default = 16, range = 1..=10_000)]
+    #[option(name = "batch", default = 16, range = 1..=10_000, tunes = InFlightLimit)]
     pub batch_size_max: u32,
     /// The type of object stored under each key.
     #[option(default = Object::Kv)]

@@ -4,8 +4,9 @@ use super::{Field, OptionRules};
 use crate::retransmission::reordering::TOLERATE_REORDERING;
 use crate::retransmission::resends::ADAPTIVE_RESEND;
 
-/// How an option affects the cost of a run. The first three are durations that must exceed a round trip. The others are cures: a
-/// report proposes their default in the latest schema, or `true`, if the run has another value and shows the symptom.
+/// How an option affects the cost of a run. The first three are durations that must exceed a round trip, and the fourth is a number.
+/// The others are cures: a report proposes their default in the latest schema, or `true`, if the run has another value and shows the
+/// symptom.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Tuning {
@@ -15,6 +16,8 @@ pub enum Tuning {
     Timeout,
     /// A bound of the time after which a node starts an election.
     ElectionTimeout,
+    /// Limits the work in flight, and so the throughput at a given round trip.
+    InFlightLimit,
     /// Makes repeats wait for the measured round trip.
     AdaptiveResend,
     /// Makes a node wait for a message that another has overtaken.

@@ -92,9 +92,15 @@ impl Reproduction {
     }
 }
 
-/// The line with the command that explains the first missed bound on a time, or nothing. `verdicts` are those of the runs from
-/// `first_seed` on.
-pub(crate) fn latency_step(scenario: ScenarioInput<'_>, plan: &Plan, verdicts: &[ExpectationVerdict], first_seed: u64) -> String {
+/// The line with the command that explains the first missed bound on a time, or else an overload of the first seed. `verdicts` are
+/// those of the runs from `first_seed` on.
+pub(crate) fn latency_step(
+    scenario: ScenarioInput<'_>,
+    plan: &Plan,
+    verdicts: &[ExpectationVerdict],
+    first_seed: u64,
+    is_overloaded: bool,
+) -> String {
     if scenario.path == Path::new("-") || !programs::repeats(plan) {
         return String::new();
     }
@@ -104,7 +110,8 @@ pub(crate) fn latency_step(scenario: ScenarioInput<'_>, plan: &Plan, verdicts: &
         let run = Reproduction::of_expectation(expectation, first_seed + verdict.first_failed.unwrap_or(0) as u64)?;
         Some([scenario.command_words("why", run.seed), vec![property_flag(&run.property?)]].concat())
     });
-    words.map_or_else(String::new, |words| labelled_command("Why slow", &words))
+    let of_overload = || [scenario.command_words("why", first_seed), vec!["--operation all".to_string()]].concat();
+    words.or_else(|| is_overloaded.then(of_overload)).map_or_else(String::new, |words| labelled_command("Why slow", &words))
 }
 
 /// Formats `--property`, whose value may look like a flag.

@@ -18,13 +18,14 @@ use quorate_check::history::write;
 use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Digest;
 use quorate_lab::describe::plan_to_toml;
-use quorate_lab::expect::{StoppingRule, VerdictStatus};
+use quorate_lab::expect::{RunResults, StoppingRule, VerdictStatus};
 use quorate_lab::guide::Guide;
 use quorate_lab::internal::entry_of;
 use quorate_lab::internal::{DiagnosisTally, full_text, short_text};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
-    MarkTally, ReportDetail, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate, summarise,
+    MarkTally, Overloaded, ReportDetail, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate,
+    summarise,
 };
 use quorate_lab::schedule::{ScheduleScope, write_out};
 use quorate_lab::text::SOURCE_BYTES_MAX;
@@ -86,7 +87,7 @@ pub(crate) fn run_one(
             report.to_summary(report_style())
                 + &discovery
                 + &next_steps(scenario, flags, plan, report.verdict, &reproduction)
-                + &latency_step(scenario, plan, &report.expectations, seed)
+                + &latency_step(scenario, plan, &report.expectations, seed, report.metric(Overloaded::METRIC) == Some(1.0))
                 + &link()
         }
     };
@@ -193,7 +194,7 @@ fn run_many(
         false => {
             short_text(&summary, report_style(), &marks, &diagnoses)
                 + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
-                + &latency_step(scenario, plan, &summary.expectations, first_seed)
+                + &latency_step(scenario, plan, &summary.expectations, first_seed, false)
         }
     };
     let text_with_link = || text() + &playground::link_line(scenario, flags, plan, first_seed, summary.digest);

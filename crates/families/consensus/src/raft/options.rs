@@ -46,10 +46,10 @@ pub struct Options {
     #[option(default = 1_000, range = 0..=500_000, when = is("reads", "lease"))]
     pub drift_ppm: u64,
     /// Maximum number of entries in one message.
-    #[option(name = "batch", default = 64, range = 1..=1_000_000)]
+    #[option(name = "batch", default = 64, range = 1..=1_000_000, tunes = InFlightLimit)]
     pub batch_max: usize,
     /// Maximum number of unacknowledged append messages that a leader has in flight to one follower.
-    #[option(name = "pipeline", default = 8, range = 1..=10_000)]
+    #[option(name = "pipeline", default = 8, range = 1..=10_000, tunes = InFlightLimit)]
     pub pipeline_max: usize,
     /// If true, all commands that arrive during one forced write (fsync) share the next forced write. If false, each command gets
     /// its own forced write. Entries are sent to followers immediately in both cases.

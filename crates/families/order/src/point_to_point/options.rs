@@ -14,7 +14,7 @@ pub struct Options {
     pub resend_interval: Nanos,
     /// Maximum number of unacknowledged messages in flight to one receiver; further messages are queued. A receiver keeps the
     /// same number of sequence numbers per sender to detect duplicates.
-    #[option(name = "window", default = 64, range = 1..=65_536, when = is_not("guarantee", "fire-and-forget"))]
+    #[option(name = "window", default = 64, range = 1..=65_536, tunes = InFlightLimit, when = is_not("guarantee", "fire-and-forget"))]
     pub window_size: u32,
     /// How long a receiver remembers a delivered message to detect duplicates. Must exceed the time within which a retransmission
     /// or a delayed copy can still arrive.

@@ -16,7 +16,7 @@ pub struct Options {
     #[option(name = "pace", default = "1ms", range = "0ns"..="1h")]
     pub idle_hold_time: Nanos,
     /// Maximum number of sequence numbers that a process assigns before it passes the token on (Totem's flow control).
-    #[option(name = "window", default = 16, range = 1..=10_000)]
+    #[option(name = "window", default = 16, range = 1..=10_000, tunes = InFlightLimit)]
     pub numbers_per_visit_max: u64,
     /// How long a process waits for a reply before it retransmits the token or a request to regenerate the token.
     #[option(default = "100ms")]

@@ -1,4 +1,4 @@
-//! Finds why a run was slow or costly, and the keys that decide it. `docs/costs.md` lists the thresholds.
+//! Finds why a run was slow or costly, and the keys that decide it. `docs/cost-reports.md` lists the thresholds.
 
 mod messages;
 mod options;
@@ -17,6 +17,7 @@ pub(crate) enum Symptom {
     BusyDisk,
     BusyHost,
     BusyLink,
+    FullPipeline,
     AboveClosedForm,
     /// Like `AboveClosedForm`, but no known cause accounts for the excess.
     UnexplainedCost,
@@ -34,6 +35,7 @@ impl Symptom {
             Symptom::BusyDisk => ("busy-disk", "Bottleneck"),
             Symptom::BusyHost => ("busy-host", "Bottleneck"),
             Symptom::BusyLink => ("busy-link", "Bottleneck"),
+            Symptom::FullPipeline => ("full-pipeline", "Bottleneck"),
             Symptom::AboveClosedForm => ("above-closed-form", "Cost"),
             Symptom::UnexplainedCost => ("unexplained-cost", "Cost"),
             Symptom::EarlyRepeats => ("early-repeats", "Retries"),
@@ -105,6 +107,9 @@ impl RunReport<'_> {
         found.extend(resources::busy_disk(self, &options));
         found.extend(resources::busy_host(self));
         found.extend(resources::busy_link(self));
+        if found.is_empty() {
+            found.extend(resources::full_pipeline(self, &options));
+        }
         found.extend(messages::diagnose(self, &options));
         found
     }

@@ -55,6 +55,12 @@ impl<'p> TunedOptions<'p> {
         waits.collect()
     }
 
+    /// The options of this kind that are in effect, as keys and as words such as "batch (64)".
+    pub(super) fn in_effect(&self, tuning: Tuning) -> (Vec<String>, Vec<String>) {
+        let options = self.with(tuning).filter(|(path, _)| self.applies(path));
+        options.map(|(path, value)| (self.key(path), format!("{path} ({})", option_text(value)))).unzip()
+    }
+
     fn key(&self, path: &str) -> String {
         format!("protocol.{}.{path}", self.plan.protocol.name)
     }

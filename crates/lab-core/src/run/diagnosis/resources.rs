@@ -1,10 +1,10 @@
 //! Finds the disks, hosts and links that limited a run.
 
 use super::options::TunedOptions;
-use super::{Diagnosis, Symptom};
+use super::{Diagnosis, Symptom, has_faults};
 use crate::expect::RunResults;
 use crate::numbers::{format_count, format_nanos};
-use crate::run::{RunReport, busiest_queue};
+use crate::run::{Overloaded, RunReport, busiest_queue};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::internal::HasAdditions;
@@ -20,6 +20,10 @@ const JOBS_MIN: u64 = 20;
 
 fn has_fault(run: &RunReport<'_>, impairment: Impairment) -> bool {
     run.outcome.faults().episodes().iter().any(|episode| episode.impairment == impairment)
+}
+
+fn is_overloaded(run: &RunReport<'_>) -> bool {
+    run.metric(Overloaded::METRIC) == Some(1.0)
 }
 
 pub(super) fn full_disks(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
@@ -52,10 +56,13 @@ pub(super) fn busy_disk(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Opti
     let window: Nanos = additions.host_load.periods.iter().map(|(from, until)| until.since(*from)).sum();
     let is_saturated = window > 0 && disk.busy as f64 >= DISK_UTILISATION_MIN * window as f64;
     let do_clients_wait = run.metric("op.latency").is_some_and(|latency| latency > 3.0 * seconds(time));
+    let has_stalls = run.metric("op.latency").is_some_and(|latency| latency < 2.0 * seconds(disk.longest));
     let detail = if wait / 2 > time {
         format!("waits {} for others", format_nanos(wait))
     } else if is_saturated && do_clients_wait && !options.cures(Tuning::GroupCommit).is_empty() {
         "operations queue for one each".to_string()
+    } else if is_saturated && has_stalls && is_overloaded(run) {
+        format!("the longest took {}", format_nanos(disk.longest))
     } else {
         return None;
     };
@@ -84,6 +91,16 @@ pub(super) fn busy_link(run: &RunReport<'_>) -> Option<Diagnosis> {
         None => (format!("the network interface of {}", queue.node), "hosts.egress"),
     };
     Some(Diagnosis::new(Symptom::BusyLink, format!("{subject} {share} ({key})"), vec![key.into()]))
+}
+
+/// For an overload that no resource explains.
+pub(super) fn full_pipeline(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
+    if !options.declares(Tuning::InFlightLimit) || !is_overloaded(run) {
+        return None;
+    }
+    let (keys, words) = Some(options.in_effect(Tuning::InFlightLimit)).filter(|(keys, _)| !keys.is_empty())?;
+    let text = format!("no disk, host or link has a backlog; the work in flight is limited by {}", words.join(" and "));
+    Some(Diagnosis { is_expected: has_faults(&run.outcome), ..Diagnosis::new(Symptom::FullPipeline, text, keys) })
 }
 
 fn describe_saturation(run: &RunReport<'_>, metric: &str) -> Option<String> {

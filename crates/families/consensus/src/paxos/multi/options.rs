@@ -31,10 +31,10 @@ pub struct Options {
     #[option(default = 1_000, range = 0..=500_000, when = is("reads", "lease"))]
     pub drift_ppm: u64,
     /// Maximum number of commands in one message.
-    #[option(name = "batch", default = 64, range = 1..=1_000_000)]
+    #[option(name = "batch", default = 64, range = 1..=1_000_000, tunes = InFlightLimit)]
     pub batch_max: usize,
     /// Maximum number of batches in flight: proposed by the leader but not yet chosen.
-    #[option(name = "pipeline", default = 8, range = 1..=10_000)]
+    #[option(name = "pipeline", default = 8, range = 1..=10_000, tunes = InFlightLimit)]
     pub pipeline_max: usize,
     /// If true, all records that are appended during one forced write (fsync) share the next forced write.
     #[option(default = true)]
