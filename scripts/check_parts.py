@@ -151,6 +151,11 @@ PARTS = [
         ['scripts/check-options --quorate "$QUORATE"'],
     ),
     Part(
+        "costs",
+        "Checks that a report names the cause of any cost above its closed form.",
+        ['scripts/check-costs "$QUORATE"'],
+    ),
+    Part(
         "tables",
         "Runs every table in full, and fails if a cell newly differs from its expected value.",
         ['QUORATE_TABLES_OUT="$OUT" scripts/tables "$QUORATE"'],

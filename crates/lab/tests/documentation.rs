@@ -103,6 +103,20 @@ fn every_documented_example_runs() {
     }
 }
 
+const CHOSEN_CASE: &str = r#"
+schema = 2
+name = "chosen"
+duration = "1s"
+protocol = "gossip"
+case = "large"
+cases = { small.nodes = 3, large.nodes = 9 }
+"#;
+
+#[test]
+fn a_file_can_choose_one_of_its_cases() {
+    assert_eq!(parse_example(CHOSEN_CASE.as_bytes(), "chosen.toml").nodes, 9);
+}
+
 /// Identifies a schema key by the address of its table and by its name.
 type KeyId = (usize, &'static str);
 
@@ -160,11 +174,13 @@ fn every_key_occurs_in_a_tested_scenario() {
         include_str!("data/faults.toml"),
         include_str!("data/disk-faults.toml"),
         include_str!("data/schedule.toml"),
+        CHOSEN_CASE,
     ];
-    // The command's tests run this one.
-    let of_program = repository_root().join("examples/programs/jobs.toml");
+    // The command's tests run these.
+    let examples =
+        ["programs/jobs.toml", "comparisons/total-order.toml"].map(|path| repository_root().join("examples").join(path));
     let scenarios =
-        scenario_paths(&scenarios_folder()).into_iter().chain([of_program]).map(|path| std::fs::read_to_string(path).unwrap());
+        scenario_paths(&scenarios_folder()).into_iter().chain(examples).map(|path| std::fs::read_to_string(path).unwrap());
     let scenarios = scenarios.chain(test_scenarios.map(str::to_string)).map(|text| toml::from_str::<Table>(&text).unwrap());
     for table in page_scenarios.chain(scenarios) {
         remove_used(&Value::Table(table), SCENARIO, &mut unused);
