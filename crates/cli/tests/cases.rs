@@ -135,6 +135,27 @@ fn a_comparison_holds_fails_or_is_undecided() {
 }
 
 #[test]
+fn shares_that_agree_in_a_few_seeds_prove_nothing() {
+    let folder = folder("expect.x = 'rate(converges) of slow-4 >= quick - 10%'");
+    let comparison =
+        |seeds: u32| document(&folder, &format!("run cases.toml --set duration=9s --seeds {seeds}"))["comparisons"][0].clone();
+    // 0.9 to the power of 36 is the first that is below 2.5 %.
+    let few = comparison(8);
+    assert_eq!([&few["before"], &few["after"]].map(Value::as_f64), [Some(1.0); 2]);
+    assert_eq!((&few["verdict"], &few["seeds_needed"]), (&json!("undecided"), &json!(36)));
+    assert_eq!(comparison(36)["verdict"], "held");
+    folder.write("same.toml", format!("{PLAIN}expect.x = 'rate(converges) >= base'"));
+    check(&run(&folder, "check same.toml --against plain.toml"), 0, &["identical"]);
+}
+
+#[test]
+fn the_totals_count_what_was_not_compared() {
+    let folder = folder("");
+    folder.write("renamed.toml", folder.read("cases.toml").replace("slow-4", "slow"));
+    check(&run(&folder, "check renamed.toml --against cases.toml --seeds 6"), 0, &["0 failed, 1 not compared"]);
+}
+
+#[test]
 fn provisos_apply_to_comparisons_and_cases() {
     let folder = folder(
         "expect.x = 'bytes.total of slow-4 > 9 * quick if nodes > 3'\nexpect.y = 'bytes.total > 1B if unchanged except nodes'",
@@ -177,6 +198,7 @@ fn mistakes_in_cases_and_comparisons_are_explained() {
     for (lines, message) in mistakes {
         check(&run(&folder(lines), "validate cases.toml"), 2, &[message]);
     }
+    check(&run(&folder(""), "check cases.toml --set cases.quik.nodes=3"), 2, &["did you mean \"quick\""]);
     check(&run(&folder(""), "trace cases.toml"), 2, &["--case quick"]);
     check(&run(&folder(""), "run cases.toml --case slow"), 2, &["among quick, slow-4"]);
 }

@@ -65,6 +65,13 @@ impl Rule {
         let needed = pairs_to_decide(count, estimate, Interval { low, high }).or(least);
         Decision { verdict, contrast, pairs_needed: needed.filter(|_| verdict == VerdictStatus::Undecided) }
     }
+
+    /// The pairs that decide a comparison of shares if all have these values. Such intervals shrink faster than with the root.
+    pub(super) fn pairs_to_bound_shares(&self, [before, after]: [f64; 2]) -> Option<u64> {
+        let slack = (after - self.factor * before - self.offset).abs();
+        let reach = if before == after { self.factor.max(1.0) } else { libm::hypot(self.factor, 1.0) };
+        (slack > 0.0 && slack < reach).then(|| runs_to_bound(1.0 - slack / reach, self.level).max(runs_to_bound(0.5, self.level)))
+    }
 }
 
 /// The number of pairs with which an interval would exclude 0 in four of five attempts, if `estimate` were the truth. An interval

@@ -37,8 +37,8 @@ pub fn headline_bounds(margin: f64, mean_of: &dyn Fn(&str) -> [Option<f64>; 2]) 
 }
 
 impl RelativeBound {
-    /// The sides are the reference and the subject.
-    pub fn judge(&self, sides: [&MeasuredRuns; 2], pairs: &[Pair]) -> ComparisonVerdict {
+    /// The sides are the reference and the subject. `are_identical` says that each pair is the same run twice.
+    pub fn judge(&self, sides: [&MeasuredRuns; 2], pairs: &[Pair], are_identical: bool) -> ComparisonVerdict {
         let [before, after] = sides;
         if before.measure.dimension != after.measure.dimension || before.measure.period() != after.measure.period() {
             return self.undecided(format!("{} and {} have different units", self.measure, self.reference_measure));
@@ -53,7 +53,7 @@ impl RelativeBound {
         let mut result = ComparisonVerdict::new(self);
         (result.unit, result.pairs) = (after.measure.unit, pairs.len() as u64);
         result.period = after.measure.period().map_or("", |_| if per_hour { "/h" } else { "/s" });
-        if let Some(Decision { verdict, contrast, pairs_needed }) = sample.decide(&rule) {
+        if let Some(Decision { verdict, contrast, pairs_needed }) = sample.decide(&rule, are_identical) {
             (result.verdict, result.values) = (verdict, Some(contrast.values()));
             result.seeds_needed = pairs_needed.map(|needed| needed * result.pairs / sample.pairs.len() as u64);
             let ratio = contrast.ratio_interval().filter(|_| rule.offset == 0.0 || rule.factor != 1.0);
@@ -104,15 +104,23 @@ impl<'r> Sample<'r> {
         sample
     }
 
-    fn decide(&self, rule: &Rule) -> Option<Decision> {
+    fn decide(&self, rule: &Rule, are_identical: bool) -> Option<Decision> {
         let (first, count) = (self.values.first()?, self.values.len() as u64);
         let aggregate = common_aggregate(self.sides);
-        let is_exact = self.values.iter().all(|values| values == first)
-            || aggregate.is_some() && self.values.iter().all(|[before, after]| are_equal(*before, *after));
+        let are_sides_equal = aggregate.is_some() && self.values.iter().all(|[before, after]| are_equal(*before, *after));
+        // Yes or no often agree by chance, and a rate is about the runs in which they do not.
+        let is_exact = match self.sides.iter().any(|side| side.measure.formula.is_condition) {
+            true => are_identical && are_sides_equal,
+            false => are_sides_equal || self.values.iter().all(|values| values == first),
+        };
         if let Some(Aggregate::Statistic(_) | Aggregate::Share) = aggregate {
             let statistic = self.sides[1].measure.statistic();
             let quantile = if let Statistic::Quantile(quantile) = statistic { Some(quantile) } else { None };
-            return Some(rule.decide(contrast_of(statistic, &self.values, rule.level), count, is_exact, quantile));
+            let mut decision = rule.decide(contrast_of(statistic, &self.values, rule.level), count, is_exact, quantile);
+            if !is_exact && self.values.iter().all(|values| values == first) {
+                decision.pairs_needed = decision.pairs_needed.and(rule.pairs_to_bound_shares(*first));
+            }
+            return Some(decision);
         }
         let estimate = |side: usize| {
             let (value, interval) = self.sides[side].estimate(self.pairs.iter().map(|(_, indices)| indices[side]), rule.level)?;

@@ -41,7 +41,7 @@ pub(crate) fn not_applied_note(verdicts: &[PointVerdict]) -> Option<String> {
             None => counts.push((&entry.name, 1)),
         }
     }
-    let describe = |(name, count): &(&str, u64)| format!("{} at {}", one_line(name), count_with_noun(*count, "point"));
+    let describe = |(name, count): &(&str, u64)| format!("expect.{} at {}", one_line(name), count_with_noun(*count, "point"));
     (!counts.is_empty()).then(|| format!("Not applied: {}.", counts.iter().map(describe).collect::<Vec<_>>().join(", ")))
 }
 

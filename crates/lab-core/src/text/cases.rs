@@ -30,10 +30,22 @@ pub(crate) fn split_overrides(overrides: &[Override]) -> (Vec<Override>, Vec<Ove
 
 pub(super) fn apply_case_and_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> Vec<Problem> {
     let (of_cases, others) = split_overrides(overrides);
+    let written: Vec<String> = case_names(root).into_iter().map(str::to_string).collect();
     let mut problems = apply_overrides(root, &of_cases);
+    problems.extend(refuse_added_case(root, &written).err().map(|problem| *problem));
     problems.extend(apply_case(root).err().map(|problem| *problem));
     problems.extend(apply_overrides(root, &others));
     problems
+}
+
+/// A mistyped name in `--set` would add a case, and leave the intended one as it was. `written` are the cases of the file.
+fn refuse_added_case(root: &SyntaxNode, written: &[String]) -> ParseResult<()> {
+    let mut cases = root.get(CASES).into_iter().flat_map(SyntaxNode::entries);
+    let Some(added) = cases.find(|case| !written.is_empty() && !written.contains(&case.key)) else { return Ok(()) };
+    let advice = did_you_mean(&added.key, written.iter().map(String::as_str));
+    Err(added
+        .key_position
+        .problem(CASES, format!("there is no case {} among {}{advice}", quoted(&added.key), written.join(", "))))
 }
 
 /// A plan describes the runs of one case.

@@ -28,6 +28,8 @@ struct PointComparison {
     pairs: u64,
     /// Number of pairs whose two runs have the same digest.
     identical: u64,
+    /// The runs whose seed the other result lacks.
+    unpaired: usize,
     /// The first seed that passed in the old result and failed in the new one.
     first_regressed_seed: Option<u64>,
     /// Each with the command that replays its first seed.
@@ -161,6 +163,7 @@ fn compare_point(
         new_violations: paired.new_violations().into_iter().map(with_replay).collect(),
         settings: settings.to_string(),
         pairs: pairs.len() as u64,
+        unpaired: old_rows.len() + new_rows.len() - 2 * pairs.len(),
         identical: row_pairs().filter(|(old, new)| old.digest == new.digest).count() as u64,
         first_regressed_seed: row_pairs().find(|(old, new)| has_passed(old) && !has_passed(new)).map(|(old, _)| old.seed),
         metrics,
@@ -226,6 +229,9 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         let name =
             if point.settings.is_empty() { "pairs of runs".to_string() } else { format!("{}: pairs of runs", point.settings) };
         text += &format!("\n{name}: {}, of which {} are identical\n", point.pairs, point.identical);
+        if point.unpaired > 0 {
+            text += &format!("  runs left out, since the other result lacks their seed: {}\n", point.unpaired);
+        }
         if let Some(seed) = point.first_regressed_seed {
             text += &format!("  seed {seed} is the first that passed before and fails now\n");
         }

@@ -18,6 +18,9 @@ use std::sync::Arc;
 
 pub(super) const DEFAULT_MARGIN: f64 = 0.1;
 
+/// Fewer pairs of runs decide no comparison at 95 %.
+const SEEDS_MIN: u64 = 6;
+
 pub(super) struct Base {
     pub(super) path: PathBuf,
     pub(super) margin: Option<f64>,
@@ -62,6 +65,7 @@ impl Experiment {
         margin: Option<f64>,
     ) -> Result<Experiment, CliError> {
         let stored = StoredResult::is_at(path).then(|| StoredResult::open(loader, path)).transpose()?;
+        request.seeds_min = SEEDS_MIN;
         if let Some(stored) = &stored {
             let (first, count) = stored.seeds();
             request.seed = Some(first);
@@ -98,7 +102,8 @@ impl Experiment {
             return Some(format!("the base does not vary {}; store it with --vary {}", axis.key, axis.text()));
         }
         if points_of(manifest).iter().all(|point| base.counterpart(&[&self.request.set[..], point].concat()).is_none()) {
-            return Some(format!("the base has only other points, such as {}", first.join(" ")));
+            let advice = "give both the same cases and --vary, or take one point of the base with --set";
+            return Some(format!("the base has only other points, such as {}; {advice}", first.join(" ")));
         }
         None
     }

@@ -10,7 +10,7 @@ const LISTED_KEYS_MAX: usize = 5;
 const VALUE_CHARS_MAX: usize = 24;
 
 pub(super) fn describe_difference(paired: &PairedRuns<'_>) -> String {
-    if paired.pairs.iter().all(|(_, [before, after])| paired.rows[0][*before].digest == paired.rows[1][*after].digest) {
+    if paired.are_identical() {
         return "Every run is identical to that of the base.".to_string();
     }
     let [Some(before), Some(after)] = paired.plans() else { return "The settings of the base cannot be loaded.".to_string() };

@@ -129,9 +129,11 @@ fn compare_with_base(
     };
     let after = StoredResult::Sweep(Box::new(results.clone()));
     let paired = PairedRuns::new(scenario.loader, [(before, counterpart), (&after, point.settings.join(" "))])?;
-    if (paired.pairs.len() as u64) < report.seeds {
-        let count = paired.pairs.len();
-        point.remarks.push(format!("the base has only {count} of the {} seeds; store it with more --seeds", report.seeds));
+    let count = paired.pairs.len() as u64;
+    if count < report.seeds {
+        let note =
+            format!("not compared: {} seeds, since the base has only {count}; store it with more --seeds", report.seeds - count);
+        point.remarks.push(note);
     }
     point.difference = Some(differences::describe_difference(&paired));
     point.add_case(scenario, runs, base::case_of_new_violations(&paired), None)?;

@@ -218,6 +218,9 @@ pub(crate) struct ReportFlags {
     /// For a scenario or table: override a key, such as --set network.loss=0.05. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
+    /// For a scenario: run with each of these values of a key, such as nodes=3,5,9. Can be repeated.
+    #[arg(long, value_name = "KEY=VALUES")]
+    pub(crate) vary: Vec<String>,
     /// Number of threads. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,

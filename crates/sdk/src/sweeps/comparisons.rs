@@ -42,6 +42,10 @@ impl<'a> PairedRuns<'a> {
         self.plans.get_or_init(|| self.sides.each_ref().map(|(result, point)| result.plan(self.loader, point)))
     }
 
+    pub(crate) fn are_identical(&self) -> bool {
+        self.pairs.iter().all(|(_, [before, after])| self.rows[0][*before].digest == self.rows[1][*after].digest)
+    }
+
     pub(crate) fn indices(&self, side: usize) -> Vec<usize> {
         self.pairs.iter().map(|(_, indices)| indices[side]).collect()
     }
@@ -81,7 +85,7 @@ impl<'a> PairedRuns<'a> {
             }
             (before, after) => (before?, after),
         };
-        let mut verdict = bound.judge([&before, &after], &self.pairs);
+        let mut verdict = bound.judge([&before, &after], &self.pairs, self.are_identical());
         for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| after.omits_unanswered()) {
             let (result, point) = &self.sides[side];
             verdict

@@ -102,7 +102,16 @@ pub(crate) fn plan_sweep(loader: &Loader, request: &SweepRequest, measures: &[St
     let sweep = plan_grid(loader, request, &request.set)?;
     warn_about_unused_settings(&request.texts, &overrides, &sweep.manifest.axes, sweep.plans());
     let added = with_source(&sweep, |source| source.settings_to_measure(measures));
-    if added.is_empty() { Ok(sweep) } else { plan_grid(loader, request, &[&request.set[..], &added].concat()) }
+    if added.is_empty() {
+        return Ok(sweep);
+    }
+    plan_grid(loader, request, &[&request.set[..], &added].concat()).map_err(|error| match error {
+        CliError::Rendered(text) => CliError::Rendered(
+            text + "note: that --set stands for a measure that you have asked for, which must be valid at every point. If it differs \
+                    between cases, give it one name in each, as in cases.CASE.measures.NAME = \"…\"\n",
+        ),
+        error => error,
+    })
 }
 
 /// Lends what the measures of a sweep can refer to. The expectations are those of the first point.

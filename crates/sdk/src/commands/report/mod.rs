@@ -22,7 +22,11 @@ use std::path::Path;
 
 /// Writes the page. For a scenario or a stored result, the exit status reflects the verdict.
 pub(crate) fn write_report(loader: &Loader, flags: &ReportFlags) -> Result<Status, CliError> {
-    let (page, status) = match Subject::find(&flags.input)? {
+    let subject = Subject::find(&flags.input)?;
+    if !matches!(subject, Subject::Scenario(_)) {
+        subject::reject_flags(&flags.input, "this is no scenario", &[("--vary", !flags.vary.is_empty())])?;
+    }
+    let (page, status) = match subject {
         Subject::Scenario(path) => scenario_page(loader, flags, &path)?,
         Subject::Result(path) => result_page(loader, flags, &path)?,
         Subject::Table(path) => (table::table_page(loader, flags, &path)?, Status::Held),
@@ -43,7 +47,7 @@ fn reject_run_flags(flags: &ReportFlags, reason: &str) -> Result<(), CliError> {
 
 /// Runs a scenario in the same way as `quorate check`.
 fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(String, Status), CliError> {
-    let request = SweepRequest::read(path, &flags.set, &[], &[])?.with_seeds(flags.seed, flags.seeds);
+    let request = SweepRequest::read(path, &flags.set, &flags.vary, &[])?.with_seeds(flags.seed, flags.seeds);
     if !request.vary.is_empty() {
         let sweep = plan_sweep(loader, &request, &request.columns)?;
         check_columns(&request.columns, &sweep)?;

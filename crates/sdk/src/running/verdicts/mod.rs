@@ -251,6 +251,7 @@ pub(crate) struct VerdictCounts {
     failed: usize,
     undecided: usize,
     not_applied: usize,
+    not_compared: usize,
 }
 
 impl VerdictCounts {
@@ -258,7 +259,14 @@ impl VerdictCounts {
         let all_cases = || checked.iter().flat_map(|file| &file.cases);
         let count = |status: VerdictStatus| all_cases().filter(|checked| checked.case.standing == status).count();
         let [passed, failed, undecided] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided].map(count);
-        VerdictCounts { passed, failed, undecided, not_applied: checked.iter().map(|file| file.not_applied.len()).sum() }
+        let not_applied = checked.iter().map(|file| file.not_applied.len()).sum();
+        VerdictCounts {
+            passed,
+            failed,
+            undecided,
+            not_applied,
+            not_compared: checked.iter().map(|file| file.remarks.len()).sum(),
+        }
     }
 
     pub(crate) fn status(self) -> Status {
@@ -271,9 +279,8 @@ impl VerdictCounts {
 
     /// The counts as text, such as `12 passed, 1 failed`. The others are mentioned only if there are any.
     fn describe(self) -> String {
-        let VerdictCounts { passed, failed, undecided, not_applied } = self;
-        let undecided = if undecided > 0 { format!(", {undecided} undecided") } else { String::new() };
-        let not_applied = if not_applied > 0 { format!(", {not_applied} not applied") } else { String::new() };
-        format!("{passed} passed, {failed} failed{undecided}{not_applied}")
+        let others = [(self.undecided, "undecided"), (self.not_applied, "not applied"), (self.not_compared, "not compared")];
+        let others = others.iter().filter(|(count, _)| *count > 0).map(|(count, words)| format!(", {count} {words}"));
+        format!("{} passed, {} failed{}", self.passed, self.failed, others.collect::<String>())
     }
 }

@@ -4,6 +4,7 @@ use super::overview::Overview;
 use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
+use quorate_engine::collections::ChunkSet;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{Grid, NotApplied};
 use quorate_lab::report::escape::{self, one_line};
@@ -64,12 +65,15 @@ pub(crate) fn experiment(points: &[CheckedFile], lists_held: bool) -> String {
     tables.chain([differences, findings].into_iter().filter(|text: &String| !text.is_empty())).collect::<Vec<_>>().join("\n")
 }
 
-/// One line for each case, below its file or point. A note that all of several points have stands once.
+/// One line for each case, below its file or point. A note that all of several points have stands once. Without
+/// `lists_held`, an expectation that is not applied stands only at its first such point.
 pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: bool) -> String {
+    let skip_line = |entry: &NotApplied| format!("  SKIP not applied: {entry}\n");
     let notes_of = |file: &CheckedFile| {
-        let skipped = file.not_applied.iter().map(|entry| format!("  SKIP not applied: {entry}\n"));
-        skipped.chain(file.notes().iter().map(|note| format!("  NOTE {}\n", one_line(note)))).collect::<Vec<_>>()
+        let notes = file.notes().into_iter().map(|note| format!("  NOTE {}\n", one_line(&note)));
+        file.not_applied.iter().map(skip_line).chain(notes).collect::<Vec<_>>()
     };
+    let mut skipped = ChunkSet::new();
     let mut shared = checked.get(1).map(notes_of).unwrap_or_default();
     shared.retain(|note| checked.iter().all(|file| notes_of(file).contains(note)));
     let mut text = shared.concat();
@@ -80,7 +84,9 @@ pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: b
             lines += &format!("  {} {}\n", coloured(status_word(standing), standing, is_coloured), line(file, checked_case));
             lines.extend(evidence_lines(checked_case).iter().map(|line| format!("       {line}\n")));
         }
-        lines.extend(notes_of(file).into_iter().filter(|note| !shared.contains(note)));
+        let repeated: Vec<String> =
+            file.not_applied.iter().filter(|entry| !lists_held && !skipped.insert(&entry.name)).map(skip_line).collect();
+        lines.extend(notes_of(file).into_iter().filter(|note| !shared.contains(note) && !repeated.contains(note)));
         if lists_held || !lines.is_empty() {
             text += &format!("{}\n{lines}", file_heading(file));
         }
