@@ -99,7 +99,7 @@ fn doubtful_traces_get_an_error_or_a_warning() {
     let cases = [
         ("1,7\n2,8\n", CACHE, "", 2, "t.csv:1:1: error: workload.trace.file: the trace has no column of times"),
         ("time,key\n1,7\nx,8\n", CACHE, "", 2, "t.csv:3:1: error: workload.trace.file: cannot read \"x\" as the time"),
-        ("2024-03-31 00:59:30 GET 1\n", CACHE, "", 2, "add time = 1 to the trace for the date in column 1"),
+        ("2024-03-31 00:59:30 GET 1\n", CACHE, "guess = false", 2, "add time = 1 to the trace for the date in column 1"),
         ("2024-03-31 00:59:30 GET 1\n", CACHE, "time = 1\nkey = 2", 2, "a part of the time, and cannot be the key"),
         ("time,key\n00:59:30,7\n", CACHE, "", 2, "\"00:59:30\" is only a part of the time"),
         ("date,time\n2024-03-31,00:59:30\n2024-03-31,x\n", CACHE, "", 2, "cannot read \"2024-03-31\" and \"x\""),
@@ -325,8 +325,7 @@ fn a_matrix_may_have_a_row_for_each_pair() {
         assert_eq!(show(rows, keys).success(), square, "{rows}");
     }
     let refused = [
-        ("from,to,min,avg\nnorth,south,1,2\n", "figures = 'rtt ms'", "this file has a row for each pair of regions; add column"),
-        ("from,to,rtt_ms\nnorth,south,1\nnorth,south,2\n", "", "t.csv:3:1: error: network.matrix.file: a second row from"),
+        ("from,to,min,avg\nnorth,south,1,2\n", "figures = 'rtt ms'", "add column = \"min\" or \"avg\""),
         ("from,to,rtt_ms\nnorth,south,1\n", "figures = 'one-way ms'", "\"rtt_ms\" contradicts figures"),
         ("from,to,latency\nnorth,south,1\n", "", "add figures = \"rtt ms\""),
     ];

@@ -85,6 +85,7 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     let admission = Admission::new(&base, seed);
     let (mut kept, (mut plan, setup)) = select(draws, &changes, &base, &document, &admission)?;
     plan.measure_like(written);
+    plan.additions_mut().data_files = written.additions().data_files.clone();
     let drawn_options = kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).collect();
     let undone = admission.undo_idle_options(&mut plan, &setup, drawn_options);
     kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));

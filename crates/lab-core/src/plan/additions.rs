@@ -1,6 +1,6 @@
 //! What a plan has gained since its release. A setting that the engine reads belongs in its `Settings` instead.
 
-use super::SetAside;
+use super::{DataFiles, SetAside};
 use crate::expect::{DerivedMetric, NamedMeasure, Proviso, RelativeBound};
 use quorate_harness::internal::Schema;
 
@@ -21,5 +21,6 @@ pub(crate) struct Additions {
     pub(crate) set_aside: Vec<SetAside>,
     /// The entries of `slices` that each run computes from its other metrics.
     pub(crate) derived_metrics: Vec<DerivedMetric>,
+    pub(crate) data_files: DataFiles,
     pub(crate) schema: Schema,
 }

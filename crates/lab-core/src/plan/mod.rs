@@ -5,6 +5,7 @@
 
 mod additions;
 mod branches;
+mod data_files;
 pub(crate) mod editing_session;
 mod engine_network;
 pub(crate) mod faults;
@@ -18,6 +19,7 @@ mod window;
 
 pub(crate) use additions::Additions;
 pub(crate) use branches::branch_off;
+pub(crate) use data_files::{ColumnUsage, DataContent, DataFile, DataFiles, Direction, DurationRange, Reading};
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub(crate) use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};

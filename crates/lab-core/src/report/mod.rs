@@ -3,6 +3,7 @@
 
 pub mod access;
 pub mod cases;
+pub(crate) mod data_files;
 mod diagnoses;
 pub mod fault_text;
 pub mod fault_totals;

@@ -5,11 +5,12 @@ use crate::expect::{Proviso, Unchanged};
 use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
 use crate::text::cases::{CASE, CASES};
+use crate::text::cells::source::{holds_rows, is_inline};
 use crate::text::changes::is_neutral;
 use crate::text::error::Errors;
 use crate::text::protocol::CHOICE_KEY;
 use crate::text::proviso::split_proviso;
-use crate::text::request_trace::{is_inline, is_trace_key};
+use crate::text::request_trace::is_trace_key;
 use crate::text::schema::help::{child_keys, meaning_and_default};
 use crate::text::schema::improved::improved_default;
 use crate::text::schema::{Key, LATENCY, SCENARIO, ValueShape};
@@ -53,7 +54,17 @@ fn copy_scenario(plan: &Plan, root: &SyntaxNode) -> Map<String, Value> {
         let entry = resolved["workload"]["clients"].as_array_mut().and_then(Vec::pop);
         resolved["workload"]["trace"] = entry.map_or(Value::Null, |mut entry| entry["trace"].take());
     }
+    // The resolved scenario lists the recorded outages after the faults that are written.
+    let written_count =
+        root.get("faults").map_or(0, |faults| if let Content::List(items) = &faults.content { items.len() } else { 1 });
+    let faults = resolved["faults"].as_array_mut().filter(|faults| root.get("outages").is_some() && faults.len() > written_count);
+    let outages = faults.map(|faults| faults.split_off(written_count));
     let mut scenario = copy_table(root, &resolved, SCENARIO);
+    scenario.shift_remove("outages");
+    if let Some(outages) = outages {
+        let faults = scenario.entry("faults").or_insert(Value::Null);
+        *faults = faults.as_array().into_iter().flatten().cloned().chain(outages).collect();
+    }
     // Only the resolved text says which keys have changed.
     for entry in &plan.additions().set_aside {
         scenario["expect"][&entry.listed.name] = resolved["expect"][&entry.listed.name].clone();
@@ -235,7 +246,7 @@ fn included_paths<'n>(node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode>
 fn paths_below<'n>(name: &str, node: &'n SyntaxNode, keys: &[Key]) -> Vec<&'n SyntaxNode> {
     let is_inline_json = matches!(&node.content, Content::Text(text) if text.trim_start().starts_with('{'));
     match find_key(keys, name) {
-        Some(key) if is_trace_key(key) && node.entries().is_empty() => {
+        Some(key) if holds_rows(key) && node.entries().is_empty() => {
             Vec::from_iter(matches!(&node.content, Content::Text(text) if !is_inline(text)).then_some(node))
         }
         Some(Key { shape: ValueShape::File, .. }) if !is_inline_json => vec![node],

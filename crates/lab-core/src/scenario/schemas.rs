@@ -54,8 +54,9 @@ fn of_options(protocol: &Entry) -> impl Iterator<Item = ChangedDefault> {
 
 /// Warns if an override raises the schema of a scenario that uses none of the changed defaults, such as a copy by `quorate show`.
 pub(super) fn idle_upgrade(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Option<String> {
-    // The schema also selects what is drawn.
-    if overrides.iter().all(|set| set.key.trim() != "schema") || plan.draws().is_some() {
+    // The schema also selects what is drawn, and how files are read.
+    let reads_files = plan.additions().data_files.0.iter().any(|file| file.path.is_some());
+    if overrides.iter().all(|set| set.key.trim() != "schema") || plan.draws().is_some() || reads_files {
         return None;
     }
     let is_raised = scenario_as_written(source, &[])?["schema"].as_u64()? < plan.additions().schema.number().into();

@@ -1,9 +1,21 @@
 //! Splits the tables that spreadsheets, pandas and measuring tools write into rows of cells. Matrices, samples, edge lists,
 //! traces and price lists all use this reader, after [`quorate_check::decode`] has dealt with encodings and line ends.
+//!
+//! Samples, pairs of regions, traces and outages have a record in each row, and share more: `source` finds their text below any
+//! `titles`, `records` yields their rows, `columns` and `latencies` choose among their columns, and `fields` reads their values.
 
+pub(super) mod clock;
 mod column_choice;
+pub(super) mod columns;
 mod comments;
+pub(super) mod dates;
+pub(super) mod fields;
+pub(super) mod latencies;
+pub(super) mod logs;
 pub(crate) mod numbers;
+pub(super) mod records;
+pub(crate) mod source;
+mod titles;
 
 pub(super) use column_choice::ColumnChoice;
 use comments::Comments;
@@ -86,17 +98,7 @@ pub(crate) fn for_each_row<'a>(
     visit_rows(text, shape, Comments::default(), usize::MAX, warnings, visit)
 }
 
-/// Like [`for_each_row`], for a table with free text: a `#` within a word, as in `user#7`, starts no comment.
-pub(crate) fn for_each_record<'a>(
-    text: &'a str,
-    shape: Shape,
-    warnings: &mut Vec<Diagnostic>,
-    visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
-) -> Result<Option<char>, Diagnostic> {
-    visit_rows(text, shape, Comments::between_words(), usize::MAX, warnings, visit)
-}
-
-/// The first `count` rows of [`for_each_record`], and their separator.
+/// The first `count` rows, and their separator. A `#` within a word, as in `user#7`, starts no comment.
 pub(crate) fn first_records(text: &str, shape: Shape, count: usize) -> Result<(Vec<Vec<Cell<'_>>>, Option<char>), Diagnostic> {
     let mut rows = Vec::new();
     let separator = visit_rows(text, shape, Comments::between_words(), count, &mut Vec::new(), |row| {

@@ -3,8 +3,8 @@
 
 use super::Source;
 use super::cells::Diagnostic;
+use super::cells::source::{holds_rows, is_inline};
 use super::error::{Origin, ParseResult, Problem, line_column};
-use super::request_trace::{is_inline, is_trace_key};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
@@ -183,7 +183,7 @@ fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<Re
     for key in keys {
         let Some(child) = value.get(key.name) else { continue };
         match key.shape {
-            _ if is_trace_key(key) && !child.is_table() => files.extend(trace_file(&child)),
+            _ if holds_rows(key) && !child.is_table() => files.extend(trace_file(&child)),
             ValueShape::File if child.inline_json().is_some() => {}
             ValueShape::File => files.extend(parse_required_file(&child).ok()),
             ValueShape::Table(keys)

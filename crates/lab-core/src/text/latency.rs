@@ -2,7 +2,7 @@
 
 use super::check_keys::check_keys;
 use super::error::{ParseResult, Problems};
-use super::samples::parse_samples;
+use super::samples::parse_sample_file;
 use super::schema::LATENCY;
 use super::schema::codecs::table_json;
 use super::spanned_value::SpannedValue;
@@ -55,9 +55,12 @@ fn parse_distribution(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
         "empirical" => {
             let samples = match (options.get("samples"), options.get("file")) {
                 (Some(list), None) => {
+                    if let Some(key) = ["column", "unit", "round-trip"].into_iter().find_map(|key| options.get(key)) {
+                        return Err(key.problem("has no effect without \"file\"; remove this key"));
+                    }
                     require_list(&list, "\"5ms\"")?.iter().map(SpannedValue::duration).collect::<ParseResult<_>>()?
                 }
-                (None, Some(file)) => file.included()?.parse(parse_samples)?,
+                (None, Some(_)) => parse_sample_file(&options)?,
                 _ => return Err(options.problem("needs either samples = [\"5ms\", …] or file = \"latency.csv\"")),
             };
             Ok(Distribution::empirical(samples))

@@ -5,14 +5,14 @@ mod file;
 mod missing;
 mod pairs;
 
+use super::INCLUDED_BYTES_MAX;
 use super::cells::ColumnChoice;
 use super::error::ParseResult;
-use super::files::IncludedFile;
 use super::latency::parse_latency;
 use super::nodes::Cluster;
 use super::regions::{REGIONS_MAX, is_region_name, normalize_region_name};
 use super::spanned_value::SpannedValue;
-use crate::plan::Matrix;
+use crate::plan::{DataContent, Direction, DurationRange, Matrix, Reading};
 use crate::suggest::{did_you_mean, nearest};
 use crate::units::quoted;
 pub use built_in::BuiltInMatrix;
@@ -23,19 +23,28 @@ use quorate_engine::latency::Distribution;
 /// Marks a missing value.
 const NO_VALUE: &str = "-";
 
+/// The value of `repeats` that keeps all rows of a pair.
+const SAMPLES: &str = "samples";
+
 /// Parses the matrix. A missing value is copied from the opposite direction. `has_fallback` says whether `[network]` has a `latency`.
 pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>, has_fallback: bool) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
-    if let Some(column) = value.get("column").filter(|_| value.get("file").is_none()) {
-        return Err(column.problem("has no effect without \"file\"; remove this key"));
+    if let Some(key) = value.get("column").or(value.get("repeats")).filter(|_| value.get("file").is_none()) {
+        return Err(key.problem("has no effect without \"file\"; remove this key"));
     }
     let mut has_pair_rows = false;
     let (matrix, source) = match (value.get("name"), value.get("file")) {
         (Some(name), _) => (parse_built_in(value, &name, tail_ratio)?, name),
         (None, Some(file)) => {
-            let measurements = parse_file(value, &file.included()?, cluster)?;
-            has_pair_rows = measurements.has_pair_rows;
-            (to_matrix(measurements, tail_ratio), file)
+            let repeats = value.optional("repeats", |repeats| repeats.one_of(["median", SAMPLES]))?;
+            if repeats == Some(SAMPLES) && tail_ratio.is_some() {
+                return Err(
+                    value.problem_at("tail", "samples have their own tail; remove this key, or write repeats = \"median\"")
+                );
+            }
+            let measurements = parse_file(value, &file, repeats, cluster)?;
+            has_pair_rows = measurements.pair_columns.is_some();
+            (to_matrix(measurements, tail_ratio, repeats == Some(SAMPLES)), file)
         }
         (None, None) => (parse_inline(value, tail_ratio)?, value.require("regions")?),
     };
@@ -89,14 +98,41 @@ fn check_coverage(value: &SpannedValue<'_>, matrix: &Matrix, cluster: &Cluster<'
 }
 
 /// Parses the matrix from a CSV file. Rejects inline keys that would duplicate the file's content.
-fn parse_file(value: &SpannedValue<'_>, file: &IncludedFile<'_>, cluster: &Cluster<'_>) -> ParseResult<Measurements> {
+fn parse_file(
+    value: &SpannedValue<'_>,
+    file: &SpannedValue<'_>,
+    repeats: Option<&'static str>,
+    cluster: &Cluster<'_>,
+) -> ParseResult<Measurements> {
     if let Some(redundant_value) = ["regions", "one-way", "rtt"].iter().find_map(|key| value.get(key)) {
         return Err(redundant_value.problem("the file already provides this; remove either this key or \"file\""));
     }
     let figures =
         value.optional("figures", |figures| ValueFormat::parse(figures.text()?).map_err(|message| figures.problem(message)))?;
     let column = value.optional("column", ColumnChoice::parse)?;
-    file.parse(|text, warnings| parse_measurements(text, figures, column.as_ref(), cluster.regions, warnings))
+    file.read_file(INCLUDED_BYTES_MAX, |text, warnings| {
+        let measurements = parse_measurements(text, figures, column.as_ref(), cluster.regions, warnings)?;
+        warnings.extend(measurements.repeats.clone().filter(|_| repeats.is_none()));
+        let reading = summarize(&measurements, repeats.unwrap_or("median"));
+        Ok((measurements, reading))
+    })
+}
+
+fn summarize(measurements: &Measurements, repeats: &'static str) -> Reading {
+    let cells = measurements.one_way.iter().flatten();
+    let values =
+        if repeats == SAMPLES { cells.flatten().copied().collect() } else { cells.filter_map(|cell| median(cell)).collect() };
+    let content = DataContent::Matrix {
+        regions: measurements.regions.len(),
+        direction: if measurements.format.is_round_trip { Direction::RoundTrip } else { Direction::OneWay },
+        range: DurationRange::of(values),
+        repeats: measurements.repeats.as_ref().map(|_| repeats),
+    };
+    Reading { rows: measurements.row_count, columns: measurements.pair_columns.clone().unwrap_or_default(), content }
+}
+
+fn median(values: &[u64]) -> Option<u64> {
+    DurationRange::of(values.to_vec()).map(|range| range.median)
 }
 
 fn parse_built_in(value: &SpannedValue<'_>, name: &SpannedValue<'_>, tail_ratio: Option<f64>) -> ParseResult<Matrix> {
@@ -106,12 +142,15 @@ fn parse_built_in(value: &SpannedValue<'_>, name: &SpannedValue<'_>, tail_ratio:
     if let Some(redundant_value) = ["file", "figures", "one-way", "rtt"].iter().find_map(|key| value.get(key)) {
         return Err(redundant_value.problem("the built-in matrix has its own values; remove either this key or \"name\""));
     }
-    Ok(to_matrix(BuiltInMatrix::parse(name)?.measurements(), tail_ratio))
+    Ok(to_matrix(BuiltInMatrix::parse(name)?.measurements(), tail_ratio, false))
 }
 
-fn to_matrix(measurements: Measurements, tail_ratio: Option<f64>) -> Matrix {
-    let to_latencies = |row: &Vec<Option<u64>>| row.iter().map(|cell| cell.map(|ns| measured_latency(ns, tail_ratio))).collect();
-    let one_way = measurements.one_way.iter().map(to_latencies).collect();
+fn to_matrix(measurements: Measurements, tail_ratio: Option<f64>, keeps_samples: bool) -> Matrix {
+    let to_latency = |values: Vec<u64>| match values.len() {
+        2.. if keeps_samples => Some(Distribution::empirical(values)),
+        _ => median(&values).map(|ns| measured_latency(ns, tail_ratio)),
+    };
+    let one_way = measurements.one_way.into_iter().map(|row| row.into_iter().map(to_latency).collect()).collect();
     Matrix { regions: measurements.regions, one_way: fill_from_reverse_direction(one_way) }
 }
 

@@ -42,6 +42,7 @@ mod monitoring;
 mod nemesis;
 pub(crate) mod network;
 mod nodes;
+mod outages;
 mod overrides;
 pub(crate) mod own_requests;
 mod parameters;
@@ -176,6 +177,7 @@ fn parse_root(
         registry,
         schema: Schema::default(),
         warnings: &RefCell::default(),
+        data_files: &RefCell::default(),
         bodies: &[],
     };
     // To tell whether a case changes the runs, the scenario is also parsed without it.
@@ -261,6 +263,7 @@ pub(crate) fn with_empty_context<T>(root: &SyntaxNode, visit: impl FnOnce(&Spann
         registry: &Registry::new(),
         schema: Schema::default(),
         warnings: &RefCell::default(),
+        data_files: &RefCell::default(),
         bodies: &[],
     };
     visit(&SpannedValue::root(root, context))

@@ -82,7 +82,9 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     settings.one_at_a_time =
         root.get("workload").map(|section| parse_one_at_a_time(&section, &populations, problems)).unwrap_or_default();
     let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
-    let parsed_faults = faults::parse_faults(root, context, problems);
+    let mut parsed_faults = faults::parse_faults(root, context, problems);
+    parsed_faults
+        .extend(problems.optional(root, "outages", |value| super::outages::parse_outages(value, context)).unwrap_or_default());
     let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();
     let timeline_context = timeline::TimelineContext { nodes, has_clients, hosts: &hosts, disks: &disks };
     let timeline = timeline::build_timeline(&parsed_faults, &timeline_context, problems);
@@ -145,6 +147,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     };
     let mut plan = TOP_LEVEL.read_all(root, plan, problems);
     plan.additions_mut().schema = schema;
+    plan.additions_mut().data_files = crate::plan::DataFiles(root.context.data_files.take().into());
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     plan.slices = alert_metric_refs(&plan);
     problems.record(questions.add_to(&mut plan, root, scope))?;

@@ -31,6 +31,8 @@ pub(crate) struct ValueContext<'a> {
     pub(crate) schema: Schema,
     /// Collects the warnings about included files.
     pub(crate) warnings: &'a RefCell<Vec<String>>,
+    /// Collects what was understood of the data files.
+    pub(crate) data_files: &'a RefCell<Vec<crate::plan::DataFile>>,
     /// Within `[workload]`, the JSON of all bodies of requests that it spells out, in order.
     pub(crate) bodies: &'a [String],
 }

@@ -6,7 +6,7 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::sweeps::request::SweepRequest;
 use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, Format, PathText, SourceTexts, Status, print, print_json, print_to_stderr};
-use quorate_lab::plan::Plan;
+use quorate_lab::internal::{data_files_json, describe_data_files};
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::{self, RunFailure};
 use quorate_lab::text::{Errors, Problem, is_table, line_column};
@@ -43,9 +43,16 @@ struct FileResult {
     validity: Validity,
 }
 
+#[derive(Default)]
+struct ValidFile {
+    /// The name of the scenario or table.
+    name: String,
+    /// What was understood of each data file, as a line and as JSON.
+    data_files: Vec<(String, Value)>,
+}
+
 enum Validity {
-    /// The file is valid. Contains the name of the scenario or table.
-    Valid(String),
+    Valid(ValidFile),
     /// The file, or a file that it references, is invalid.
     Invalid(Errors, Box<SourceTexts>),
     /// Each value is valid, but the protocol rejects their combination.
@@ -57,7 +64,8 @@ enum Validity {
 fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
     let is_table = path != Path::new("-") && SourceTexts::read(path).is_ok_and(|texts| is_table(&texts.source()));
     let validity = if is_table {
-        crate::loading::table_plan::load_plan(loader, path, sets, None).map(|plan| Validity::Valid(plan.name().to_string()))
+        crate::loading::table_plan::load_plan(loader, path, sets, None)
+            .map(|plan| Validity::Valid(ValidFile { name: plan.name().to_string(), data_files: Vec::new() }))
     } else {
         validate_points(loader, path, sets)
     };
@@ -72,28 +80,29 @@ fn validate(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, C
 /// Checks each case at each value of the keys that the file varies.
 fn validate_points(loader: &Loader, path: &Path, sets: &[String]) -> Result<Validity, CliError> {
     let request = SweepRequest::read(path, sets, &[], &[])?;
-    let mut validity = Validity::Valid(String::new());
+    let mut valid = ValidFile::default();
     for sets in sets_of_points(&request)? {
-        if matches!(validity, Validity::Valid(_)) {
-            let scenario = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts);
-            // What is idle at one point may matter at another.
-            let plan = if request.vary.is_empty() { scenario.load() } else { scenario.load_without_warnings() };
-            validity = validate_scenario(scenario, plan?)?;
+        let scenario = ScenarioInput::new(loader, path, &sets).with_texts(&request.texts);
+        // What is idle at one point may matter at another.
+        let plan = if request.vary.is_empty() { scenario.load() } else { scenario.load_without_warnings() }?;
+        if let Err(failure) = run::check_with_protocol(&plan) {
+            return scenario.locate_failure(&failure).map_or(Ok(Validity::RejectedByProtocol(failure)), Err);
         }
+        for file in describe_data_files(&plan).into_iter().zip(data_files_json(&plan)) {
+            if !valid.data_files.contains(&file) {
+                valid.data_files.push(file);
+            }
+        }
+        valid.name = plan.name;
     }
-    Ok(validity)
-}
-
-fn validate_scenario(scenario: ScenarioInput<'_>, plan: Plan) -> Result<Validity, CliError> {
-    let Err(failure) = run::check_with_protocol(&plan) else { return Ok(Validity::Valid(plan.name)) };
-    scenario.locate_failure(&failure).map_or(Ok(Validity::RejectedByProtocol(failure)), Err)
+    Ok(Validity::Valid(valid))
 }
 
 /// Prints valid files to standard output and errors to standard error.
 fn print_text(results: Vec<FileResult>) -> Result<(), CliError> {
     let file_count = results.len();
     let name_lengths = results.iter().filter_map(|result| match &result.validity {
-        Validity::Valid(name) => Some(name.len()),
+        Validity::Valid(valid) => Some(valid.name.len()),
         _ => None,
     });
     let width = name_lengths.max().unwrap_or(0);
@@ -101,7 +110,10 @@ fn print_text(results: Vec<FileResult>) -> Result<(), CliError> {
     for FileResult { path, validity } in results {
         invalid_count += usize::from(!matches!(validity, Validity::Valid(_)));
         match validity {
-            Validity::Valid(name) => print(&format!("ok  {name:width$}  {}\n", one_line(&path.to_text())))?,
+            Validity::Valid(ValidFile { name, data_files }) => {
+                let lines: String = data_files.iter().map(|(line, _)| format!("    {line}\n")).collect();
+                print(&format!("ok  {name:width$}  {}\n{lines}", one_line(&path.to_text())))?
+            }
             Validity::Invalid(errors, texts) => print_to_stderr(&CliError::InvalidFile(errors, texts).text()),
             Validity::RejectedByProtocol(failure) => {
                 print_to_stderr(&(one_line(&format!("{}: error: {failure}", path.to_text())) + "\n"))
@@ -128,14 +140,20 @@ impl Validity {
 impl FileResult {
     fn to_json(&self) -> Value {
         let (name, problems) = match &self.validity {
-            Validity::Valid(name) => (Some(name), Vec::new()),
+            Validity::Valid(valid) => (Some(&valid.name), Vec::new()),
             Validity::Invalid(errors, texts) => {
                 (None, errors.problems.iter().map(|problem| problem_json(problem, texts)).collect())
             }
             Validity::RejectedByProtocol(failure) => (None, vec![self.problem_without_position(&failure.path, &failure.message)]),
             Validity::Unreadable(error) => (None, vec![self.problem_without_position("", &error.reason())]),
         };
-        json!({ "path": self.path.to_text(), "name": name, "ok": name.is_some(), "problems": problems })
+        let mut result = json!({ "path": self.path.to_text(), "name": name, "ok": name.is_some(), "problems": problems });
+        if let Validity::Valid(ValidFile { data_files, .. }) = &self.validity
+            && !data_files.is_empty()
+        {
+            result["data_files"] = data_files.iter().map(|(_, json)| json.clone()).collect();
+        }
+        result
     }
 
     /// Formats a problem that has no line or column. `path` is the path of the key at fault, or empty.

@@ -37,6 +37,7 @@ impl MultiRunReport<'_> {
         text += &scenario_lines(self.plan, None);
         text += &self.verdicts(style);
         text.extend(self.draws_section().map(|section| section.to_text(style)));
+        text.extend(crate::report::data_files::section(self.plan).map(|section| section.to_text(style)));
         text.extend(marks.section().map(|section| section.to_text(style)));
         text.extend(self.cost(diagnoses).map(|section| section.to_text(style)));
         text += &self.metrics().to_text(style);

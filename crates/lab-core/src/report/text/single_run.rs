@@ -34,6 +34,7 @@ impl RunReport<'_> {
         let mut text = qualified_headline(style, self.verdict, self.caveat(), &subject, &self.reason());
         text += &scenario_lines(self.plan, Some(self.seed));
         text.extend(super::draws::section(self.plan).map(|section| section.to_text(style)));
+        text.extend(crate::report::data_files::section(self.plan).map(|section| section.to_text(style)));
         text += &self.convergence().to_text(style);
         text += &cost::section(self).to_text(style);
         text += &faults::sections(self.plan, &self.outcome).iter().map(|faults| faults.to_text(style)).collect::<String>();
@@ -55,6 +56,7 @@ impl RunReport<'_> {
         sections.extend(faults::sections(self.plan, &self.outcome));
         sections.extend(monitoring::sections(self.sampled()));
         sections.extend([self.convergence(), self.metrics()]);
+        sections.extend(crate::report::data_files::section(self.plan));
         sections
     }
 

@@ -153,6 +153,15 @@ pub(crate) fn starts_with_digit(text: &str) -> bool {
     text.as_bytes().first().is_some_and(u8::is_ascii_digit)
 }
 
+pub(crate) fn starts_like_number(text: &str) -> bool {
+    text.starts_with(|first: char| first.is_ascii_digit() || first == '-' || first == '.')
+}
+
+/// Whether the cell marks a value that was not measured.
+pub(crate) fn is_missing(text: &str) -> bool {
+    ["", "-", "–", "—", "nan", "na", "n/a", "null", "none"].iter().any(|mark| text.eq_ignore_ascii_case(mark))
+}
+
 /// Whether the texts count 0, 1, 2 or 1, 2, 3, like the labels that pandas and R give to rows without names.
 pub(crate) fn is_counting<'a>(texts: impl Iterator<Item = &'a str> + Clone) -> bool {
     (0..=1).any(|first: usize| texts.clone().zip(first..).all(|(text, number)| text.parse() == Ok(number)))
@@ -161,6 +170,18 @@ pub(crate) fn is_counting<'a>(texts: impl Iterator<Item = &'a str> + Clone) -> b
 /// Splits a header into words of letters and digits.
 pub(crate) fn words(header: &str) -> impl DoubleEndedIterator<Item = &str> + Clone {
     header.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty())
+}
+
+/// Splits `serviceTimeMs` as well as `service_time (ms)` into words in lower case.
+pub(crate) fn header_words(header: &str) -> Vec<String> {
+    let mut spaced = String::new();
+    for character in header.replace("iB", "ib").replace("kB", "kb").chars() {
+        if character.is_uppercase() && spaced.ends_with(char::is_lowercase) {
+            spaced.push(' ');
+        }
+        spaced.push(character);
+    }
+    words(&spaced).map(str::to_lowercase).collect()
 }
 
 /// Returns the symbol of a unit of latencies, however the file spells it. Minutes are missing, because `m` is probably a mistake.
@@ -203,6 +224,17 @@ pub(crate) fn parse_duration_in(cell: &str, default_unit: Option<&str>) -> Optio
     let truncated = format!("{whole}.{:0<1}", &fraction[..fraction.len().min(decimals_max)]);
     // If the truncated number is 0 or invalid, parse the full number, so that an error message quotes all its digits.
     Some(parse(&truncated).ok().filter(|nanos| *nanos > 0).map_or_else(|| parse(&decimal), Ok))
+}
+
+/// Multiplies a plain decimal by its unit, and truncates the product.
+pub(crate) fn parse_scaled(number: &str, unit: u64) -> Option<u64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
+    if !is_digits(whole) || !is_digits(fraction) {
+        return None;
+    }
+    let fraction = &fraction[..fraction.len().min(18)];
+    let part = u128::from(fraction.parse::<u64>().ok()?) * u128::from(unit) / 10u128.pow(fraction.len() as u32);
+    whole.parse::<u64>().ok()?.checked_mul(unit)?.checked_add(part as u64)
 }
 
 /// Converts scientific notation to a plain decimal: `8.5e-05` becomes `0.000085`.

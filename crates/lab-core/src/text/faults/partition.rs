@@ -167,6 +167,7 @@ mod tests {
             registry: &quorate_harness::registry::Registry::new(),
             schema: quorate_harness::internal::Schema::default(),
             warnings: &Default::default(),
+            data_files: &Default::default(),
             bodies: &[],
         };
         parse_partition(

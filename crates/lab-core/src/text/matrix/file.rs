@@ -1,9 +1,9 @@
 //! Reads the file of a latency matrix. Its first row and first column may name the regions. Its corner, such as `rtt ms`, or the
 //! scenario's `figures` key states the kind and unit of the values. An empty cell or `-` marks a missing value.
 
-use super::NO_VALUE;
 use super::pairs::PairLayout;
-use crate::plan::Region;
+use crate::plan::{ColumnUsage, Region};
+use crate::text::cells::latencies::{header_unit, names_round_trips};
 use crate::text::cells::numbers::{self, NumberFormat, time_unit, words};
 use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, SPACES, Shape, trimmed};
 use crate::text::regions::{REGIONS_MAX, is_region_per_node, normalize_region_name};
@@ -14,16 +14,21 @@ use quorate_engine::time::Nanos;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct ValueFormat {
     /// Whether the values are round-trip times. Each direction takes half.
-    is_round_trip: bool,
+    pub(super) is_round_trip: bool,
     unit: &'static str,
 }
 
 /// The content of a matrix file.
 pub(super) struct Measurements {
     pub(super) regions: Vec<String>,
-    /// One-way latencies, indexed as `[sender][receiver]`.
-    pub(super) one_way: Vec<Vec<Option<Nanos>>>,
-    pub(super) has_pair_rows: bool,
+    /// The one-way latencies that were measured, indexed as `[sender][receiver]`.
+    pub(super) one_way: Vec<Vec<Vec<Nanos>>>,
+    pub(super) format: ValueFormat,
+    pub(super) row_count: usize,
+    /// `None` unless the file has a row for each pair.
+    pub(super) pair_columns: Option<ColumnUsage>,
+    /// A warning if a pair has several rows.
+    pub(super) repeats: Option<Diagnostic>,
 }
 
 type Row<'a> = Vec<Cell<'a>>;
@@ -36,7 +41,7 @@ pub(super) fn parse_measurements(
     regions: &[Region],
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Measurements, Diagnostic> {
-    let Measurements { regions: mut labels, one_way, has_pair_rows } = match (PairLayout::detect(text), column) {
+    let mut measurements = match (PairLayout::detect(text), column) {
         (Some(pairs), _) => pairs.read(text, figures, column, warnings)?,
         (None, None) => read_square(text, figures, regions.len(), warnings)?,
         (None, Some(_)) => {
@@ -45,7 +50,8 @@ pub(super) fn parse_measurements(
             return Err(Diagnostic::new(0..0, message));
         }
     };
-    match_punctuated_labels(&mut labels, regions);
+    let Measurements { regions: labels, one_way, .. } = &mut measurements;
+    match_punctuated_labels(labels, regions);
     let names_regions = regions.iter().all(|region| labels.iter().any(|label| region.matches(label)));
     let is_by_position = is_region_per_node(regions) || numbers::is_counting(labels.iter().map(String::as_str));
     if figures.is_some() && !names_regions && is_by_position {
@@ -54,9 +60,9 @@ pub(super) fn parse_measurements(
                 format!("expected {} rows, one for each region of the scenario, found {}", regions.len(), one_way.len());
             return Err(Diagnostic::new(0..0, message));
         }
-        labels = regions.iter().map(|region| region.name.clone()).collect();
+        *labels = regions.iter().map(|region| region.name.clone()).collect();
     }
-    Ok(Measurements { regions: labels, one_way, has_pair_rows })
+    Ok(measurements)
 }
 
 fn read_square(
@@ -75,9 +81,9 @@ fn read_square(
         Some(format) => (format, Table::detect(&rows, format, region_count)?),
     };
     let numbers = NumberFormat::detect(table.rows.iter().copied().flatten(), separator, warnings)?;
-    let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers)).collect();
+    let parse_row = |row: &&[Cell<'_>]| row.iter().map(|cell| format.parse_value(cell, &numbers).map(Vec::from_iter)).collect();
     let one_way: Vec<_> = table.rows.iter().map(parse_row).collect::<Result<_, _>>()?;
-    Ok(Measurements { regions: table.labels, one_way, has_pair_rows: false })
+    Ok(Measurements { regions: table.labels, row_count: one_way.len(), one_way, format, pair_columns: None, repeats: None })
 }
 
 fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {
@@ -113,7 +119,7 @@ fn parse_corner(corner: &Cell<'_>) -> Result<ValueFormat, Diagnostic> {
     }
     let has_no_header = numbers::starts_with_digit(corner.text);
     let alternative = if has_no_header { ", or add figures = \"rtt ms\" to the scenario if the file has no header" } else { "" };
-    ValueFormat::parse(corner.text).map_err(|message| corner.diagnostic(message + alternative))
+    ValueFormat::of_header(corner.text).map_err(|message| corner.diagnostic(message + alternative))
 }
 
 pub(super) fn is_name(cell: &Cell<'_>) -> bool {
@@ -238,6 +244,12 @@ impl ValueFormat {
         })
     }
 
+    /// Like [`ValueFormat::parse`], but a header may have further words, as in `avg_rtt_ms`.
+    pub(super) fn of_header(text: &str) -> Result<ValueFormat, String> {
+        let stated = || Some(ValueFormat { is_round_trip: names_round_trips(text)?, unit: header_unit(text).ok()?? });
+        ValueFormat::parse(text).or_else(|message| stated().ok_or(message))
+    }
+
     /// Fails if the corner of the file names another kind or unit than the scenario.
     pub(super) fn check_corner(self, corner: &Cell<'_>) -> Result<(), Diagnostic> {
         let contradicts = |word: &str| match word {
@@ -255,7 +267,7 @@ impl ValueFormat {
 
     /// Returns the one-way latency, or `None` for a missing value. The cell may state its own unit, as in `0.9 ms`.
     pub(super) fn parse_value(self, cell: &Cell<'_>, format: &NumberFormat) -> Result<Option<Nanos>, Diagnostic> {
-        if ["", NO_VALUE, "–", "—"].contains(&cell.text) {
+        if numbers::is_missing(cell.text) {
             return Ok(None);
         }
         match numbers::parse_duration_in(&format.normalize(cell.text), Some(self.unit)) {

@@ -1,6 +1,5 @@
 //! Reports the pairs of regions for which a matrix has no latency.
 
-use crate::escape::one_line;
 use crate::plan::{Matrix, Region};
 use crate::suggest::nearest;
 use crate::text::error::ParseResult;
@@ -37,7 +36,7 @@ pub(super) fn warn_of_missing_rows(value: &SpannedValue<'_>, matrix: &Matrix, cl
     advice.dedup();
     let advice = if advice.is_empty() { "add a row for each pair".to_string() } else { advice.join(" ") };
     let message = format!("network.latency applies where the file has no latency: {}; {advice}", names.join(", "));
-    value.context.warnings.borrow_mut().push(format!("warning: {}: {}", value.path, one_line(&message)));
+    value.warn(&message);
 }
 
 /// Lists each pair once, because a matrix that has either direction has both.

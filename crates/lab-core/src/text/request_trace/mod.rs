@@ -5,19 +5,20 @@ mod keys;
 mod layout;
 mod rows;
 mod unused;
-mod values;
 
 use super::cells::Diagnostic;
-use super::error::{ParseResult, line_column};
+use super::cells::clock::ClockKeys;
+use super::cells::records::is_json_lines;
+use super::cells::source::is_inline;
+use super::error::ParseResult;
 use super::schema::{types, workload::TRANSACTION_LENGTH};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use super::written::to_json;
-use crate::escape::one_line;
-use crate::plan::{LISTED_ROWS_MAX, select_rows, with_mean_size};
+use crate::plan::{DataContent, LISTED_ROWS_MAX, Reading, select_rows, with_mean_size};
 use keys::KeyName;
 pub(super) use keys::{highest_drawn_key, highest_planned_key, number_keys};
-use layout::Choices;
+use layout::TraceChoices;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{Nanos, SECOND, format_duration};
 use quorate_engine::wire::Wire;
@@ -35,7 +36,7 @@ pub(crate) const CLOCK_TIME_MIN: Nanos = 60 * SECOND;
 
 /// The words for each operation. The first is the one that quorate writes.
 pub(crate) const OPERATION_WORDS: [(RecordedOperation, &[&str]); 3] = [
-    (RecordedOperation::Read, &["read", "r", "get", "gets", "head"]),
+    (RecordedOperation::Read, &["read", "r", "get", "gets", "head", "options"]),
     (
         RecordedOperation::Update,
         &[
@@ -51,11 +52,6 @@ pub(crate) fn is_trace_key(key: &super::schema::Key) -> bool {
     [types::TRACE.text, types::TRACE_ROWS.text].contains(&key.takes)
 }
 
-/// Whether the text is the content of a trace, and no path.
-pub(crate) fn is_inline(text: &str) -> bool {
-    text.contains('\n') || text.trim_start().starts_with('{')
-}
-
 /// Whether `workload.trace` is an editing session, which is JSON. A file that cannot be read counts as one.
 pub(super) fn is_editing_session(value: &SpannedValue<'_>) -> bool {
     match value.text() {
@@ -67,12 +63,6 @@ pub(super) fn is_editing_session(value: &SpannedValue<'_>) -> bool {
         }
         Err(_) => false,
     }
-}
-
-/// Whether the first two lines each hold an object, which no JSON document does.
-fn is_json_lines(bytes: &[u8]) -> bool {
-    let lines = bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).take(2);
-    lines.filter(|line| line.starts_with(b"{") && line.ends_with(b"}")).count() == 2
 }
 
 /// A trace whose keys are not final until [`number_keys`] has seen all traces of the scenario.
@@ -112,11 +102,13 @@ impl ParsedTrace<'_> {
 
 /// Parses a trace. Unless it `is_timed`, the clients have a pace of their own, and the recorded times are unused.
 pub(super) fn parse_trace<'a>(value: &SpannedValue<'a>, is_timed: bool) -> ParseResult<ParsedTrace<'a>> {
-    let mut timing_keys = ["time", "gap", "time-unit", "origin", "spread", "speed"].into_iter().filter_map(|key| value.get(key));
+    let mut timing_keys =
+        ["time", "gap", "time-unit", "date-order", "origin", "spread", "speed"].into_iter().filter_map(|key| value.get(key));
     if let Some(key) = timing_keys.find(|key| !is_timed && !matches!(key.node.content, Content::Boolean(false))) {
         return Err(key.problem("has no effect, because \"rate\", \"every\" or \"think\" sets the pace; remove one of the keys"));
     }
-    let speed_ppm = value.optional("speed", parse_speed)?.filter(|speed_ppm| *speed_ppm != 1_000_000);
+    let clock_keys = ClockKeys::parse(value)?;
+    let speed_ppm = clock_keys.speed_ppm;
     let mut written = if value.is_table() { to_json(value.node) } else { serde_json::json!({}) };
     written.as_object_mut().and_then(|table| table.shift_remove("speed"));
     if let Some(known) = value.context.files.known_trace(&written.to_string()) {
@@ -124,65 +116,31 @@ pub(super) fn parse_trace<'a>(value: &SpannedValue<'a>, is_timed: bool) -> Parse
         let trace = if is_same { known.clone() } else { Arc::new(RequestTrace { speed_ppm, ..RequestTrace::clone(known) }) };
         return Ok(ParsedTrace { trace, key_names: Vec::new(), first_key: None, value: value.clone(), written, file_name: None });
     }
-    let choices = Choices::parse(value, is_timed)?;
-    let (origin, spread) = (value.optional("origin", parse_origin)?, value.optional("spread", SpannedValue::boolean)?);
-    let mut key_names = Vec::new();
-    let read = |text: &'a str, warnings: &mut Vec<Diagnostic>| {
-        let rows;
-        (rows, key_names) = read_rows(text, &choices, warnings)?;
-        arrange(rows, origin, spread, warnings)
-    };
+    let (choices, spread) = (TraceChoices::parse(value, is_timed)?, value.optional("spread", SpannedValue::boolean)?);
     let source = if value.is_table() { value.require("file")? } else { value.clone() };
-    let (trace, file_name) = match source.text().ok().filter(|text| is_inline(text)) {
-        Some(text) => (parse_inline(&source, text, read)?, None),
-        None => {
-            let file = source.included_up_to(TRACE_BYTES_MAX)?;
-            (file.parse(read)?, Some(file.name()))
-        }
-    };
-    if !is_timed && trace.keys.is_empty() && trace.operations.is_empty() && trace.service_times.is_empty() {
-        return Err(value.problem(
-            "has no operations, keys or service times to replay; to replay its times, remove \"rate\", \"every\" or \"think\"",
-        ));
-    }
+    let (trace, key_names) = source.read_file_or_rows(TRACE_BYTES_MAX, |text, warnings| {
+        let Rows { trace, has_gaps, key_names, columns } = read_rows(text, &choices, &clock_keys, warnings)?;
+        let trace = RequestTrace { speed_ppm, ..arrange(trace, has_gaps, clock_keys.origin, spread, warnings)? };
+        let reading = Reading { rows: trace.row_count as usize, columns, content: summarize(&trace) };
+        Ok(((trace, key_names), reading))
+    })?;
+    let file_name = source.included_up_to(TRACE_BYTES_MAX).ok().map(|file| file.name());
     let first_key = value.optional("first-key", |first_key| match trace.keys.is_empty() {
         true => Err(first_key.problem("has no effect, because the trace has no column of keys; remove this key")),
         false => first_key.integer(0..=u32::MAX),
     })?;
-    let trace = Arc::new(RequestTrace { speed_ppm, ..trace });
-    Ok(ParsedTrace { trace, key_names, first_key, value: value.clone(), written, file_name })
+    Ok(ParsedTrace { trace: Arc::new(trace), key_names, first_key, value: value.clone(), written, file_name })
 }
 
-/// Reads rows that the scenario lists. Their positions in the scenario are unknown, so a message names the line within the text.
-fn parse_inline<'a>(
-    source: &SpannedValue<'_>,
-    text: &'a str,
-    read: impl FnOnce(&'a str, &mut Vec<Diagnostic>) -> Result<RequestTrace, Diagnostic>,
-) -> ParseResult<RequestTrace> {
-    let locate = |found: Diagnostic| format!("line {}: {}", line_column(text.as_bytes(), found.span.start).0, found.message);
-    let mut warnings = Vec::new();
-    let trace = read(text, &mut warnings).map_err(|error| source.problem(locate(error)))?;
-    warnings.into_iter().for_each(|warning| warn(source, &locate(warning)));
-    Ok(trace)
-}
-
-fn warn(value: &SpannedValue<'_>, message: &str) {
-    value.context.warnings.borrow_mut().push(format!("warning: {}: {}", value.path, one_line(message)));
-}
-
-fn parse_speed(value: &SpannedValue<'_>) -> ParseResult<u64> {
-    match value.number()? {
-        speed if (1e-6..=1e9).contains(&speed) => Ok(libm::round(speed * 1e6) as u64),
-        _ => Err(value.problem(format!("{} is out of range; write a factor from 0.000001 to 1e9, such as 2", value.describe()))),
-    }
-}
-
-fn parse_origin(value: &SpannedValue<'_>) -> ParseResult<Nanos> {
-    match &value.node.content {
-        Content::Text(text) | Content::Date(text) => {
-            values::parse_date(text).or_else(|| values::parse_compact_date(text)).map_or_else(|| value.duration(), Ok)
-        }
-        _ => value.duration(),
+fn summarize(trace: &RequestTrace) -> DataContent {
+    let count = |wanted| trace.operations.iter().filter(|operation| **operation == wanted).count() as u64;
+    let mut keys = trace.keys.clone();
+    keys.sort_unstable();
+    keys.dedup();
+    DataContent::Requests {
+        span: trace.offset(0).zip(trace.offset(trace.row_count as usize - 1)).map(|(first, last)| last - first),
+        mix: (!trace.operations.is_empty()).then(|| OPERATION_WORDS.map(|(operation, _)| count(operation))),
+        keys: (!keys.is_empty()).then_some(keys.len()),
     }
 }
 
@@ -194,12 +152,12 @@ fn digest(trace: &RequestTrace) -> String {
 
 /// Sorts the rows by time, and makes their times count from the origin.
 fn arrange(
-    rows: Rows,
+    mut trace: RequestTrace,
+    has_gaps: bool,
     origin: Option<Nanos>,
     spread: Option<bool>,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<RequestTrace, Diagnostic> {
-    let Rows { mut trace, has_gaps } = rows;
     if !trace.times.is_sorted() {
         let mut order: Vec<u32> = (0..trace.row_count).collect();
         order.compact_sort_by_key(|row| trace.times[*row as usize]);

@@ -1,6 +1,5 @@
 //! Warns about the rows and columns of traces that have no effect in a plan.
 
-use super::warn;
 use crate::plan::Plan;
 use crate::text::spanned_value::SpannedValue;
 use quorate_engine::setup::{KindService, Population};
@@ -16,25 +15,22 @@ pub(in crate::text) fn warn_of_unused_data(plan: &mut Plan, workload: &SpannedVa
         let written = entries.get(index).unwrap_or(workload).get("trace");
         let (Some(trace), Some(written)) = (plan.request_trace(population), written) else { continue };
         if let Some(message) = late_rows(plan, population, trace) {
-            warn(&written, &message);
+            written.warn(&message);
         }
         if !trace.service_times.is_empty() && !uses_service_times(plan) {
             let advice = "add hosts.service = \"0s\", or write service-time = false";
-            warn(&written, &format!("the service times have no effect, because no host queues requests; {advice}"));
+            written.warn(&format!("the service times have no effect, because no host queues requests; {advice}"));
         }
         if trace.sizes.is_empty() {
             continue;
         }
         if !counts_values(plan) {
             let reason = format!("{} with these options carries no values that can have a size", plan.protocol.name);
-            warn(&written, &format!("the sizes have no effect, because {reason}; write size = false"));
+            written.warn(&format!("the sizes have no effect, because {reason}; write size = false"));
             let without_sizes = RequestTrace { sizes: Vec::new(), mean_size: None, ..trace.clone() };
             plan.set_request_trace(index, without_sizes);
         } else if population.mix.updates | population.mix.cas == 0 {
-            warn(
-                &written,
-                "the sizes have no effect, because only written values have one, and no row writes; write size = false",
-            );
+            written.warn("the sizes have no effect, because only written values have one, and no row writes; write size = false");
         }
     }
 }

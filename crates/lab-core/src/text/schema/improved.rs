@@ -1,10 +1,11 @@
 //! The keys that have another default in schema 2. The options of protocols declare theirs in their rules.
 
-use super::{Key, workload};
+use super::{Key, latency, workload};
 use quorate_harness::internal::Schema;
 use serde_json::Value;
 
-pub(crate) const IMPROVED_KEYS: &[ImprovedKey] = &[workload::RETRIED_REFUSALS];
+pub(crate) const IMPROVED_KEYS: &[ImprovedKey] =
+    &[workload::RETRIED_REFUSALS, latency::HALVED_ROUND_TRIPS, workload::GUESSED_COLUMNS];
 
 /// Built by `Declared::in_schema_2`. The defaults are as a scenario would write them.
 pub(crate) struct ImprovedKey {

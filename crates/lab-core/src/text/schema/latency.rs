@@ -1,6 +1,9 @@
 //! Declares the keys of a latency distribution, which the network, hosts, disks and workload all use.
 
-use super::{Key, ValueShape, key, types};
+use super::codecs::codec;
+use super::declared::{Declared, optional};
+use super::{Key, ValueShape, improved::ImprovedKey, key, types};
+use crate::text::samples::parse_round_trip;
 
 /// The table form of a latency. A latency can also be a plain duration.
 pub const LATENCY: &[Key] = &DISTRIBUTIONS;
@@ -40,9 +43,16 @@ static COMPONENT: [Key; 2] =
 const EMPIRICAL: &[Key] = &[
     key("samples", types::DURATION_LIST, "1 to 100000 samples, each equally likely."),
     key("file", types::PATH,
-        "File with the samples: one duration per line, or numbers under a header such as latency_ms.")
+        "File with the samples: one duration per line, a table with a column such as latency_ms, or the output of ping.")
     .with_shape(ValueShape::File),
+    key("column", types::COLUMN, "Column of the samples in a table. Default: the only one that is named like a latency, or has a unit of time."),
+    key("unit", types::TEXT, "Unit of plain numbers in the file, such as \"ms\". Default: by the header."),
+    ROUND_TRIP.key,
 ];
+pub(crate) const ROUND_TRIP: Declared<Option<bool>> =
+    defaulted!("round-trip", codec(types::FLAG_OR_AUTO, parse_round_trip, |flag| flag.map_or("auto".into(), Into::into)), false,
+        "Whether the file has round trips, which are halved. \"auto\": in [network], if the header says so. The output of ping is \"auto\" unless this key is set.");
+pub(super) const HALVED_ROUND_TRIPS: ImprovedKey = ROUND_TRIP.in_schema_2("\"auto\"", &["network", "latency", "empirical"]);
 static SHIFTED: [Key; 2] = [key("by", types::DURATION, "The constant to add.").required(), nested_latency()];
 static TRUNCATED: [Key; 3] = [
     key("low", types::DURATION, "Lower bound. Default: none."),

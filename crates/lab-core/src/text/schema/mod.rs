@@ -19,11 +19,13 @@ mod comparison;
 #[rustfmt::skip]
 pub(crate) mod faults;
 #[rustfmt::skip]
-mod latency;
+pub(crate) mod latency;
 #[rustfmt::skip]
 mod nemesis;
 #[rustfmt::skip]
 pub(crate) mod network;
+#[rustfmt::skip]
+mod outages;
 #[rustfmt::skip]
 pub(crate) mod scenario;
 #[rustfmt::skip]
@@ -137,6 +139,7 @@ const ALTERNATIVES: &[(&str, &str, &str)] = &[
     ("fault", "latency", "write degrade = { between = [SET, SET], delay = \"50ms\" }"),
     ("fault", "loss", "write degrade = { between = [SET, SET], loss = 0.1 }"),
     ("fault", "kill", "write crash = SET"),
+    ("empirical", "figures", "write unit = \"ms\", and round-trip = true for round trips"),
     ("degrade", "latency", "write delay = \"50ms\" for an additional delay"),
 ];
 

@@ -73,6 +73,8 @@ const MATRIX: &[Key] = &[
         "CSV file with the matrix: a header such as rtt ms, eu, us, and a row for each region; or from,to,rtt_ms, and a row for each pair.")
     .with_shape(ValueShape::File),
     key("column", types::COLUMN, "Column of the latencies in a file with a row for each pair. Default: the only one that is named like a latency."),
+    key("repeats", types::REPEATS,
+        "What several rows for one pair give: their median, or samples to draw from. Default: the median, with a warning."),
     key("figures", types::MATRIX_FIGURES,
         "Kind and unit of the values in the file. Without labels, the rows are the regions or, without [regions], the nodes."),
     key("tail", types::FACTOR,

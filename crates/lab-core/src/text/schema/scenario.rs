@@ -45,6 +45,8 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
         "Speed and size of the nodes' disks. Default: instant and unlimited.").table_or_tables(DISKS.keys),
     key("clocks", types::table("[clocks] or [[clocks]]"), "Errors of the nodes' clocks. Default: exact clocks.").table_or_tables(CLOCKS.keys),
     key("faults", types::table("[[faults]]"), "Faults that start at a fixed time or on a trigger event.").tables(FAULT),
+    key("outages", types::OUTAGES, "Recorded outages (CSV) to replay as crashes. A node returns when the last of its outages ends.")
+    .value_or_table(super::outages::OUTAGES),
     key("nemesis", types::table("[nemesis]"), "Random faults, drawn from the seed.").table(NEMESIS),
     key("draw", types::DRAW,
         "Lets the seeds draw the options, the numbers of nodes, clients and keys, the topology and the workload, around the scenario's values. Default: false.").value_or_table(DRAW),

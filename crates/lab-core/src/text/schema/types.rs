@@ -151,6 +151,7 @@ types! {
     TRACE_ROWS = plain("a file's path or its content", Text);
     COLUMN = plain("column's name, or number from 1", Any);
     OPTIONAL_COLUMN = plain("column's name, number from 1, or false", Any);
+    FILE_WORDS = plain("words or numbers of the file", Any);
     TRACE_ORIGIN = plain("time or date", Any);
     VALUE_PER_COLUMN = plain("one value, or a list of one for each column", Any);
     TEXT_PER_COLUMN = plain("one text, or a list of one for each column", Any);
@@ -183,6 +184,8 @@ types! {
     EVERYTHING = word!("all");
     PRESET = word!("harsh");
     MATRIX_FIGURES = word!("rtt ms");
+    REPEATS = words!["median", "samples"];
+    DATE_ORDER = words!["day-first", "month-first"];
     OUTAGE_EXTENT = words!["region", "everything"];
     DEPARTURE = words!["leave", "crash", "pause"];
     BASIS = words!["published", "common-claim", "formula", "simulation"];
@@ -213,6 +216,8 @@ types! {
     OVERFLOW = one_of![word!("shed"), word!("crash"), table("{ crash = { restart-after = \"2s\" } }")];
     KEY_SPACE = one_of![INTEGER, table("{ count = 1000, zipf = 0.99 }")];
     TRACE = one_of![PATH, table("{ file = \"requests.csv\", speed = 2 }")];
+    OUTAGES = one_of![PATH, table("{ file = \"outages.csv\", speed = 3600 }")];
+    FLAG_OR_AUTO = one_of![FLAG, word!("auto")];
     DRAW = one_of![FLAG, table("{ except = [\"nodes\"] }")];
     BACKOFF = one_of![DURATION, table("{ first = \"10ms\", most = \"1s\" }")];
     TRIGGER = one_of![FACT, table("{ fact = \"wrote\", nth = 2 }")];

@@ -2,7 +2,7 @@
 
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, PROBABILITY, RANDOM_DURATION, bytes_json, codec};
 use super::declared::{Declared, optional, required};
-use super::{Key, ValueShape, improved::ImprovedKey, key, section::Section, types};
+use super::{Key, ValueShape, improved::ImprovedKey, key, outages::DATE_ORDER, section::Section, types};
 use crate::text::clients::{check_mix, parse_backoff, parse_backoff_factor, parse_transaction_length};
 use crate::text::settings::parse_value_size;
 use quorate_engine::setup::Settings;
@@ -161,7 +161,7 @@ const KEYS: &[Key] = &[
 ];
 
 const TRACE: &[Key] = &[
-    key("file", types::TRACE_ROWS, "Table with a request in each row: CSV or TSV, optionally gzipped.").required().with_shape(ValueShape::File),
+    key("file", types::TRACE_ROWS, "Table with a request in each row: CSV, TSV or a web server's log, optionally gzipped.").required().with_shape(ValueShape::File),
     key("time", types::OPTIONAL_COLUMN, "Column with the time or date of each request. Default: by the header."),
     key("gap", types::OPTIONAL_COLUMN, "Column with the time since the previous request, instead of `time`. Default: by the header."),
     key("operation", types::OPTIONAL_COLUMN, "Column with the operation, such as get or set. Default: by the header."),
@@ -169,7 +169,9 @@ const TRACE: &[Key] = &[
     key("size", types::OPTIONAL_COLUMN, "Column with the size of the value that a request writes. Default: by the header."),
     key("service-time", types::OPTIONAL_COLUMN,
         "Column with the service time at the host or service that receives the request. Default: by the header."),
-    key("time-unit", types::TEXT, "Unit of the times or gaps, such as \"ms\" or \"100ns\". Default: by the header, or by the first time."),
+    GUESS.key,
+    DATE_ORDER,
+    key("time-unit", types::TEXT, "Unit of the times or gaps, such as \"ms\", \"100ns\", or \"d\" for a spreadsheet's dates. Default: by the header, or by the first time."),
     key("size-unit", types::TEXT, "Unit of the sizes, such as \"KiB\" or \"512B\". Default: by the header, or bytes."),
     key("service-unit", types::TEXT, "Unit of the service times, such as \"us\" or \"20ms\". Default: by the header."),
     key("reads", types::OPERATION_WORDS, "Further words for reads in the column of operations."),
@@ -184,6 +186,9 @@ const TRACE: &[Key] = &[
         "Recorded time at which the replay starts. Earlier rows are left out. Default: zero, or the first time if that is a minute or more."),
     key("digest", types::TEXT, "Digest that the rows must have. quorate writes it where it refers to the file of a long trace."),
 ];
+pub(crate) const GUESS: Declared<bool> = defaulted!("guess", FLAG, false,
+    "Whether headers such as op_name and block_id choose columns, and numbers such as 45355.4166782407 are a spreadsheet's dates. Unless this key is set, a trace without a usual name for its times is guessed.");
+pub(super) const GUESSED_COLUMNS: ImprovedKey = GUESS.in_schema_2("true", &["workload", "clients", "trace"]);
 
 const RETRIES: Codec<RetryPolicy> = record!("{ attempts = 3, patience = \"100ms\" }", RetryPolicy {
     attempts: required("attempts", integer!(2..=10_000), "Maximum number of attempts, including the first: at least 2."),

@@ -1,10 +1,11 @@
 //! Turns the entries of `[[faults]]` into the engine's timeline. Adds an ending fault for each entry with a duration, and rejects
 //! faults that are impossible at their time, such as restarting a running node. Among simultaneous events, ends come first,
-//! followed by starts in file order.
+//! followed by starts in file order. Crashes may overlap: a node restarts when the last of them ends.
 //!
 //! The time of a triggered fault is unknown in advance. The timeline lists such a fault, and then its end, at the time when the
 //! trigger is armed. Later faults are not validated against its effects.
 
+mod overlaps;
 mod validator;
 
 use super::error::{ParseResult, Problems};

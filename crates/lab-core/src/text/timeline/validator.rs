@@ -1,5 +1,6 @@
 //! Tracks the state of all nodes and links along the fault timeline, and rejects faults that are impossible at their time.
 
+use super::overlaps::Overlaps;
 use super::{TimelineContext, ending_fault, is_active_at_end};
 use crate::plan::{FaultAction, is_of_machine};
 use crate::text::error::ParseResult;
@@ -7,7 +8,7 @@ use crate::text::faults::ParsedFault;
 use crate::text::intervals::Intervals;
 use Condition::{In, NotIn};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::fault::{Fault, Partition};
+use quorate_engine::fault::{Fault, Partition, UnsyncedTail};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::Time;
 
@@ -128,6 +129,7 @@ pub(super) struct TimelineValidator<'a> {
     triggered_mends: Vec<Fault>,
     /// Maps the index of each active entry with a duration to the nodes that the entry affected.
     affected_nodes: ChunkMap<usize, NodeSet>,
+    overlaps: Overlaps,
 }
 
 impl<'a> TimelineValidator<'a> {
@@ -176,6 +178,7 @@ impl<'a> TimelineValidator<'a> {
             degradations: Vec::new(),
             triggered_mends: Vec::new(),
             affected_nodes: ChunkMap::new(),
+            overlaps: Overlaps::default(),
         }
     }
 
@@ -190,6 +193,7 @@ impl<'a> TimelineValidator<'a> {
         let fault = match &parsed.entry.action {
             FaultAction::HealAll => return self.heal_all(parsed),
             FaultAction::MendAll => return self.mend_all(parsed),
+            FaultAction::Single(Fault::Crash(nodes, tail)) => return self.crash(entry_index, parsed, nodes, *tail),
             FaultAction::Single(fault) => fault,
         };
         let conditions = match required_conditions(fault) {
@@ -213,6 +217,33 @@ impl<'a> TimelineValidator<'a> {
             self.affected_nodes.insert(entry_index, affected_nodes);
         }
         Ok(vec![fault])
+    }
+
+    /// Applies a crash. Nodes that are down already stay down until its end, unless neither crash has one.
+    fn crash(
+        &mut self,
+        entry_index: usize,
+        parsed: &ParsedFault<'_>,
+        nodes: &NodeSet,
+        tail: UnsyncedTail,
+    ) -> ParseResult<Vec<Fault>> {
+        let entry = &parsed.entry;
+        let (down, _) = self.in_state[State::Down as usize].split(nodes);
+        let conditions = required_conditions(&Fault::Crash(NodeSet::default(), tail));
+        let (affected, is_overlap) = match self.applicable_nodes(nodes, conditions, parsed) {
+            Ok(affected) => (affected, false),
+            Err(problem) if entry.duration.is_none() && self.overlaps.has_no_end(nodes) => return Err(problem),
+            Err(_) => (self.applicable_nodes(nodes, &[IS_MEMBER], parsed)?, true),
+        };
+        self.overlaps.start(entry_index, entry.duration.map(|duration| entry.at + duration), nodes, &down, is_overlap);
+        let stopped = if is_overlap { affected.without(&down) } else { affected.clone() };
+        let has_effect = !is_overlap || !stopped.is_empty() || entry.target.is_some();
+        let fault = Fault::Crash(stopped, tail);
+        self.change_states(&fault, &affected, entry.target.is_some());
+        if entry.duration.is_some() {
+            self.affected_nodes.insert(entry_index, affected);
+        }
+        Ok(Vec::from_iter(has_effect.then_some(fault)))
     }
 
     /// Whether the fault names absent nodes, all of which will join and then feel it. A nemesis draws such faults.
@@ -274,6 +305,9 @@ impl<'a> TimelineValidator<'a> {
     /// Updates the states after a fault. `is_uncertain` is true if the fault's nodes or time are known only during the run.
     fn change_states(&mut self, fault: &Fault, set: &NodeSet, is_uncertain: bool) {
         let (entered_state, left_states) = state_changes(fault);
+        if left_states.contains(&State::Down) {
+            self.overlaps.release(set);
+        }
         for state in left_states {
             self.in_state[*state as usize].remove(set);
             self.is_uncertain[*state as usize] |= is_uncertain;
@@ -331,7 +365,7 @@ impl<'a> TimelineValidator<'a> {
 
     /// Ends an entry whose duration has expired. Returns no faults if the entry's start was rejected.
     pub(super) fn end_fault(&mut self, entry_index: usize, parsed: &ParsedFault<'_>) -> ParseResult<Vec<Fault>> {
-        let Some(set) = self.affected_nodes.remove(&entry_index) else { return Ok(Vec::new()) };
+        let Some(mut set) = self.affected_nodes.remove(&entry_index) else { return Ok(Vec::new()) };
         let FaultAction::Single(fault) = &parsed.entry.action else { return Ok(Vec::new()) };
         let at = parsed.entry.at + parsed.entry.duration.unwrap_or(0);
         let ended_early = |noun: &str, verb: &str| {
@@ -357,6 +391,17 @@ impl<'a> TimelineValidator<'a> {
                         node.0
                     );
                     return Err(parsed.duration_value.problem(message));
+                }
+                if state == State::Down {
+                    let (was_empty, returning) = (set.is_empty(), self.overlaps.end(entry_index, &set));
+                    if returning.is_empty() && !was_empty && parsed.entry.target.is_none() {
+                        return Ok(Vec::new());
+                    }
+                    if let Some((node, end)) = self.overlaps.find_early_return(&returning, at) {
+                        let problem = format!("node {} restarts at {at}, although another crash of it lasts until {end}", node.0);
+                        parsed.duration_value.warn(&format!("{problem}; to keep it down, let both crashes end then"));
+                    }
+                    set = returning;
                 }
                 self.in_state[state as usize].remove(&set);
             }
