@@ -98,7 +98,7 @@ fn samples_are_read_as_tools_write_them() {
     for data in [
         "latency_ms\n12,5\n1072\n",
         "latency_ms;\n12,5;\n1.072,0;\n",
-        "RTT (milliseconds)\n12.5\n\"1,072.0\"\n",
+        "Delay (milliseconds)\n12.5\n\"1,072.0\"\n",
         "latency_ms\n12.5\n1'072\n",
         ",latency_ms\n0,12.5\n1,1072.0\n",
         "\"\",\"latency_ms\"\n\"1\",12.5\n\"2\",1072\n",

@@ -14,6 +14,13 @@ fn folder_with_scenario() -> TestFolder {
     TestFolder::with("in/small.toml", SCENARIO)
 }
 
+/// The JSON report without its account of the files, which depends on how the scenario names them.
+fn without_data_files(output: &common::Output) -> String {
+    let mut report = output.json();
+    report.as_object_mut().unwrap().shift_remove("data_files");
+    report.to_string()
+}
+
 /// Asserts that `quorate run` rejects the input with these messages.
 #[track_caller]
 fn assert_rejected(folder: &TestFolder, args: &[&str], messages: &[&str]) {
@@ -28,7 +35,7 @@ fn paths_are_relative_to_the_file_or_flag_that_names_them() {
     let report_with = |flags: &[&str]| {
         let output = folder.run(&[&["run", "in/small.toml", "--format", "json"], flags].concat());
         common::check(&output, 0, &[]);
-        output.stdout
+        without_data_files(&output)
     };
     assert!(report_with(&[]).contains("\"5ms\""));
     let named_by_flag = report_with(&["--set", "network.latency.empirical.file=samples.txt"]);
@@ -80,7 +87,7 @@ fn the_scenario_in_a_report_needs_no_other_files() {
     let scenario = report.json()["scenario"].to_string();
     fs::remove_file(folder.path("in/samples.txt")).unwrap();
     folder.write("again.json", &scenario);
-    assert_eq!(folder.run(&["run", "again.json", "--format", "json"]).stdout, report.stdout);
+    assert_eq!(without_data_files(&folder.run(&["run", "again.json", "--format", "json"])), without_data_files(&report));
     folder.write("wrong.json", scenario.replace("\"nodes\":8", "\"nodes\":-8"));
     assert_rejected(
         &folder,

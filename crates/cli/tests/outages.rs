@@ -71,6 +71,8 @@ fn doubtful_outages_get_an_error_or_a_warning() {
         ("time,node,state\n1,0,down\n2,0,degraded\n", 2, "unknown state \"degraded\""),
         ("node,start,end\n1,1,2\n3,1,2\n", 0, "\"3\" is no node or region of the scenario"),
         ("node,start,end\n0,1,2\n0,250,260\n", 0, "the run ends before 1 of the 2 outages, which last until 260s"),
+        ("node,start,end\n0,1,\n", 0, "this outage has no end"),
+        ("node,date,hour,duration_s\n0,2024-01-01,7,5\n", 0, "all outages start at midnight"),
         ("node,start,end\n0,1,2\n0,3,3\n", 0, "this outage takes no time"),
     ];
     for (rows, status, message) in sample(3, cases) {

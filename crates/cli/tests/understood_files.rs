@@ -45,7 +45,7 @@ fn round_trips_are_halved_or_cause_a_warning() {
     assert_understood(2, "hosts.service.empirical.file = 'd'", "RTT (ms)\n30\n", "1 row: 30ms", "");
     let write = "first-leader = 0\nworkload.updates = { at = '2s', from = 0 }\n";
     let report = folder(2, &format!("{write}{SAMPLES}"), "RTT (ms)\n30\n").json(&["run", "s.toml", "--set", "protocol=raft"]);
-    assert_eq!(report["metrics"]["op.max"], 0.03, "a write takes one round trip from the leader");
+    assert_eq!(report["metrics"]["op.latency"], 0.03, "a write takes one round trip from the leader");
 }
 
 #[test]
@@ -70,6 +70,9 @@ fn samples_come_from_a_column_or_from_ping() {
     let refused = [
         ("", "min_ms,max_ms\n1,2\n", "add column = \"min_ms\" or \"max_ms\""),
         ("", "host,latency\na,2\n", "add a key such as unit = \"ms\""),
+        ("", "0.1\t10.0.0.1\t\n0.2\t10.0.0.1\t0.5\n", "add column = 1 or 3 beside \"file\", and a unit"),
+        ("", "host,latency_ms\n,ms\na,2\n", "this row has only units"),
+        ("", "note,latency_ms\nc,1\n\"a\nb\",2\n", "this quoted cell continues on the next line"),
         ("unit = 's'", "latency_ms\n2\n", "\"latency_ms\" contradicts unit"),
         ("", "Title\n\nhost,latency_ms\na,x\n", "d:4:3: error"),
     ];
@@ -134,6 +137,7 @@ fn the_dates_of_spreadsheets_and_web_servers_are_read() {
             "may be a spreadsheet's date",
         ),
         (1, "", log, "2 rows over 15s, 0.0667/s; 1 read, 1 update; 1 distinct key", "d:2:1: warning: this line has no request"),
+        (1, "", "time,file_id\n1,a\n16,b\nTotal,2\n", "2 rows over 15s", "this row sums up the others"),
         (1, "", "time,key\n1/31/2024 11:59:50 PM,1\n2/1/2024 12:00:05 AM,1\n", "2 rows over 15s", ""),
     ];
     for (schema, keys, data, line, warning) in cases {

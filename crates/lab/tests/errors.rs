@@ -166,7 +166,7 @@ const INVALID_FAULTS: &[Case] = &[
     Case("groups = [\"0..60\", \"60..100\"]", "from = 1, to = 1"),
     Case("for = \"10s\"\npartition = { groups = [\"0..60\", \"60..100\"] }", "restart = [4, 5]"),
     Case("for = \"10s\"\npartition = { groups = [\"0..60\", \"60..100\"] }", "resume = \"all\""),
-    Case(FAULT, "crash = 3\n[[faults]]\nat = \"6s\"\ncrash = \"2..4\""),
+    Case(FAULT, "crash = 3\n[[faults]]\nat = \"6s\"\ncrash = \"2..4\"\n[[faults]]\nat = \"7s\"\ncrash = 3"),
     Case(FAULT, "crash = 3\n[[faults]]\nat = \"6s\"\nrestart = 3"),
     Case(FAULT, "partition = { groups = [[0], [1]] }\n[[faults]]\nat = \"6s\"\nheal = \"all\""),
     Case("for = \"10s\"\npartition = { groups = [\"0..60\", \"60..100\"] }", "clock-jump = { nodes = 3, by = \"0s\" }"),

@@ -5,7 +5,7 @@ use super::INCLUDED_BYTES_MAX;
 use super::cells::latencies::{find_latencies, header_unit, names_latency, names_round_trips};
 use super::cells::numbers::{self, NumberFormat, is_missing, starts_like_number, time_unit};
 use super::cells::records::{Records, cell_at, is_json, summary_warning};
-use super::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, Shape, logs};
+use super::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, SPACES, Shape, logs};
 use super::error::ParseResult;
 use super::schema::latency::ROUND_TRIP;
 use super::spanned_value::SpannedValue;
@@ -77,7 +77,7 @@ fn read_samples(text: &str, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Resu
         // Two numbers around a comma may also be one.
         let has_columns = |records: &Records<'_>| match records.columns().count() {
             0 | 1 => false,
-            _ if records.sample().len() < records.columns().count() => false,
+            _ if records.separator == Some(SPACES) && records.sample().len() < records.columns().count() => false,
             2 => records.separator != Some(',') || records.first_row().iter().any(|cell| !starts_like_number(cell.text)),
             _ => true,
         };
@@ -141,6 +141,9 @@ fn read_table<'a>(mut records: Records<'a>, keys: &Keys, warnings: &mut Vec<Diag
     records.for_each(warnings, |row| {
         match (cell_at(row, index), summary_warning(row)) {
             (_, Some(warning)) => summaries.add(|| warning),
+            (_, None) if index >= row.len() && row[row.len() - 1].text.starts_with('"') => {
+                return Err(row[0].diagnostic("this row ends within quotes"));
+            }
             (cell, _) if is_missing(cell.text) => missing.add(|| cell.diagnostic(EMPTY_SAMPLE)),
             (cell, _) => samples.add(&cell)?,
         }

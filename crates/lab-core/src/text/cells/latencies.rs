@@ -1,6 +1,5 @@
 //! Finds the column of latencies in a table, and reads their unit and their kind from its header.
 
-use super::dates::is_date;
 use super::numbers::{self, header_words, is_missing, split_unit, starts_with_digit, time_unit, words};
 use super::records::Records;
 use super::{ColumnChoice, Diagnostic};
@@ -35,7 +34,8 @@ pub(crate) fn find_latencies(records: &Records<'_>, choice: Option<&ColumnChoice
         return choice.find(records.first_row(), "column");
     }
     let values = |index: usize| records.first_values(index).map(|cell| cell.text).filter(|text| !is_missing(text));
-    let has_numbers = |index: usize| values(index).any(|text| starts_with_digit(text) && !is_date(text));
+    let is_number = |text: &str| starts_with_digit(text) && split_unit(text).0.replace(',', "").parse::<f64>().is_ok();
+    let has_numbers = |index: usize| values(index).any(is_number);
     let is_clock = |index: usize| {
         let numbers: Vec<f64> = values(index).filter_map(|text| text.replace(',', ".").parse().ok()).collect();
         has_part(records.header(index), &TIME_WORDS)
@@ -45,13 +45,14 @@ pub(crate) fn find_latencies(records: &Records<'_>, choice: Option<&ColumnChoice
         header_unit(records.header(index)).is_ok_and(|unit| unit.is_some())
             || values(index).any(|text| time_unit(split_unit(text).1).is_some())
     };
-    let rules: [&dyn Fn(usize) -> bool; 4] = [
-        &|_| true,
+    let rules: [&dyn Fn(usize) -> bool; 5] = [
+        &|index| !records.first_row()[index].text.is_empty(),
         &|index| has_word(records.first_row()[index].text, &LATENCY_WORDS) && (has_numbers(index) || !taken.is_empty()),
         &|index| {
             has_numbers(index) && names_latency(records.header(index)) && !has_part(records.header(index), &["id", "seq", "code"])
         },
         &|index| has_numbers(index) && has_unit(index) && !is_clock(index),
+        &|index| names_latency(records.header(index)),
     ];
     let free = records.columns().filter(|index| !taken.contains(index));
     let found = rules.map(|rule| Vec::from_iter(free.clone().filter(|index| rule(*index))));
@@ -64,8 +65,10 @@ pub(crate) fn find_latencies(records: &Records<'_>, choice: Option<&ColumnChoice
     let candidates = [&found[2], &found[3], &numeric].into_iter().find(|found| !found.is_empty()).unwrap_or(&found[0]);
     let choices: Vec<String> = candidates.iter().take(8).map(|index| records.choice(*index)).collect();
     let advice = if choices.is_empty() { "its name or number".to_string() } else { choices.join(" or ") };
-    Err(records.first_row()[0]
-        .diagnostic(format!("the column of the latencies is unknown; add column = {advice} beside \"file\"")))
+    let needs_unit = taken.is_empty() && !candidates.iter().any(|index| has_unit(*index));
+    let unit = if needs_unit { ", and a unit such as unit = \"ms\"" } else { "" };
+    let message = format!("the column of the latencies is unknown; add column = {advice} beside \"file\"{unit}");
+    Err(records.first_row()[0].diagnostic(message))
 }
 
 /// Extracts the unit from a header, as in `latency_ms` or `rtt [us]`. Fails if it is ambiguous or scaled.

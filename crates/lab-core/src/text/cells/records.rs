@@ -2,7 +2,7 @@
 
 use super::comments::Comments;
 use super::dates::is_date;
-use super::numbers::{starts_like_number, words};
+use super::numbers::{is_missing, is_unit, starts_like_number, words};
 use super::{Cell, Diagnostic, SPACES, Shape, first_records, logs, trimmed, visit_rows};
 use crate::plan::ColumnUsage;
 
@@ -100,7 +100,8 @@ impl<'a> Records<'a> {
 
     /// The indices of the columns, without an index or a margin.
     pub(crate) fn columns(&self) -> impl Iterator<Item = usize> + Clone {
-        (0..self.first_row().len()).filter(|index| !self.first_row()[*index].text.is_empty())
+        let has_values = |index: usize| !self.has_header && self.first_values(index).next().is_some();
+        (0..self.first_row().len()).filter(move |index| !self.first_row()[*index].text.is_empty() || has_values(*index))
     }
 
     /// How a key of the scenario would choose the column: by its name in quotes, or by its number.
@@ -127,7 +128,7 @@ impl<'a> Records<'a> {
         mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
     ) -> Result<(), Diagnostic> {
         let Some(shape) = self.shape else { return logs::for_each_request(self.text, warnings, visit) };
-        let (header, mut is_first) = (self.first_row(), true);
+        let (header, mut is_first, mut open_quote) = (self.first_row(), true, None);
         let comments = if self.has_free_text { Comments::between_words() } else { Comments::default() };
         let visit_record = |row: &[Cell<'a>]| {
             let repeats_header =
@@ -135,12 +136,28 @@ impl<'a> Records<'a> {
             if self.has_header && (std::mem::take(&mut is_first) || repeats_header()) {
                 return Ok(());
             }
-            let Some(extra) = trimmed(row).get(header.len()) else { return visit(row) };
             let advice = "put a cell that contains the separator in quotes, and a # before a title";
-            Err(extra.diagnostic(format!("the first row has only {} cells; {advice}", header.len())))
+            let result = match trimmed(row).get(header.len()) {
+                Some(extra) => Err(extra.diagnostic(format!("the first row has only {} cells; {advice}", header.len()))),
+                None => visit(row),
+            };
+            let opens_quote = row.last().filter(|cell| cell.text.starts_with('"') && !cell.text[1..].contains('"'));
+            let earlier_quote = std::mem::replace(&mut open_quote, opens_quote.cloned());
+            result.map_err(|error| match opens_quote.or(earlier_quote.as_ref()) {
+                Some(cell) => cell.diagnostic("this quoted cell continues on the next line; remove its line breaks"),
+                None if is_units(row) => {
+                    row[0].diagnostic("this row has only units; move them into the header, as in latency_ms")
+                }
+                None => error,
+            })
         };
         visit_rows(self.text, shape, comments, usize::MAX, warnings, visit_record).map(drop)
     }
+}
+
+fn is_units(row: &[Cell<'_>]) -> bool {
+    let is_unit = |cell: &Cell<'_>| is_unit(cell.text.trim_matches(['(', ')', '[', ']']));
+    row.iter().any(is_unit) && row.iter().all(|cell| is_unit(cell) || is_missing(cell.text))
 }
 
 /// The cell of a column. A short row ends with empty cells.

@@ -76,7 +76,11 @@ fn first_line_of_table(lines: &[Line<'_>]) -> Option<usize> {
         let (title, line) = (&lines[..*start], &lines[*start]);
         match width {
             1 => line.follows_gap && line.has_value && title.iter().all(|line| !line.has_value),
-            _ => title.iter().all(|line| line.width == 1) && line.width > 1 && (line.follows_gap || width > 2),
+            _ => {
+                // A single word is more likely to be a header.
+                let is_apart = line.follows_gap || width > 2 && title[0].text.trim().contains(' ');
+                title.iter().all(|line| line.width == 1) && line.width > 1 && is_apart
+            }
         }
     };
     starts.clone().find(is_header).or_else(|| starts.find(is_first_row))

@@ -3,7 +3,7 @@
 use super::file::{Measurements, ValueFormat, is_name};
 use crate::text::cells::latencies::{find_latencies, has_word};
 use crate::text::cells::numbers::{NumberFormat, is_digits};
-use crate::text::cells::records::Records;
+use crate::text::cells::records::{Records, summary_warning};
 use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, Shape};
 use crate::text::regions::{REGIONS_MAX, normalize_region_name};
 use crate::units::quoted;
@@ -53,11 +53,16 @@ impl PairLayout {
         let format = self.format(&records.first_row()[column], figures)?;
         let mut labels: Vec<String> = Vec::new();
         let mut values: ChunkMap<(usize, usize), Vec<Cell<'_>>> = ChunkMap::new();
-        let mut repeats = Repeated::default();
+        let (mut repeats, mut summaries) = (Repeated::default(), Repeated::default());
         records.for_each(warnings, |row| {
             if row.len() <= self.from.max(self.to).max(column) {
                 let message = format!("expected {} cells, as in the first row, found {}", records.first_row().len(), row.len());
                 return Err(row[0].diagnostic(message));
+            }
+            if let Some(warning) = summary_warning(row).filter(|_| row[self.from].text.is_empty() || row[self.to].text.is_empty())
+            {
+                summaries.add(|| warning);
+                return Ok(());
             }
             let pair = (label_index(&mut labels, &row[self.from])?, label_index(&mut labels, &row[self.to])?);
             let cells = values.entry(pair).or_default();
@@ -71,6 +76,7 @@ impl PairLayout {
             cells.push(row[column].clone());
             Ok(())
         })?;
+        warnings.extend(summaries.into_warning());
         let numbers = NumberFormat::detect(values.values().flatten(), records.separator, warnings)?;
         // Numbers stand for the regions or nodes in their order.
         let mut order: Vec<usize> = (0..labels.len()).collect();

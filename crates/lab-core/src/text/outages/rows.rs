@@ -162,11 +162,15 @@ pub(super) fn read_rows<'a>(
         reader.add_row(choices, fields, row)
     })?;
     reader.close_outages();
-    let Reader { outages, labels, count, empty, summaries, .. } = reader;
+    let Reader { outages, labels, count, empty, endless, summaries, has_time_of_day, .. } = reader;
     if outages.is_empty() {
         return Err(records.first_row()[0].diagnostic("the file has no outages to replay"));
     }
-    warnings.extend([empty, summaries].into_iter().filter_map(Repeated::into_warning));
+    warnings.extend([empty, endless, summaries].into_iter().filter_map(Repeated::into_warning));
+    if let Some(start) = columns[START].filter(|_| !has_time_of_day) {
+        let message = "no start has a time of day, so all outages start at midnight; write one such as 18:15 beside each date";
+        warnings.push(records.first_row()[start.index].diagnostic(message));
+    }
     Ok(Rows { outages, labels, columns: records.usage(&used_columns(&columns)), count })
 }
 
@@ -179,6 +183,8 @@ struct Reader<'a> {
     label_indices: HashMap<&'a str, usize>,
     count: usize,
     empty: Repeated,
+    endless: Repeated,
+    has_time_of_day: bool,
     summaries: Repeated,
 }
 
@@ -198,6 +204,7 @@ impl<'a> Reader<'a> {
         let label = nodes.as_ref().map(|field| field.require(row)).transpose()?.map_or(0, |cell| self.label_index(cell));
         let time = |field: &mut Field<'a>| field.day(row).map_or_else(|| field.time(row), Ok);
         let start = time(starts)?;
+        self.has_time_of_day |= starts.day(row).is_none();
         if let Some(field) = states {
             let cell = field.require(row)?;
             if !choices.is_down(cell.text).ok_or_else(|| unknown_state(&cell))? {
@@ -209,7 +216,11 @@ impl<'a> Reader<'a> {
         let end = match (ends, durations) {
             (Some(field), _) if has_value(field) => time(field)?,
             (_, Some(field)) if has_value(field) => start.saturating_add(field.number(row)?),
-            _ => NEVER,
+            (Some(field), _) | (_, Some(field)) => {
+                self.endless.add(|| field.cell(row).diagnostic("this outage has no end, so its node never returns"));
+                NEVER
+            }
+            (None, None) => NEVER,
         };
         if end < start {
             return Err(starts

@@ -42,7 +42,7 @@ static ROLES: [Role; 6] = [
         key: "key", measure: Measure::Text,
         names: &["key", "object", "objectid", "objid", "block", "lbn", "lba", "offset", "url", "path"],
         hints: &[&["key", "object", "obj", "block", "blockid", "blob", "item", "page", "lbn", "lba", "sector", "url", "uri", "path", "filename"],
-            &["offset"]],
+            &["file"], &["offset"]],
         vetoes: &["size", "length", "len", "bytes", "count", "type", "time", "referer", "referrer"],
     },
     Role {
@@ -192,8 +192,11 @@ impl TraceChoices {
             true if consequence.is_empty() => {
                 "to use one, name it as the trace's operation, key, size or service-time".to_string()
             }
-            true => "name one as the trace's operation, key, size or service-time, or write operation = false and key = false"
-                .to_string(),
+            true => {
+                let open = [OPERATION, KEY].into_iter().filter(|role| is_open(*role));
+                let keys: Vec<String> = open.map(|role| format!("{} = a column or false", ROLES[role].key)).collect();
+                format!("add {} to the trace", keys.join(", and "))
+            }
         };
         Some(
             records.first_row()[0]

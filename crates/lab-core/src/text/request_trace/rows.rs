@@ -6,6 +6,7 @@ use crate::plan::ColumnUsage;
 use crate::text::cells::clock::ClockKeys;
 use crate::text::cells::columns::used_columns;
 use crate::text::cells::fields::{Field, read_fields};
+use crate::text::cells::records::summary_warning;
 use crate::text::cells::{Cell, Diagnostic, Repeated};
 use crate::units::quoted;
 use quorate_engine::time::Nanos;
@@ -29,14 +30,14 @@ pub(super) fn read_rows<'a>(
 ) -> Result<Rows<'a>, Diagnostic> {
     let Layout { records, columns, may_guess } = choices.layout(text, warnings)?;
     let clock = clock_keys.detect(&records, &columns, may_guess, warnings)?;
-    let Reader { mut trace, key_names, unsorted, .. } =
+    let Reader { mut trace, key_names, unsorted, summaries, .. } =
         read_fields(&records, &columns, clock, warnings, |reader: &mut Reader<'a>, fields, row| {
             reader.add_row(choices, fields, row)
         })?;
     if trace.row_count == 0 {
         return Err(records.first_row()[0].diagnostic("the trace has no rows to replay"));
     }
-    warnings.extend(unsorted.into_warning());
+    warnings.extend([unsorted, summaries].into_iter().filter_map(Repeated::into_warning));
     trace.times.shrink_to_fit();
     trace.operations.shrink_to_fit();
     trace.keys.shrink_to_fit();
@@ -53,6 +54,7 @@ struct Reader<'a> {
     key_indices: KeyNames<'a>,
     key_names: Vec<KeyName<'a>>,
     unsorted: Repeated,
+    summaries: Repeated,
 }
 
 impl<'a> Reader<'a> {
@@ -65,7 +67,14 @@ impl<'a> Reader<'a> {
         let [times, gaps, operations, keys, sizes, service_times] = fields;
         let (mut time, mut is_read) = (None, false);
         if let Some(field) = times {
-            let recorded = field.time(row)?;
+            let recorded = match field.time(row) {
+                Ok(time) => time,
+                Err(error) => {
+                    let warning = summary_warning(row).ok_or(error)?;
+                    self.summaries.add(|| warning);
+                    return Ok(());
+                }
+            };
             if recorded < self.clock {
                 self.unsorted
                     .add(|| field.cell(row).diagnostic("this row is earlier than one before it, and is replayed at its time"));

@@ -139,7 +139,6 @@ const ALTERNATIVES: &[(&str, &str, &str)] = &[
     ("fault", "latency", "write degrade = { between = [SET, SET], delay = \"50ms\" }"),
     ("fault", "loss", "write degrade = { between = [SET, SET], loss = 0.1 }"),
     ("fault", "kill", "write crash = SET"),
-    ("empirical", "figures", "write unit = \"ms\", and round-trip = true for round trips"),
     ("degrade", "latency", "write delay = \"50ms\" for an additional delay"),
 ];
 
