@@ -145,6 +145,10 @@ fn read_table<'a>(mut records: Records<'a>, keys: &Keys, warnings: &mut Vec<Diag
                 return Err(row[0].diagnostic("this row ends within quotes"));
             }
             (cell, _) if is_missing(cell.text) => missing.add(|| cell.diagnostic(EMPTY_SAMPLE)),
+            (cell, _) if !starts_like_number(cell.text) => {
+                let advice = "leave the cell empty if there is no value";
+                return Err(cell.diagnostic(format!("expected a number, found {}; {advice}", quoted(cell.text))));
+            }
             (cell, _) => samples.add(&cell)?,
         }
         Ok(())
