@@ -237,3 +237,31 @@ fn a_killed_command_leaves_the_earlier_result_or_the_new_one() {
     assert_eq!(folder.run(&steady_raft(lines[0])).status, 0);
     assert_eq!(file_names(&folder.path("out")), ["histories", "notes.txt", "report.json", "runs.jsonl"]);
 }
+
+/// The command has a file of the folder open only while it writes it, and `/proc` shows that even if the file has no name.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_command_that_is_killed_while_it_writes_leaves_no_partial_file() {
+    let folder = TestFolder::with("out/notes.txt", "mine");
+    let out = folder.path("out").canonicalize().unwrap();
+    let line = words("trace gossip/push --out out/t.jsonl");
+    for _ in 0..crate::common::effort(1, 10) {
+        let mut child = folder.command(&line).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let descriptors = PathBuf::from(format!("/proc/{}/fd", child.id()));
+        let is_partial = |descriptor: PathBuf| {
+            fs::read_link(&descriptor).is_ok_and(|file| file.starts_with(&out))
+                && fs::metadata(&descriptor).is_ok_and(|file| file.len() > 0)
+        };
+        let is_writing = || fs::read_dir(&descriptors).into_iter().flatten().flatten().any(|entry| is_partial(entry.path()));
+        while child.try_wait().unwrap().is_none() && !is_writing() {
+            std::thread::sleep(Duration::from_micros(100));
+        }
+        child.kill().unwrap();
+        child.wait().unwrap();
+        // The file is there if it was complete before the kill.
+        drop(fs::remove_file(out.join("t.jsonl")));
+        // Some file systems have no files without names.
+        assert_eq!(folder.run(&words("trace gossip/two-writers --out out/next.svg")).status, 0);
+        assert_eq!(file_names(&out), ["next.svg", "notes.txt"]);
+    }
+}

@@ -3,7 +3,7 @@
 use crate::abort::{Abort, machine_error};
 use crate::compat::kinds::intern_kinds;
 use crate::envelope::excerpt;
-use crate::folders::Folders;
+use crate::folders::TemporaryFolder;
 use crate::foresight::Foresight;
 use crate::integration::Test;
 use crate::journal::Journal;
@@ -59,7 +59,7 @@ pub(crate) struct Shared {
 struct Site {
     /// The real time at which the run began.
     origin: Instant,
-    folders: Folders,
+    folders: TemporaryFolder,
 }
 
 pub(crate) struct State {
@@ -150,7 +150,7 @@ impl Shared {
             if !self.options.is_real_time {
                 drop(quorate_host::check_supervisor());
             }
-            let folders = Folders::create().map_err(|error| {
+            let folders = TemporaryFolder::create().map_err(|error| {
                 Abort::Machine(format!(
                     "cannot create a folder for the nodes: {error}; set TMPDIR to a folder that can be written"
                 ))

@@ -1,4 +1,5 @@
-//! The temporary folder that holds the nodes' own folders during a run.
+//! A temporary folder, such as the one that holds the nodes' own folders during a run. If the command is killed, a later one
+//! removes it.
 
 use std::fs::{self, File};
 use std::io;
@@ -14,27 +15,29 @@ const LOCK: &str = "quorate.lock";
 const AGE_MIN: Duration = Duration::from_secs(60);
 
 /// Dropping this removes the folder.
-pub(crate) struct Folders {
+pub struct TemporaryFolder {
     _lock: File,
     folder: TempDir,
 }
 
-impl Folders {
-    pub(crate) fn create() -> io::Result<Folders> {
+impl TemporaryFolder {
+    /// # Errors
+    /// Fails if the folder for temporary files cannot be written.
+    pub fn create() -> io::Result<TemporaryFolder> {
         static CLEANED: Once = Once::new();
         CLEANED.call_once(|| remove_abandoned(&std::env::temp_dir(), AGE_MIN));
-        Folders::create_in(&std::env::temp_dir())
+        TemporaryFolder::create_in(&std::env::temp_dir())
     }
 
-    fn create_in(parent: &Path) -> io::Result<Folders> {
+    fn create_in(parent: &Path) -> io::Result<TemporaryFolder> {
         let folder = tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent)?;
         let lock = File::create(folder.path().join(LOCK))?;
         // Where locks do not work, no folder counts as abandoned.
         drop(lock.try_lock());
-        Ok(Folders { _lock: lock, folder })
+        Ok(TemporaryFolder { _lock: lock, folder })
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         self.folder.path()
     }
 }
@@ -59,8 +62,8 @@ mod tests {
     #[test]
     fn only_folders_with_a_free_lock_are_removed() {
         let parent = tempfile::tempdir().unwrap();
-        let in_use = Folders::create_in(parent.path()).unwrap();
-        let Folders { _lock: lock, folder } = Folders::create_in(parent.path()).unwrap();
+        let in_use = TemporaryFolder::create_in(parent.path()).unwrap();
+        let TemporaryFolder { _lock: lock, folder } = TemporaryFolder::create_in(parent.path()).unwrap();
         let (abandoned, foreign) = (folder.keep(), parent.path().join("quorate-nodes-of-mine"));
         drop(lock);
         fs::create_dir(&foreign).unwrap();

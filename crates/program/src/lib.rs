@@ -60,3 +60,9 @@ pub use quorate_host::check_supervisor;
 #[doc(hidden)]
 pub use quorate_host::stop_count;
 pub use run::PROTOCOLS;
+
+/// What quorate's own crates share. It is not offered, and may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::folders::TemporaryFolder;
+}

@@ -102,7 +102,7 @@ pub(crate) fn write_tables(
     let checksums: String = contents.iter().map(|content| checksum_line(content)).collect();
     list.rewind().and_then(|()| list.write_all(checksums.as_bytes())).map_err(list_error)?;
     for (path, content) in paths(folder, encoding.extension).iter().zip(&contents) {
-        write_atomically(path, content, CHECKSUMS, Overwrite::Never).map_err(|error| CliError::io("write", path, &error))?;
+        write_atomically(path, content, Overwrite::Never).map_err(|error| CliError::io("write", path, &error))?;
     }
     Ok(())
 }

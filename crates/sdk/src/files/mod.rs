@@ -6,12 +6,12 @@ pub(crate) mod parquet;
 pub(crate) mod reservation;
 pub(crate) mod result_folder;
 pub(crate) mod target;
+mod temporary;
 mod write;
 
 pub(crate) use reservation::protect_input;
-pub(crate) use write::{
-    Overwrite, copy_permissions, probe_folder, write_atomically, write_embedded_file, write_file, write_new_file,
-};
+pub(crate) use temporary::{probe_folder, remove_leftovers, write_atomically};
+pub(crate) use write::{Overwrite, copy_permissions, write_embedded_file, write_file, write_new_file};
 
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::CompactSort;

@@ -2,13 +2,11 @@
 
 use super::reservation::refuse_input;
 use super::target::Target;
+use super::temporary::write_atomically;
 use crate::terminal::{CliError, PathText, print_raw};
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
-use tempfile::NamedTempFile;
-
-const TEMPORARY_PREFIX: &str = ".quorate-";
 
 /// Whether to replace an existing file.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,7 +41,7 @@ pub(crate) fn write_embedded_file(path: &Path, content: &str) -> Result<(), CliE
 fn write(path: &Path, content: &str, overwrite: Overwrite) -> Result<(), CliError> {
     refuse_input(path)?;
     let result = match Target::of(path) {
-        Ok(Target::Stored(file)) => match write_atomically(&file, content.as_bytes(), TEMPORARY_PREFIX, overwrite) {
+        Ok(Target::Stored(file)) => match write_atomically(&file, content.as_bytes(), overwrite) {
             // The folder is read-only, or the file is mounted into a container.
             Err(error) if overwrite == Overwrite::Always && file.is_file() && prevents_renaming(&error) => {
                 fs::write(file, content)
@@ -69,20 +67,6 @@ fn prevents_renaming(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem | ErrorKind::ResourceBusy)
 }
 
-/// Writes a temporary file in the same folder and renames it into place.
-pub(crate) fn write_atomically(path: &Path, content: &[u8], temporary_prefix: &str, overwrite: Overwrite) -> io::Result<()> {
-    let mut file = temporary_file(path.parent().unwrap_or(Path::new(".")), temporary_prefix)?;
-    copy_permissions(path, file.path())?;
-    // Write through the inner `File`, so that error messages do not mention the temporary name.
-    file.as_file_mut().write_all(content)?;
-    file.as_file().sync_all()?;
-    let renamed = match overwrite {
-        Overwrite::Always => file.persist(path),
-        Overwrite::Never => file.persist_noclobber(path),
-    };
-    renamed.map(|_| ()).map_err(|error| error.error)
-}
-
 /// Gives `to` the mode of `from` and, if the user may, its owner and group. Does nothing if `from` does not exist.
 pub(crate) fn copy_permissions(from: &Path, to: &Path) -> io::Result<()> {
     let Ok(metadata) = fs::metadata(from) else { return Ok(()) };
@@ -96,15 +80,4 @@ pub(crate) fn copy_permissions(from: &Path, to: &Path) -> io::Result<()> {
         true => Ok(()),
         false => fs::set_permissions(to, metadata.permissions()),
     }
-}
-
-/// Fails unless a file can be created in the folder.
-pub(crate) fn probe_folder(folder: &Path) -> io::Result<()> {
-    // A kill cannot leave a file without a name behind. The second attempt words the error.
-    tempfile::tempfile_in(folder).map(drop).or_else(|_| temporary_file(folder, TEMPORARY_PREFIX).map(drop))
-}
-
-/// Creates a temporary file with the permissions of the user's umask. An error does not mention the temporary name.
-fn temporary_file(folder: &Path, prefix: &str) -> io::Result<NamedTempFile> {
-    tempfile::Builder::new().prefix(prefix).suffix(".tmp").make_in(folder, |path| File::create_new(path))
 }

@@ -1,5 +1,5 @@
 //! Reads and writes the folder of a sweep: a manifest, and numbered parts, which are Parquet files with consecutive rows. Several
-//! processes may share the folder. Files are written atomically, and temporary files of interrupted processes are removed.
+//! processes may share the folder. Files are written atomically.
 
 use super::part::{self, Part, PartError};
 use super::scenario_copy;
@@ -10,16 +10,12 @@ use quorate_lab::sweep::{Manifest, ManifestError};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 /// The manifest, which describes the sweep.
 const MANIFEST_FILE: &str = "sweep.json";
 /// The summaries of a complete sweep, each with words that every version writes into it.
 const SUMMARIES: [(&str, &str); 3] =
     [("verdicts.csv", "point_verdict,expectation,"), ("summary.csv", "runs,failed,undecided,"), ("summary.md", " each. Digest ")];
-const TEMPORARY_PREFIX: &str = ".quorate-";
-/// Temporary files of other hosts are removed if they have not been modified for this long.
-const ABANDONED_AFTER: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Folder {
@@ -126,7 +122,7 @@ impl Folder {
             document[scenario_copy::CHECKSUM_FIELD] = scenario_copy::checksum(text).into();
         }
         let text = crate::terminal::json_text(&document);
-        match self.write(&self.manifest_path(), text.as_bytes(), Overwrite::Never) {
+        match write_atomically(&self.manifest_path(), text.as_bytes(), Overwrite::Never) {
             // Another shard created the manifest concurrently.
             Err(error) if error.kind() == ErrorKind::AlreadyExists => match self.manifest()? {
                 Some(existing) => self.check_same_sweep(manifest, &existing),
@@ -162,20 +158,14 @@ impl Folder {
 
     pub(crate) fn write_part(&self, part: u64, bytes: &[u8]) -> Result<(), CliError> {
         let path = self.part_path(part);
-        self.write(&path, bytes, Overwrite::Always).map_err(|error| CliError::io("write", &path, &error))
+        write_atomically(&path, bytes, Overwrite::Always).map_err(|error| CliError::io("write", &path, &error))
     }
 
     /// Writes a text file, and returns its path.
     pub(crate) fn write_text(&self, name: &str, text: &str) -> Result<PathBuf, CliError> {
         let path = self.path.join(name);
-        self.write(&path, text.as_bytes(), Overwrite::Always).map_err(|error| CliError::io("write", &path, &error))?;
+        write_atomically(&path, text.as_bytes(), Overwrite::Always).map_err(|error| CliError::io("write", &path, &error))?;
         Ok(path)
-    }
-
-    /// Writes a file atomically. The temporary name contains the host and the process, so that the leftovers of dead processes
-    /// can be found.
-    fn write(&self, path: &Path, bytes: &[u8], overwrite: Overwrite) -> std::io::Result<()> {
-        write_atomically(path, bytes, &format!("{TEMPORARY_PREFIX}{}-{}-", host(), std::process::id()), overwrite)
     }
 
     /// The names of all files in the folder, sorted.
@@ -193,30 +183,6 @@ impl Folder {
         let is_part = |name: &String| part_number(name).is_some_and(|number| number < manifest.partitioning.parts());
         let names = self.file_names()?.into_iter().filter(|name| name.ends_with(".parquet") && !is_part(name));
         Ok(names.map(|name| self.path.join(name)).collect())
-    }
-
-    /// Removes temporary files of dead processes.
-    pub(crate) fn remove_leftovers(&self) -> Result<(), CliError> {
-        for name in self.file_names()? {
-            let Some(rest) = name.strip_prefix(TEMPORARY_PREFIX).filter(|rest| rest.ends_with(".tmp")) else {
-                continue;
-            };
-            // The rest of the name is `HOST-PID-RANDOM.tmp`.
-            let mut words = rest.rsplitn(3, '-');
-            let (pid, host_name) = (words.nth(1).and_then(|word| word.parse().ok()), words.next());
-            let path = self.path.join(&name);
-            let is_left_over = match (pid, host_name) {
-                (Some(pid), Some(host_name)) if host_name == host() => !is_alive(pid),
-                _ => {
-                    let modified_at = fs::metadata(&path).and_then(|file| file.modified()).ok();
-                    modified_at.and_then(|at| at.elapsed().ok()).is_some_and(|idle| idle > ABANDONED_AFTER)
-                }
-            };
-            if is_left_over {
-                let _ = fs::remove_file(path);
-            }
-        }
-        Ok(())
     }
 }
 
@@ -237,25 +203,4 @@ const RERUN_HINT: &str = "delete it and run the same sweep again; complete parts
 
 fn part_name(part: u64) -> String {
     format!("part-{part:05}.parquet")
-}
-
-/// The host name, reduced to characters that are safe in file names.
-fn host() -> String {
-    #[cfg(unix)]
-    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    #[cfg(not(unix))]
-    let name = std::env::var("COMPUTERNAME").unwrap_or_default();
-    name.chars().filter(char::is_ascii_alphanumeric).take(40).collect()
-}
-
-/// Whether a process on this host is alive. Assumes that it is if the system does not say.
-#[cfg(unix)]
-fn is_alive(pid: i32) -> bool {
-    let pid = rustix::process::Pid::from_raw(pid);
-    pid.is_some_and(|pid| rustix::process::test_kill_process(pid) != Err(rustix::io::Errno::SRCH))
-}
-
-#[cfg(not(unix))]
-fn is_alive(pid: i32) -> bool {
-    pid == std::process::id() as i32
 }

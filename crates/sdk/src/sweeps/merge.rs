@@ -48,7 +48,7 @@ pub(crate) fn merge_results(results: Results) -> Result<Merged, CliError> {
     if !verdicts.is_empty() {
         summary_paths.push(folder.write_text("verdicts.csv", &verdicts_to_csv(manifest, verdicts))?);
     }
-    folder.remove_leftovers()?;
+    crate::files::remove_leftovers(&folder.path);
     Ok(Merged { summary_paths, ..merged })
 }
 

@@ -34,6 +34,7 @@ use quorate_lab::internal::{CASE, SweepSource};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
 use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
+use quorate_program::internal::TemporaryFolder;
 use read::Results;
 use request::SweepRequest;
 use std::ops::Range;
@@ -62,7 +63,7 @@ pub(crate) fn run_whole(
     out: Option<&Path>,
 ) -> Result<Results, CliError> {
     let temporary =
-        tempfile::tempdir().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
+        TemporaryFolder::create().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
     let (path, manifest) = (out.unwrap_or(temporary.path()), &sweep.manifest);
     let folder = Folder::new(path);
     folder.claim(manifest, Some(&String::from_utf8_lossy(&request.texts.bytes)))?;

@@ -14,10 +14,10 @@ use quorate_lab::internal::Design;
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, Sweep, format_ranges};
 use quorate_lab::text::Source;
+use quorate_program::internal::TemporaryFolder;
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::Arc;
-use tempfile::TempDir;
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
 
@@ -28,7 +28,7 @@ pub(crate) struct Results {
     pub(crate) loader: Loader,
     pub(super) folder: Folder,
     /// If this command has just run the sweep: its plans, and the folder that holds it unless the user has named one.
-    pub(super) fresh: Option<(Arc<Sweep>, Arc<TempDir>)>,
+    pub(super) fresh: Option<(Arc<Sweep>, Arc<TemporaryFolder>)>,
 }
 
 impl Results {
