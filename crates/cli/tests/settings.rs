@@ -158,3 +158,22 @@ fn show_source_keeps_the_comments_and_finds_included_files_from_any_folder() {
     }
     check(&folder.run(&words("show own/s.toml --source --set nodes=3")), 2, &["--source"]);
 }
+
+#[test]
+fn an_option_needs_no_name_of_its_protocol() {
+    let scenario = "schema = 2\nname = \"short\"\nduration = \"30s\"\nnodes = 4\nprotocol = \"gossip\"\n\
+        workload.updates = { at = \"1s\", from = 0 }\nfaults = [{ at = \"1s\", until = \"1.5s\", crash = \"2..nodes\" }]\n";
+    let folder = TestFolder::with("short.toml", scenario);
+    folder.write("grid.toml", format!("{scenario}experiment.vary = {{ \"protocol.gossip.mode\" = [\"push\", \"pull\"] }}\n"));
+    folder.write("copy.toml", folder.run(&words("show short.toml --set mode=push")).success());
+    let digest = |line: &str| {
+        let output = folder.run(&words(&format!("run {line} --format json")));
+        assert_eq!((output.status, output.stderr.as_str()), (0, ""), "{line}");
+        output.json()["digest"].as_str().unwrap().to_string()
+    };
+    let expected = digest("short.toml --set protocol.gossip.mode=push");
+    assert_ne!(digest("short.toml"), expected);
+    for line in ["short.toml --set mode=push", "short.toml --set protocol.mode=push", "grid.toml --set mode=push", "copy.toml"] {
+        assert_eq!(digest(line), expected, "{line}");
+    }
+}

@@ -15,6 +15,7 @@ pub use crate::report::data_files::{data_files_json, describe_data_files};
 pub use crate::run::diagnosis::DiagnosisTally;
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
 pub use crate::table::counted::{CountedMessages, MeasuredPart};
+pub use crate::text::short_keys::stands_for;
 pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
 
 use crate::expect::Expectation;

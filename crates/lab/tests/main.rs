@@ -17,6 +17,7 @@ mod event_measures;
 mod faults;
 mod files;
 mod found;
+mod guesses;
 mod guide;
 mod json;
 mod latency;

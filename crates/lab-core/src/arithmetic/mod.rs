@@ -18,7 +18,7 @@ pub(crate) use comparator::Comparator;
 pub(crate) use expression::{Expression, Node, Origin};
 pub(crate) use number::Number;
 pub(crate) use operator::{Binary, Unary, function_names};
-pub(crate) use parser::{Parsed, Vocabulary, parse};
+pub(crate) use parser::{Parsed, Vocabulary, may_multiply_d, parse};
 pub(crate) use token::{Cursor, Token, TokenKind, tokenize, tokenize_with};
 
 use std::convert::Infallible;

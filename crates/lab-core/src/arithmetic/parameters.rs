@@ -2,10 +2,10 @@
 //! that has no effect.
 
 use super::token::Token;
-use super::{ExpressionError, NameResolver, Quantity};
+use super::{Dimension, ExpressionError, NameResolver, Quantity, Rational};
 use crate::suggest::did_you_mean;
 use quorate_engine::collections::ChunkMap;
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
 /// A scenario's parameters, in definition order.
 #[derive(Clone, Default, Debug)]
@@ -14,6 +14,8 @@ pub struct Parameters {
     index_by_name: ChunkMap<String, usize>,
     /// See `compat::duration`.
     pub(crate) duration: Cell<Option<u64>>,
+    /// The values of the keys `nodes` and `duration`, which the keys that are parsed later may use.
+    top_level_values: RefCell<Vec<(&'static str, Quantity)>>,
 }
 
 #[derive(Clone, Debug)]
@@ -38,6 +40,16 @@ impl Parameters {
         Some(parameter.value)
     }
 
+    /// Lets later expressions use a key of the top level. A parameter of the same name takes precedence.
+    pub(crate) fn add_top_level(&self, key: &'static str, value: u64, dimension: Dimension) {
+        let value = Rational::from_integer(value.into()).expect("a fraction holds any u64");
+        self.top_level_values.borrow_mut().push((key, Quantity { value, dimension }));
+    }
+
+    fn top_level(&self, name: &str) -> Option<Quantity> {
+        self.top_level_values.borrow().iter().find(|(key, _)| *key == name).map(|(_, value)| *value)
+    }
+
     pub(crate) fn has(&self, name: &str) -> bool {
         self.index_by_name.contains_key(name)
     }
@@ -58,14 +70,14 @@ impl Parameters {
 const NUMBERS_ONLY: &str =
     "a parameter is a number, with or without a unit; to change any other value, use --set or --vary on its key";
 
-/// Resolves the names in scenario values, where only parameters are in scope.
+/// Resolves the names in scenario values, where parameters, `nodes` and `duration` are in scope.
 impl NameResolver for Parameters {
     fn value(&self, name: &str) -> Option<Quantity> {
-        self.get(name)
+        self.get(name).or_else(|| self.top_level(name))
     }
 
     fn is_known(&self, name: &str) -> bool {
-        self.has(name)
+        self.has(name) || self.top_level(name).is_some()
     }
 
     fn unknown_name_error(&self, token: &Token<'_>) -> ExpressionError {
@@ -74,6 +86,10 @@ impl NameResolver for Parameters {
         let names: Vec<&str> = self.names().collect();
         match (names.is_empty(), names.len() > NAMES_LISTED_MAX) {
             _ if ["true", "false"].contains(&token.text) => error.with_help(NUMBERS_ONLY),
+            _ if token.text == "nodes" => {
+                error.with_help("nodes is not known yet; write nodes = \"n\", and n under [parameters]")
+            }
+            _ if token.text == "n" && self.is_known("nodes") => error.with_help("write nodes for the number of nodes"),
             (true, _) => error.with_help(format!("define it: [parameters] {} = …; it is a number, never a text", token.text)),
             (false, true) => error.with_help(format!("there are {} parameters", names.len())),
             (false, false) => error.with_help(format!("parameters: {}", names.join(", "))),

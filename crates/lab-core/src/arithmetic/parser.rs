@@ -124,10 +124,21 @@ fn constant<L>(token: &Token<'_>, names: &dyn NameResolver) -> Parsed<L> {
     };
     let (quantity, origin) = match token.kind {
         TokenKind::Name => (names.value(token.text).ok_or_else(|| names.unknown_name_error(token))?, Origin::Name),
+        TokenKind::Number if may_multiply_d(token.text, names) => {
+            let number = token.text.trim_end_matches('d');
+            return Err(
+                token.error(format!("missing operator in {}; write {number}*d, or {number}*24h for days", token.describe()))
+            );
+        }
         TokenKind::Number => (units::parse_any_quantity(token.text).map_err(explain_number)?, Origin::Literals),
         TokenKind::Symbol | TokenKind::End => return Err(token.instead_of(names.operand_nouns())),
     };
     Ok(Expression::new(Node::Constant(Number::Exact(quantity.value), origin), quantity.dimension))
+}
+
+/// Whether a literal such as `2d` is ambiguous, because `d` is also a name. It is the usual one for a delay.
+pub(crate) fn may_multiply_d(text: &str, names: &dyn NameResolver) -> bool {
+    matches!(split_implicit_product(text, names), Some((_, "d")))
 }
 
 /// Splits a product without an operator, such as `3f`, into the number and the name.

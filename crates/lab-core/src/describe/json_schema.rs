@@ -54,21 +54,21 @@ fn generate_schema(registry: &Registry, keys: &'static [Key], title: &str, comma
 }
 
 /// Returns the `$defs` for plain value types. Any number or quantity may also be an expression over the scenario's parameters,
-/// which the schema recognises as a bare name or a string with an operator.
+/// which the schema recognises as a bare name, a percentage or a string with an operator.
 fn type_definitions() -> Value {
     let number = r"[0-9]+(\.[0-9]+)?";
-    let time = "(ns|us|µs|μs|ms|s|m|h)";
+    let time = "(ns|us|µs|μs|ms|s|m|h|d)";
     let size = "(B|KB|MB|GB|TB|KiB|MiB|GiB|TiB)";
     let bits = "[kKMGT]?bit";
     let matching_string = |pattern: String| json!({ "type": "string", "pattern": pattern });
     let or_expression = |literal: Value| json!({ "anyOf": [literal, { "$ref": "#/$defs/expression" }] });
     let nodes = [
         json!({ "type": "integer", "minimum": 0 }),
-        or_expression(matching_string(r"^(all|[0-9]+|.+\.\..+|(region|zone|role):.+)$".to_string())),
+        or_expression(matching_string(r"^(all|[0-9]+|.*\.\..*|(region|zone|role):.+)$".to_string())),
     ];
     let target = matching_string(r"^(leader|there|fact:.+)(\+[0-9]+(\.\.[0-9]+)?)?$".to_string());
     json!({
-        "expression": matching_string(r"^[ -]*[a-z][a-z0-9_-]* *$|.[-+*/]|\(".to_string()),
+        "expression": matching_string(r"^[ -]*[a-z][a-z0-9_-]* *$|.[-+*/]|\(|%$".to_string()),
         "whole-number": or_expression(json!({ "type": "integer" })),
         "number": or_expression(json!({ "type": "number" })),
         "probability": or_expression(json!({ "type": "number", "minimum": 0, "maximum": 1 })),

@@ -14,6 +14,7 @@ use crate::text::request_trace::is_trace_key;
 use crate::text::schema::help::{child_keys, meaning_and_default};
 use crate::text::schema::improved::improved_default;
 use crate::text::schema::{Key, LATENCY, SCENARIO, ValueShape};
+use crate::text::short_keys::with_full_keys;
 use crate::text::tree::{self, Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
 use quorate_engine::collections::CompactSort;
@@ -34,7 +35,7 @@ pub fn with_defaults(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
 pub(crate) fn copy_for_cell(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Result<String, Errors> {
     let root = parse_tree(source, overrides)?;
     let mut scenario = copy_scenario(plan, &root);
-    let keys = overrides.iter().map(|change| change.key.trim().to_string());
+    let keys = with_full_keys(&root, overrides).into_iter().map(|change| change.key);
     let changed: Vec<String> = keys.filter(|key| !is_neutral(key) || key == "variant").collect();
     let entries = root.get("expect").filter(|_| !changed.is_empty()).map_or(&[][..], SyntaxNode::entries);
     let proviso = Proviso { conditions: Vec::new(), unchanged: Some(Unchanged { except: Vec::new(), changed }) };

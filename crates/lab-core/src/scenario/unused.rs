@@ -5,6 +5,7 @@ use crate::escape::one_line;
 use crate::plan::Plan;
 use crate::text::cases::split_overrides;
 use crate::text::protocol::CHOICE_KEY;
+use crate::text::short_keys::with_full_keys;
 use crate::text::tree::{Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
 
@@ -20,9 +21,10 @@ pub fn unused_settings(plan: &Plan, source: &Source<'_>, overrides: &[Override],
     let (Ok(written), Ok(changed)) = (parse_tree(source, &split_overrides(overrides).0), parse_tree(source, overrides)) else {
         return Vec::new();
     };
+    let full_overrides = with_full_keys(&changed, overrides);
     let running = [other_protocols, &[plan.protocol.name]].concat();
     let mut warnings = dropped_options(&written, &changed, plan.protocol.name);
-    warnings.extend((0..overrides.len()).filter_map(|index| ineffective_override(&overrides[index..], &running)));
+    warnings.extend((0..overrides.len()).filter_map(|index| ineffective_override(&full_overrides[index..], &running)));
     warnings.extend(idle_parameters(&changed, &running));
     warnings.extend(super::schemas::idle_upgrade(plan, source, overrides));
     warnings.iter().map(|warning| format!("{}: warning: {}", source.name, one_line(warning))).collect()

@@ -4,6 +4,7 @@
 use crate::arithmetic::{Dimension, Quantity, Rational};
 use crate::sweep::Axis;
 use crate::text::Override;
+use crate::text::schema::needs_percent_sign;
 use crate::units::{float_to_rational, parse_any_quantity, quoted};
 use libm::{exp, floor, log, log10, pow, round};
 use quorate_engine::collections::CompactSort;
@@ -29,6 +30,7 @@ struct Numbers {
     high: f64,
     is_logarithmic: bool,
     is_whole: bool,
+    is_percentage: bool,
     /// Neighbouring values differ by about 10^-digits of the range.
     digits: i32,
 }
@@ -47,6 +49,7 @@ impl Range {
             return Ok(Range { key, values: parse_list(text)? });
         };
         let mut numbers = Numbers::parse(low.trim(), high.trim(), is_logarithmic, digits)?;
+        numbers.is_percentage = high.trim().ends_with('%') && needs_percent_sign(&key);
         if numbers.ends[0].dimension == Dimension::Plain && !low.contains(['.', '%']) && !high.contains(['.', '%']) {
             let Numbers { low, high, .. } = numbers;
             let fractions = [low, floor(low.midpoint(high)), high - 1.0].map(|whole| format!("{:.2}", whole + 0.37));
@@ -153,7 +156,7 @@ impl Numbers {
             return Err(format!("a logarithmic range cannot start at {low_text}; start above 0, or remove log"));
         }
         let is_whole = matches!(dimension, Dimension::Time | Dimension::Data | Dimension::Bandwidth);
-        Ok(Numbers { ends, low, high, is_logarithmic, is_whole, digits })
+        Ok(Numbers { ends, low, high, is_logarithmic, is_whole, is_percentage: false, digits })
     }
 
     fn scaled(&self, amount: f64) -> f64 {
@@ -176,11 +179,14 @@ impl Numbers {
     fn literal(&self, amount: f64) -> String {
         let dimension = self.ends[0].dimension;
         let value = || float_to_rational(amount + 0.0)?.checked_mul(base_units_per_amount(dimension));
-        match amount {
+        let quantity = match amount {
             _ if amount == self.low => self.ends[0],
             _ if amount == self.high => self.ends[1],
             _ => value().map_or(self.ends[0], |value| Quantity { value, dimension }),
+        };
+        match Rational::from_integer(100).and_then(|hundred| quantity.value.checked_mul(hundred)) {
+            Some(percent) if self.is_percentage => Quantity::plain(percent).to_literal() + "%",
+            _ => quantity.to_literal(),
         }
-        .to_literal()
     }
 }

@@ -7,7 +7,8 @@ use super::{FindFirst, Request, guess, has_closed_loop, is_listed};
 use crate::expect::VerdictStatus;
 use crate::plan::Plan;
 use crate::run::RunFailure;
-use crate::text::{RIGHT_VARIANT, scenario_as_written};
+use crate::text::short_keys::with_full_keys;
+use crate::text::{Override, RIGHT_VARIANT, parse_tree, scenario_as_written};
 use serde_json::Value;
 
 /// Any change gives another run, and so may cure one seed by chance. A guess must also cure all further seeds up to the one
@@ -88,11 +89,14 @@ impl Cause {
     /// The control that the user named, or else those that undo the overrides.
     fn known_controls(&self, request: &Request<'_>) -> Vec<Control> {
         let Some(source) = &request.source else { return Vec::new() };
+        let in_full = |overrides: &[Override]| {
+            parse_tree(source, request.overrides).map_or_else(|_| overrides.to_vec(), |root| with_full_keys(&root, overrides))
+        };
         if !request.holds_with.is_empty() {
             let scenario = scenario_as_written(source, &request.overrides_that_hold()).unwrap_or_default();
-            return vec![Control::restoring(request.holds_with, &scenario)];
+            return vec![Control::restoring(&in_full(request.holds_with), &scenario)];
         }
-        let (of_cases, others) = crate::text::cases::split_overrides(request.overrides);
+        let (of_cases, others) = crate::text::cases::split_overrides(&in_full(request.overrides));
         let mut controls = Control::undoing(&others, &scenario_as_written(source, &of_cases).unwrap_or_default());
         // A few scripted messages explain a violation better than a lossy network does.
         controls.retain(|control| self.failure.depends_on_end || !control.changes_only("network"));

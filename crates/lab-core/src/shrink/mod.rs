@@ -27,6 +27,7 @@ use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, Plan};
 use crate::run::{RunFailure, RunReport};
 use crate::schedule::parse_json_scenario;
+use crate::text::short_keys::stands_for;
 use crate::text::{Override, Source};
 use cause::Cause;
 pub use condition::expectation_of_one_run;
@@ -80,7 +81,9 @@ impl Default for Request<'_> {
 impl Request<'_> {
     /// Combines `overrides` with `holds_with`, which takes precedence.
     pub fn overrides_that_hold(&self) -> Vec<Override> {
-        let is_kept = |set: &&Override| self.holds_with.iter().all(|other| other.key.trim() != set.key.trim());
+        let is_kept = |set: &&Override| {
+            !self.holds_with.iter().any(|other| stands_for(&other.key, &set.key) || stands_for(&set.key, &other.key))
+        };
         self.overrides.iter().filter(is_kept).chain(self.holds_with).cloned().collect()
     }
 }

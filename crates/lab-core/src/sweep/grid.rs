@@ -30,7 +30,7 @@ impl Axis {
         // For each value so far, whether a range gave it.
         let mut is_from_range = ChunkMap::new();
         for (index, value) in split_values(list).into_iter().map(str::trim).enumerate() {
-            if let Some(range) = range::expand(value) {
+            if let Some(range) = range::expand(key, value) {
                 values.extend(range?.into_iter().filter(|value| is_from_range.insert(canonical(value), true).is_none()));
                 continue;
             }

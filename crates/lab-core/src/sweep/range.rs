@@ -4,6 +4,7 @@
 use super::grid::parse_number;
 use super::quantities::parse_quantity;
 use crate::arithmetic::{Dimension, Quantity, Rational};
+use crate::text::schema::needs_percent_sign;
 use crate::units::quoted;
 use quorate_engine::collections::CompactSort;
 
@@ -14,7 +15,7 @@ const TOO_MANY_DIGITS: &str = "the values of the range have too many digits; wri
 const PLACES_MAX: usize = 38;
 
 /// Returns the values of a range, or `None` if the text is a single value. A bare `A..B` is one, such as a set of nodes.
-pub(super) fn expand(text: &str) -> Option<Result<Vec<String>, String>> {
+pub(super) fn expand(key: &str, text: &str) -> Option<Result<Vec<String>, String>> {
     let (start, rest) = text.split_once("..").filter(|_| !text.starts_with(['[', '{']) && !is_one_string(text))?;
     let start = start.trim();
     let split_at = |keyword| rest.split_once(keyword).filter(|(_, after)| after.is_empty() || after.starts_with(' '));
@@ -22,11 +23,13 @@ pub(super) fn expand(text: &str) -> Option<Result<Vec<String>, String>> {
         // The value is a path, such as `../old log 2.csv`.
         return None;
     }
+    let for_key =
+        |values: Vec<String>| if needs_percent_sign(key) { values } else { values.into_iter().map(plain_fraction).collect() };
     if let Some((end, step)) = split_at(" step") {
-        return Some(linear(start, end.trim(), step.trim()));
+        return Some(linear(start, end.trim(), step.trim()).map(for_key));
     }
     if let Some((end, count)) = split_at(" log") {
-        return Some(logarithmic(start, end.trim(), count.trim()));
+        return Some(logarithmic(start, end.trim(), count.trim()).map(for_key));
     }
     let (end, words) = rest.trim().split_once(' ')?;
     let is_misspelt = parse_quantity(start).is_ok() && parse_quantity(end).is_ok() && words.starts_with(char::is_alphanumeric);
@@ -64,7 +67,7 @@ fn linear(start: &str, end: &str, step_text: &str) -> Result<Vec<String>, String
         let (before, after) = (value(whole_steps)?, value(whole_steps + 1)?);
         return Err(format!("steps of {step_text} from {start} miss {end}; end at {before} or {after}, or write another step"));
     }
-    (0..=whole_steps).map(|index| value(index).map(plain_fraction)).collect()
+    (0..=whole_steps).map(value).collect()
 }
 
 fn logarithmic(start: &str, end: &str, count_text: &str) -> Result<Vec<String>, String> {
@@ -88,11 +91,11 @@ fn logarithmic(start: &str, end: &str, count_text: &str) -> Result<Vec<String>, 
         let hint = if range.has_integer_ends { format!(", or {start}.0..{end}.0 for fractions") } else { String::new() };
         return Err(format!("rounded to whole numbers, the values repeat {repeated}; write fewer than {count} values{hint}"));
     }
-    let format = |value| range.notation.format(value).map(plain_fraction).ok_or_else(|| TOO_MANY_DIGITS.to_string());
+    let format = |value| range.notation.format(value).ok_or_else(|| TOO_MANY_DIGITS.to_string());
     values.into_iter().map(format).collect()
 }
 
-/// Converts a percentage to a fraction, because scenarios take probabilities as numbers from 0 to 1.
+/// Converts a percentage to a fraction, so that the results have a column of numbers.
 fn plain_fraction(text: String) -> String {
     let fraction = text.ends_with('%').then(|| parse_quantity(&text).ok()?.value.to_decimal_string(PLACES_MAX));
     fraction.flatten().unwrap_or(text)

@@ -5,6 +5,7 @@ use super::museum::BugRuns;
 use super::{RunSettings, ScenarioChange, Table};
 use crate::suggest::did_you_mean;
 use crate::table::parse::UnparsedValue;
+use crate::text::short_keys::stands_for;
 use crate::text::{Errors, Origin, Override, Problem};
 use quorate_harness::registry::Registry;
 
@@ -152,7 +153,7 @@ fn merge_changes(layers: &[&RunSettings], flags: &[Override]) -> Vec<ScenarioCha
             None => changes.push(setting.clone()),
         }
     }
-    changes.retain(|setting| flags.iter().all(|flag| flag.key.trim() != setting.change.key));
+    changes.retain(|setting| !flags.iter().any(|flag| stands_for(&flag.key, &setting.change.key)));
     changes
 }
 

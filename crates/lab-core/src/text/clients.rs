@@ -10,9 +10,11 @@ use super::request_trace::{
 };
 use super::schema::workload::{ASK, BACKOFF, CLIENTS, MIX, TRANSACTION_LENGTH};
 use super::sends::{mix_of_operations, parse_sends};
+use super::shares::parse_shares;
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, SyntaxNode};
 use super::workload::{OperationCount, Workload};
+use crate::arithmetic::Rational;
 use crate::plan::PopulationEntry;
 use crate::units::{quoted, to_thousandths};
 use quorate_engine::collections::ChunkSet;
@@ -139,7 +141,7 @@ fn parse_entry(
         };
     let mix = match &load_model {
         LoadModel::Listed { operations } => Some(mix_of_operations(operations)),
-        _ => value.optional("mix", MIX.read)?.or_else(|| implied_mix(trace?)),
+        _ => value.optional("mix", parse_mix)?.or_else(|| implied_mix(trace?)),
     };
     let contacts = contacts.cloned().unwrap_or_else(|| cluster.all_nodes());
     let mut population = Population {
@@ -232,6 +234,26 @@ fn parse_poisson_rate(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
     let interval = Distribution::Exponential { mean_ns: mean as Nanos };
     interval.validate().map_err(|invalid| value.problem(invalid.to_string()))?;
     Ok(interval)
+}
+
+/// Shares become the smallest whole weights: 99.8 % and 0.2 % are 499 and 1.
+fn parse_mix(value: &SpannedValue<'_>) -> ParseResult<OperationMix> {
+    let (names, weights): (Vec<_>, Vec<_>) = value.entries().filter(|(name, _)| *name != TRANSACTION_LENGTH.key.name).unzip();
+    if weights.iter().all(|weight| weight.percentage().is_none() && !matches!(weight.node.content, Content::Float(_))) {
+        return (MIX.read)(value);
+    }
+    let shares = parse_shares(value, &weights)?;
+    let scaled = |share: &Rational, total: i128| share.checked_mul(Rational::from_integer(total)?);
+    let total = shares.iter().try_fold(1, |total: i128, share| total.checked_mul(scaled(share, total)?.denominator()));
+    let total = total
+        .filter(|total| *total <= 1_000_000)
+        .ok_or_else(|| value.problem("the shares are too fine; write steps of 0.0001%"))?;
+    let mut entries = value.node.entries().to_vec();
+    for (entry, share) in entries.iter_mut().filter(|entry| names.contains(&entry.key.as_str())).zip(&shares) {
+        entry.node.content = Content::Integer(scaled(share, total).and_then(Rational::to_integer));
+    }
+    let node = SyntaxNode { content: Content::Table(entries), position: value.node.position.clone() };
+    (MIX.read)(&SpannedValue { node: &node, ..value.clone() })
 }
 
 pub(super) fn check_mix(value: &SpannedValue<'_>, mix: &OperationMix) -> ParseResult<()> {

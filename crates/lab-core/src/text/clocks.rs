@@ -48,9 +48,10 @@ pub(super) fn check_jumps(value: &SpannedValue<'_>, jumps: &ClockJumps) -> Parse
 /// Minimum mean interval between jumps. More frequent jumps would keep a run from finishing.
 const JUMP_INTERVAL_NS_MIN: u64 = 1_000;
 
-/// Parses a drift in parts per million. Returns parts per billion.
+/// Parses a drift in parts per million, or as a percentage. Returns parts per billion.
 pub(crate) fn parse_drift_ppb(value: &SpannedValue<'_>) -> ParseResult<i64> {
-    let ppb = units::ppm_to_ppb(value.number()?).map_err(|message| value.problem(message))?;
+    let ppm = value.percentage().map_or_else(|| value.number(), |share| Ok(share.to_f64() * 1e6))?;
+    let ppb = units::ppm_to_ppb(ppm).map_err(|message| value.problem(message))?;
     check_limit(value, ppb as f64, &DRIFT)?;
     Ok(ppb)
 }

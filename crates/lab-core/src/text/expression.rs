@@ -4,7 +4,7 @@
 use super::error::{ParseResult, Problem};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
-use crate::arithmetic::{self, Dimension, ExpressionError, Quantity, Rational};
+use crate::arithmetic::{self, Dimension, ExpressionError, NameResolver, Quantity, Rational};
 use crate::suggest::nearest;
 use crate::units::quoted;
 
@@ -21,12 +21,10 @@ impl SpannedValue<'_> {
     }
 
     /// Evaluates a substring, such as one bound of `"f..2*f"`, to an integer. `offset` is the substring's byte offset in the
-    /// value. Returns `None` if the substring is not an expression. If the scenario has parameters, any bare name counts as an
-    /// expression.
+    /// value. Returns `None` if the substring is not an expression. Any bare name counts as an expression.
     pub(crate) fn evaluate_substring(&self, source: &str, offset: usize) -> ParseResult<Option<i128>> {
         let parameters = self.context.parameters;
-        let has_parameters = parameters.names().next().is_some();
-        if !arithmetic::is_expression(source, parameters, |_| has_parameters) {
+        if !arithmetic::is_expression(source, parameters, |_| true) {
             return Ok(None);
         }
         let quantity = self.evaluate(source, offset, "a whole number", Dimension::Plain)?;
@@ -43,11 +41,11 @@ impl SpannedValue<'_> {
         Ok(quantity)
     }
 
-    /// Whether the text contains the name of a parameter.
+    /// Whether the text contains the name of a parameter, `nodes` or `duration`.
     pub(crate) fn contains_parameter(&self, text: &str) -> bool {
         let parameters = self.context.parameters;
-        arithmetic::tokenize(text, &|name| parameters.has(name))
-            .is_ok_and(|tokens| tokens.iter().any(|token| parameters.has(token.text)))
+        arithmetic::tokenize(text, &|name| parameters.is_known(name))
+            .is_ok_and(|tokens| tokens.iter().any(|token| parameters.is_known(token.text)))
     }
 
     /// Converts `value` to an integer. `text` is the expression that produced the value, for the error message.

@@ -5,8 +5,9 @@ use super::error::{ParseResult, Problems};
 use super::intervals::Intervals;
 use super::latency::{parse_free_form_duration, parse_random_duration};
 use super::network::{parse_bandwidth, parse_message_kind};
-use super::nodes::{Cluster, parse_node_set};
+use super::nodes::{Cluster, parse_related_set};
 use super::schema;
+use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use crate::suggest::nearest;
 use crate::units::quoted;
@@ -28,10 +29,11 @@ pub(crate) fn parse_node_groups<T>(
     parse_group: impl Fn(&SpannedValue<'_>, NodeSet) -> ParseResult<T>,
 ) -> Vec<T> {
     let mut used_nodes = Intervals::default();
+    let shares = NodeShares::default();
     let mut groups = Vec::new();
     for value in section.iter().flat_map(SpannedValue::items) {
-        let group =
-            parse_group_nodes(&value, cluster, &used_nodes).and_then(|nodes| Ok((parse_group(&value, nodes.clone())?, nodes)));
+        let group = parse_group_nodes(&value, cluster, &used_nodes, &shares)
+            .and_then(|nodes| Ok((parse_group(&value, nodes.clone())?, nodes)));
         if let Some((group, nodes)) = problems.record(group) {
             used_nodes.insert(&nodes);
             groups.push(group);
@@ -111,8 +113,14 @@ fn parse_overflow(value: &SpannedValue<'_>) -> ParseResult<OverflowPolicy> {
 }
 
 /// Parses a group's `nodes`, which default to all nodes. Fails if the group overlaps `used_nodes`, the nodes of earlier groups.
-fn parse_group_nodes(value: &SpannedValue<'_>, cluster: &Cluster<'_>, used_nodes: &Intervals) -> ParseResult<NodeSet> {
-    let nodes = value.optional("nodes", |nodes| parse_node_set(nodes, cluster))?.unwrap_or_else(|| cluster.all_nodes());
+fn parse_group_nodes(
+    value: &SpannedValue<'_>,
+    cluster: &Cluster<'_>,
+    used_nodes: &Intervals,
+    shares: &NodeShares,
+) -> ParseResult<NodeSet> {
+    let nodes =
+        value.optional("nodes", |nodes| parse_related_set(nodes, cluster, shares))?.unwrap_or_else(|| cluster.all_nodes());
     let (already_used, _) = used_nodes.split(&nodes);
     match already_used.iter().next() {
         Some(node) => Err(value.problem_at(

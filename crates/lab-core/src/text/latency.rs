@@ -5,18 +5,56 @@ use super::error::{ParseResult, Problems};
 use super::samples::parse_sample_file;
 use super::schema::LATENCY;
 use super::schema::codecs::table_json;
+use super::shares::parse_shares;
 use super::spanned_value::SpannedValue;
-use crate::units::quoted;
+use crate::units::{parse_duration, quoted};
 use quorate_engine::latency::{Component, Distribution, RandomDuration};
-use quorate_engine::time::format_duration;
+use quorate_engine::time::{Nanos, format_duration};
 use serde_json::{Value, json};
 
 /// Parses and validates a latency distribution, without building sampling tables.
 pub(crate) fn parse_latency(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
-    let distribution =
-        if value.is_table() { parse_distribution(value)? } else { Distribution::Constant { ns: value.duration()? } };
+    let distribution = if value.is_table() { parse_distribution(value)? } else { parse_constant(value)? };
     distribution.validate().map_err(|invalid| value.problem(invalid.to_string()))?;
     Ok(distribution)
+}
+
+/// For a range in the notation of another tool, the error gives the uniform distribution.
+fn parse_constant(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
+    let uniform = || {
+        let [low, high] = bounds_of_range(value)?.map(format_duration);
+        Some(format!("{{ uniform = [\"{low}\", \"{high}\"] }}"))
+    };
+    let ns = value.duration().map_err(|problem| match uniform() {
+        Some(uniform) => value.problem(format!("a range is written as a distribution; write {uniform}")),
+        None => problem,
+    })?;
+    if let Some(uniform) = uniform() {
+        value.warn(&format!(
+            "{} is a subtraction, and gives {}; for a range, write {uniform}",
+            value.describe(),
+            format_duration(ns)
+        ));
+    }
+    Ok(Distribution::Constant { ns })
+}
+
+/// Recognises `["1ms", "9ms"]`, `"1ms..9ms"`, `"1-9ms"` and `"5ms +- 4ms"`.
+fn bounds_of_range(value: &SpannedValue<'_>) -> Option<[Nanos; 2]> {
+    if let Some([low, high]) = value.list().as_deref() {
+        return Some([low.duration().ok()?, high.duration().ok()?]);
+    }
+    let text = value.text().ok()?;
+    let split = |separators: &[&str]| {
+        let (left, right) = separators.iter().find_map(|separator| text.split_once(separator))?;
+        let (left, right) = (left.trim(), right.trim());
+        let unit = right.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+        Some([parse_duration(left).or_else(|_| parse_duration(&format!("{left}{unit}"))).ok()?, parse_duration(right).ok()?])
+    };
+    match split(&["+-", "+/-", "±"]) {
+        Some([middle, spread]) => Some([middle.saturating_sub(spread), middle.checked_add(spread)?]),
+        None => split(&["..", "-", " to "]).filter(|[low, high]| low < high),
+    }
 }
 
 /// Parses a latency and prepares it for sampling.
@@ -49,6 +87,10 @@ fn parse_distribution(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
         "pareto" => Ok(Distribution::Pareto { scale_ns: duration("scale")?, shape: options.require("shape")?.number()? }),
         "mixture" => {
             let components = require_list(&options, "{ weight = 1, latency = \"5ms\" }")?;
+            let weights: Vec<_> = components.iter().filter_map(|component| component.get("weight")).collect();
+            if weights.iter().any(|weight| weight.percentage().is_some()) {
+                parse_shares(&options, &weights)?;
+            }
             let components = components.iter().map(parse_component).collect::<ParseResult<_>>()?;
             Ok(Distribution::Mixture { components })
         }

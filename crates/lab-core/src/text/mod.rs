@@ -58,11 +58,14 @@ pub(crate) mod schedule;
 pub mod schema;
 pub(crate) mod sends;
 mod settings;
+mod shares;
+pub(crate) mod short_keys;
 pub(crate) mod spanned_value;
 mod targets;
 mod timeline;
 mod topology;
 pub(crate) mod tree;
+mod unknown_keys;
 mod window;
 mod workload;
 mod written;
@@ -149,11 +152,23 @@ pub(crate) fn parse_scenario(
     finish: &dyn Fn(&SpannedValue<'_>, Plan) -> ParseResult<Plan>,
 ) -> Result<(Plan, Vec<String>), Errors> {
     let root = parse_tree(source, overrides)?;
-    let changed = changes::changed_keys(&root, overrides, &|overrides| {
+    let changed = changes::changed_keys(&root, &short_keys::with_full_keys(&root, overrides), &|overrides| {
         let root = parse_tree(source, overrides).ok()?;
         Some(parse_root(registry, &source.name, root, files, None, finish).ok()?.0)
     });
-    parse_root(registry, &source.name, root, files, Some(&changed), finish)
+    parse_root(registry, &source.name, root, files, Some(&changed), finish).map_err(suggest_sweeps)
+}
+
+/// Adds help to the problems of overrides that give several values, such as `nodes=3,5,7`.
+fn suggest_sweeps(mut errors: Errors) -> Errors {
+    for problem in &mut errors.problems {
+        let Origin::Flag(flag) = &problem.origin else { continue };
+        let values: Vec<&str> = flag.split_once('=').map_or("", |(_, values)| values).split(',').collect();
+        if values.len() > 1 && values.iter().all(|value| crate::units::parse_any_quantity(value.trim()).is_ok()) {
+            problem.help = Some(format!("for a run with each of these values, write quorate sweep --vary {flag}"));
+        }
+    }
+    errors
 }
 
 /// Parses a scenario that has no text. The places of its problems mean nothing.
@@ -185,7 +200,7 @@ fn parse_root(
         cases::require_choice(&root).map_err(|problem| Errors::new(name, vec![*problem]))?;
     }
     let mut problems = Problems::default();
-    check_keys::check_keys(&SpannedValue::root(&root, context), schema::SCENARIO, &mut problems);
+    check_keys::check_scenario(&SpannedValue::root(&root, context), &mut problems);
     let design = problems.record(experiment::Design::parse(&SpannedValue::root(&root, context))).unwrap_or_default();
     for problem in &mut problems.list {
         if let Some((key, values)) = design.vary.iter().find(|(key, _)| *key == problem.path && problem.origin == Origin::File) {

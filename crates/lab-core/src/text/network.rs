@@ -4,9 +4,10 @@ use super::error::{ParseResult, Problem, Problems};
 use super::is_plain_name;
 use super::latency::parse_free_form_duration;
 use super::matrix::parse_matrix;
-use super::nodes::{Cluster, parse_node_set};
+use super::nodes::{Cluster, parse_node_set, parse_related_set};
 use super::regions::parse_node_selection;
 use super::schema::network::{LINKS, NETWORK_SECTION};
+use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use super::topology::parse_topology;
 use crate::plan::{
@@ -201,15 +202,15 @@ fn parse_class_name(value: &SpannedValue<'_>) -> ParseResult<String> {
 }
 
 fn parse_link_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<LinkSelection> {
+    let shares = NodeShares::default();
+    let parse_side = |side: &SpannedValue<'_>| parse_node_selection(side, cluster, &shares);
     match (value.get("from"), value.get("to"), value.get("between"), value.get("within")) {
-        (Some(from), Some(to), None, None) => {
-            Ok(LinkSelection::OneWay(parse_node_selection(&from, cluster)?, parse_node_selection(&to, cluster)?))
-        }
+        (Some(from), Some(to), None, None) => Ok(LinkSelection::OneWay(parse_side(&from)?, parse_side(&to)?)),
         (None, None, Some(between), None) => {
             let [first, second] = between.pair("[\"region:eu\", \"region:us\"]")?;
-            Ok(LinkSelection::Between(parse_node_selection(&first, cluster)?, parse_node_selection(&second, cluster)?))
+            Ok(LinkSelection::Between(parse_side(&first)?, parse_side(&second)?))
         }
-        (None, None, None, Some(within)) => Ok(LinkSelection::Within(parse_node_selection(&within, cluster)?)),
+        (None, None, None, Some(within)) => Ok(LinkSelection::Within(parse_side(&within)?)),
         _ => {
             Err(value
                 .problem("select the links in exactly one way: from = SET and to = SET, between = [SET, SET], or within = SET"))
@@ -220,11 +221,12 @@ fn parse_link_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> Pars
 fn parse_change(value: &SpannedValue<'_>, cluster: &Cluster<'_>, run_duration: Nanos, is_mesh: bool) -> ParseResult<ChangeEntry> {
     let at = value.require("at")?.time_before(run_duration)?;
     let change = parse_change_kind(value, cluster, is_mesh)?;
-    if let (Some(duration_value), ChangeKind::Attach(..)) = (value.get("for"), &change) {
-        return Err(duration_value
-            .problem("\"attach\" cannot have a duration; remove \"for\", and add another entry that restores the links"));
+    if let (Some((key, duration_value)), ChangeKind::Attach(..)) = (value.lifetime_entry(), &change) {
+        return Err(duration_value.problem(format!(
+            "\"attach\" cannot have a duration; remove \"{key}\", and add another entry that restores the links"
+        )));
     }
-    Ok(ChangeEntry { at, duration: value.optional("for", |value| value.duration_until(at, run_duration))?, change })
+    Ok(ChangeEntry { at, duration: value.lifetime(at, run_duration)?, change })
 }
 
 fn parse_change_kind(value: &SpannedValue<'_>, cluster: &Cluster<'_>, is_mesh: bool) -> ParseResult<ChangeKind> {
@@ -259,8 +261,9 @@ const ATTACHED_LINKS_MAX: u64 = 10_000_000;
 
 /// Parses `attach`, which replaces all links of `nodes` with links to the nodes in `to`.
 fn parse_attach(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<ChangeKind> {
-    let nodes = parse_node_set(&value.require("nodes")?, cluster)?;
-    let to = parse_node_set(&value.require("to")?, cluster)?;
+    let shares = NodeShares::default();
+    let nodes = parse_related_set(&value.require("nodes")?, cluster, &shares)?;
+    let to = parse_related_set(&value.require("to")?, cluster, &shares)?;
     if to.len() == 1 && nodes.iter().any(|node| to.contains(node)) {
         return Err(value.problem("a node cannot be linked only to itself; add another node to \"to\""));
     }

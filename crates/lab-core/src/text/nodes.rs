@@ -1,16 +1,18 @@
 //! Parses node sets: `7`, `"0..60"` (the end is exclusive), `"all"`, `"region:eu"`, `"role:server"`, `[1, 5, "10..20"]`,
-//! and expressions such as `"f..3*f+1"`.
+//! shares such as `"10%"`, and expressions such as `"f..nodes"`.
 //!
 //! Every node in a set must exist. Also parses dynamic targets such as `"leader"`, which are resolved during the
 //! run from facts: the statements that nodes make about themselves, such as "elected".
 
 use super::error::{ParseResult, Problem};
 use super::roles::parse_role;
+use super::shares::{NodeShares, nearest, share_of};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
+use crate::arithmetic::Rational;
 use crate::plan::Region;
 use crate::suggest::did_you_mean;
-use crate::units::quoted;
+use crate::units::{float_to_rational, quoted};
 use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::{FactKind, Roles};
@@ -159,18 +161,59 @@ impl Cluster<'_> {
 
 /// Parses a set of nodes, which must not be empty.
 pub(crate) fn parse_node_set(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeSet> {
-    let Some(items) = value.list() else { return Ok(NodeSet::from_ranges(parse_ranges(value, cluster)?)) };
-    parse_union(value, &items, cluster)
+    parse_related_set(value, cluster, &NodeShares::default())
+}
+
+/// Parses one of several sets that divide the nodes, and therefore have the same `shares`.
+pub(crate) fn parse_related_set(value: &SpannedValue<'_>, cluster: &Cluster<'_>, shares: &NodeShares) -> ParseResult<NodeSet> {
+    parse_union(value, &value.items(), cluster, shares)
+}
+
+/// Warns if sets that are meant to divide the nodes leave some out, and would not if their numbers were sizes or their ranges
+/// included their ends. `items` are the sets as written.
+pub(super) fn warn_of_gaps(parent: &SpannedValue<'_>, items: &[SpannedValue<'_>], node_count: u32) {
+    let size = |item: &SpannedValue<'_>| match item.node.content {
+        Content::Integer(size) => u32::try_from(size?).ok().filter(|size| *size > 0),
+        _ => None,
+    };
+    let inclusive_size = |item: &SpannedValue<'_>, start: u32| {
+        let (low, high) = item.text().ok()?.split_once("..")?;
+        high.parse::<u32>().ok()?.checked_add(1)?.checked_sub(start).filter(|_| low.parse() == Ok(start))
+    };
+    let division = |size_at: &dyn Fn(&SpannedValue<'_>, u32) -> Option<u32>| {
+        let (mut ranges, mut start) = (Vec::new(), 0u32);
+        for item in items {
+            let end = start.checked_add(size_at(item, start)?)?;
+            ranges.push(format!("\"{start}..{end}\""));
+            start = end;
+        }
+        (start == node_count && items.len() > 1).then(|| ranges.join(", "))
+    };
+    let as_sizes = division(&|item, _| size(item)).map(|ranges| ("a number is one node, not a size", ranges));
+    if let Some((cause, ranges)) = as_sizes.or_else(|| Some(("a range excludes its end", division(&inclusive_size)?))) {
+        parent.warn(&format!("some nodes are left out, because {cause}; to divide all nodes, write {ranges}"));
+    }
 }
 
 /// Returns the union of the list's items. Fails if the list is empty or contains a node twice.
-pub(super) fn parse_union(value: &SpannedValue<'_>, items: &[SpannedValue<'_>], cluster: &Cluster<'_>) -> ParseResult<NodeSet> {
+pub(super) fn parse_union(
+    value: &SpannedValue<'_>,
+    items: &[SpannedValue<'_>],
+    cluster: &Cluster<'_>,
+    shares: &NodeShares,
+) -> ParseResult<NodeSet> {
     if items.is_empty() {
         return Err(value.problem("the set of nodes is empty; write at least one, such as [0] or \"0..3\""));
     }
     let mut listed_ranges = Vec::new();
     for item in items {
-        listed_ranges.extend(parse_ranges(item, cluster)?);
+        if let Some(share) = shares.take(item, cluster.count)? {
+            listed_ranges.push(share);
+            continue;
+        }
+        let ranges = parse_ranges(item, cluster)?;
+        ranges.iter().for_each(|range| shares.skip(*range, cluster.count));
+        listed_ranges.extend(ranges);
     }
     let mut sorted = listed_ranges.clone();
     sorted.sort_unstable();
@@ -185,7 +228,7 @@ fn parse_ranges(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<
     if let Some(nodes) = parse_role(value, cluster)? {
         return Ok(nodes.ranges().to_vec());
     }
-    let Some(name) = cluster.parse_region(value)? else { return Ok(vec![parse_range(value, cluster.count)?]) };
+    let Some(name) = cluster.parse_region(value)? else { return Ok(vec![parse_range(value, cluster)?]) };
     let regions = cluster.regions.iter().filter(|region| region.matches(name));
     let ranges: Vec<_> = regions.flat_map(|region| region.nodes.ranges()).copied().collect();
     if ranges.is_empty() {
@@ -196,11 +239,22 @@ fn parse_ranges(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<
     Ok(ranges)
 }
 
-fn parse_range(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<(u32, u32)> {
+fn parse_range(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<(u32, u32)> {
+    let node_count = cluster.count;
     match &value.node.content {
         Content::Integer(Some(number)) => single_node_range(value, *number, node_count),
         Content::Integer(None) => single_node_range(value, i128::MAX, node_count),
-        Content::Text(text) => parse_range_text(value, text, node_count),
+        Content::Text(text) if names_dynamic_target(text) => Err(fixed_nodes_problem(value, text, cluster)),
+        Content::Text(text) => parse_range_text(value, text, node_count).map_err(|problem| {
+            let advice = working_form(value, text, cluster);
+            advice.map_or(problem, |advice| value.problem(format!("invalid set of nodes {}; {advice}", quoted(text))))
+        }),
+        Content::Float(share) if *share > 0.0 && *share < 1.0 => {
+            let percent = float_to_rational(*share).and_then(|share| share.checked_mul(Rational::from_integer(100)?));
+            let advice =
+                percent.map_or(NODE_SET_FORMS.to_string(), |percent| format!("write \"{percent}%\" for a share of the nodes"));
+            Err(value.problem(format!("invalid set of nodes {}; {advice}", value.describe())))
+        }
         _ => Err(invalid_set_problem(value)),
     }
 }
@@ -216,27 +270,18 @@ fn names_dynamic_target(text: &str) -> bool {
 }
 
 const NODE_SET_FORMS: &str =
-    "write 7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these";
+    "write 7, \"0..60\" (excludes node 60), \"10%\", \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these";
 
-/// Parses `"all"`, a node or a range. For a common but unsupported notation, the error suggests the correct syntax.
+/// Parses `"all"`, a node or a range.
 fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> ParseResult<(u32, u32)> {
     if text == "all" {
         return Ok((0, node_count));
     }
-    if names_dynamic_target(text) {
-        return Err(value.problem(format!(
-            "{} is allowed only in [[faults]] and [nemesis]; write node numbers, such as 0 or \"0..3\"",
-            quoted(text)
-        )));
+    if let Some(Ok(number)) = digits_of_node_name(text).filter(|_| !value.contains_parameter(text)).map(str::parse) {
+        return single_node_range(value, number, node_count);
     }
-    if !value.contains_parameter(text) {
-        if let Some(Ok(number)) = digits_of_node_name(text).map(str::parse) {
-            return single_node_range(value, number, node_count);
-        }
-        if let Some((low, high)) = parse_inclusive_range(text) {
-            let range = format!("\"{low}..{}\"", high + 1);
-            return Err(value.problem(format!("invalid set of nodes {}; write {range} for nodes {low} to {high}", quoted(text))));
-        }
+    if parse_inclusive_range(text).is_some() && !value.contains_parameter(text) {
+        return Err(invalid_set_problem(value));
     }
     let Some((low, high)) = text.split_once("..") else {
         let is_single_node = is_digits(text) || value.contains_parameter(text) || text.contains(['+', '*', '/', '(']);
@@ -247,7 +292,12 @@ fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> Pa
         };
     };
     let has_only_digits = is_digits(low) && is_digits(high);
-    let (low, high) = (parse_bound(value, low, 0)?, parse_bound(value, high, text.len() - high.len())?);
+    let parse_end = |part: &str, offset: usize, if_omitted: u32| match share_of(value, part, node_count)? {
+        Some(share) => Ok(nearest(share).into()),
+        None if part.is_empty() && text != ".." => Ok(if_omitted.into()),
+        None => parse_bound(value, part, offset),
+    };
+    let (low, high) = (parse_end(low, 0, 0)?, parse_end(high, text.len() - high.len(), node_count)?);
     let range_text = if has_only_digits { quoted(text) } else { format!("{}, which is {low}..{high},", quoted(text)) };
     if low >= high {
         return Err(value.problem(format!("{range_text} is empty, because a range excludes its end; raise the end")));
@@ -256,6 +306,67 @@ fn parse_range_text(value: &SpannedValue<'_>, text: &str, node_count: u32) -> Pa
         return Err(value.problem(format!("{range_text} includes nodes that do not exist; {}", describe_valid_nodes(node_count))));
     }
     Ok((low as u32, high as u32))
+}
+
+/// The error for a dynamic target in a key that needs its nodes before the run.
+fn fixed_nodes_problem(value: &SpannedValue<'_>, text: &str, cluster: &Cluster<'_>) -> Box<Problem> {
+    let key = value.path.rsplit('.').next().filter(|key| !key.ends_with(']'));
+    let node = key.map_or("0".to_string(), |key| format!("{key} = 0"));
+    let reason = format!("{} is known only during the run, so only faults can strike it", quoted(text));
+    let can_choose_leader = cluster.protocol.is_some_and(|protocol| !protocol.capabilities.has_outside_code);
+    if text != "leader" || cluster.protocol.is_none() {
+        value.problem(format!("{reason}; write a number, such as {node}"))
+    } else if !cluster.facts().iter().any(|fact| fact.leads) {
+        value.problem(format!("{} has no leader; write a number, such as {node}", cluster.protocol_name()))
+    } else {
+        let choice =
+            if can_choose_leader { ", and make that node the leader with first-leader = 0 at the top of the file" } else { "" };
+        let problem = value.problem(format!("{reason}; write {node}{choice}"));
+        match value.path.split('.').next() {
+            Some("workload") => {
+                problem.with_help("[[workload.clients]] with ask = \"sticky\" follow the redirects to each new leader")
+            }
+            Some("network") => {
+                problem.with_help("the fault degrade = { from = \"leader\", delay = \"50ms\" } changes a leader's links")
+            }
+            _ => problem,
+        }
+    }
+}
+
+/// Says what to write instead of a set in a common notation that scenarios lack.
+fn working_form(value: &SpannedValue<'_>, text: &str, cluster: &Cluster<'_>) -> Option<String> {
+    if value.contains_parameter(text) {
+        return None;
+    }
+    if let Some((low, high)) = parse_inclusive_range(text) {
+        return Some(format!("write \"{low}..{}\" for nodes {low} to {high}", high + 1));
+    }
+    let items: Vec<&str> = text.split([',', ' ']).filter(|item| !item.is_empty()).collect();
+    if items.len() > 1 && items.iter().all(|item| item.split("..").all(|end| is_digits(digits_of_node_name(end).unwrap_or(end))))
+    {
+        let items: Vec<String> = items.iter().map(|item| if is_digits(item) { item.to_string() } else { quoted(item) }).collect();
+        return Some(format!("write a list: [{}]", items.join(", ")));
+    }
+    Some(match text {
+        _ if cluster.regions.iter().any(|region| region.matches(text)) => format!("write \"region:{text}\""),
+        _ if cluster.roles.is_some_and(|roles| roles.get(text).is_some()) => format!("write \"role:{text}\""),
+        "*" | "everyone" | "every" => "write \"all\"".to_string(),
+        "half" => "write \"50%\"".to_string(),
+        "first" => "write 0".to_string(),
+        "last" => "write \"nodes-1\"".to_string(),
+        "quorum" => "write \"majority\"".to_string(),
+        "primary" | "master" | "coordinator" => "in a fault, write \"leader\"".to_string(),
+        "follower" | "backup" => "in a fault, write \"leader+1\" for the node after the leader".to_string(),
+        "followers" | "backups" => format!("in a fault, write \"leader+1..{}\"", cluster.count),
+        "random" | "any" if value.path.starts_with("workload") => {
+            "write a number, or use [[workload.clients]] with ask = \"any\"".to_string()
+        }
+        "random" | "any" => {
+            "write a number, or let [nemesis] choose, as in crash = { every = \"10s\", lasts = \"2s\", count = 1 }".to_string()
+        }
+        _ => return None,
+    })
 }
 
 /// Extracts the digits from a node name: `n1` as reports print it, or `node1`.
@@ -289,7 +400,7 @@ fn is_digits(text: &str) -> bool {
 /// Builds the error for a value that is not a node set.
 fn invalid_set_problem(value: &SpannedValue<'_>) -> Box<Problem> {
     let suggestion = match &value.node.content {
-        Content::Text(text) => did_you_mean(text, ["all", "leader", "there"]),
+        Content::Text(text) => did_you_mean(text, ["all", "leader", "there", "majority", "minority"]),
         _ => String::new(),
     };
     let hint = if suggestion.is_empty() { format!("; {NODE_SET_FORMS}") } else { suggestion };

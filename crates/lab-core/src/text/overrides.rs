@@ -3,24 +3,46 @@
 use super::Override;
 use super::error::{ParseResult, Problem};
 use super::protocol::CHOICE_KEY;
+use super::short_keys::{chosen_protocol, full_key};
 use super::tree::{self, Content, Entry, Position, SyntaxNode};
 use crate::units::quoted;
 
 /// Applies all valid overrides and returns a problem for each invalid override.
 pub(crate) fn apply_overrides(root: &mut SyntaxNode, overrides: &[Override]) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    for (index, requested) in overrides.iter().enumerate() {
-        let text = format!("{}={}", requested.key, requested.value);
-        let assignment = Assignment { position: Position::Override(text.clone()), key: requested.key.trim() };
-        if overrides[..index].iter().any(|earlier| earlier.key.trim() == assignment.key) {
-            problems.push(*assignment.problem("duplicate key; remove one"));
-            continue;
-        }
-        if let Err(problem) = assignment.set(root, assignment.parse_value(requested.value.trim(), &text)) {
-            problems.push(*problem);
-        }
+    let protocol = protocol_after(root, overrides);
+    let (mut problems, mut earlier_keys) = (Vec::new(), Vec::new());
+    for requested in overrides {
+        let key = full_key(root, protocol.as_deref(), requested);
+        let result = match earlier_keys.contains(&key) {
+            true => Err(Assignment::of(requested, &key).problem("duplicate key; remove one")),
+            false => apply_override(root, requested, &key),
+        };
+        problems.extend(result.err().map(|problem| *problem));
+        earlier_keys.push(key);
     }
     problems
+}
+
+fn apply_override(root: &mut SyntaxNode, requested: &Override, key: &str) -> ParseResult<()> {
+    let assignment = Assignment::of(requested, key);
+    // A malformed key is reported as it was typed.
+    Assignment::of(requested, requested.key.trim()).parse_path()?;
+    assignment.set(root, assignment.parse_value(requested.value.trim(), &as_typed(requested)))
+}
+
+/// The protocol that runs in the end. An override of its option may precede the override that chooses it.
+fn protocol_after(root: &SyntaxNode, overrides: &[Override]) -> Option<String> {
+    let section = root.entries().iter().filter(|entry| entry.key == "protocol" && !overrides.is_empty()).cloned().collect();
+    let mut root = SyntaxNode { content: Content::Table(section), position: root.position.clone() };
+    for choice in overrides.iter().filter(|set| ["protocol", "protocol.use"].contains(&set.key.trim())) {
+        // The caller reports the problem.
+        drop(apply_override(&mut root, choice, choice.key.trim()));
+    }
+    chosen_protocol(&root)
+}
+
+fn as_typed(requested: &Override) -> String {
+    format!("{}={}", requested.key, requested.value)
 }
 
 /// Applies an entry of a case whose key is a whole path.
@@ -40,6 +62,10 @@ enum PathSegment<'a> {
 }
 
 impl<'a> Assignment<'a> {
+    fn of(requested: &Override, key: &'a str) -> Assignment<'a> {
+        Assignment { position: Position::Override(as_typed(requested)), key }
+    }
+
     fn position(&self) -> Position {
         self.position.clone()
     }

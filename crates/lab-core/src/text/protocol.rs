@@ -137,9 +137,15 @@ fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'a Arc<Entry>, Op
 }
 
 /// Parses one value of an option. An error includes the option's documentation as help.
-fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<OptionValue> {
+pub(super) fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<OptionValue> {
     let out_of_range = |allowed: String| Err(value.problem(format!("{} is out of range; write {allowed}", value.describe())));
     let parsed = match field.option_type() {
+        OptionType::Integer(low, high) if field.name.contains("percent") && value.percentage().is_some() => {
+            let percent =
+                value.text()?.trim_end_matches(['%', ' ']).parse().ok().filter(|percent| (low..=high).contains(percent));
+            let allowed = || out_of_range(format!("a whole percentage from {low}% to {high}%"));
+            percent.map_or_else(allowed, |percent| Ok(OptionValue::Basic(Value::Integer(percent))))
+        }
         OptionType::Integer(low, high) => value.integer(low..=high).map(Value::Integer).map(OptionValue::Basic),
         OptionType::Duration(low, high) => match value.duration() {
             Ok(nanos) if !(low..=high).contains(&nanos) => {

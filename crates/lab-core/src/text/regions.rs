@@ -2,7 +2,8 @@
 
 use super::error::{ParseResult, Problems};
 use super::is_plain_name;
-use super::nodes::{Cluster, parse_node_set};
+use super::nodes::{Cluster, parse_node_set, parse_related_set, warn_of_gaps};
+use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use crate::plan::{NodeSelection, Region};
 use crate::units::quoted;
@@ -24,9 +25,11 @@ pub(crate) fn parse_regions(section: Option<SpannedValue<'_>>, node_count: u32, 
         return problems.record(parse_turns(&section, &names, node_count));
     }
     let mut regions: Vec<Region> = Vec::new();
+    let shares = NodeShares::default();
     for (name, value) in section.entries() {
-        regions.extend(problems.record(parse_region(name, &value, &regions, node_count)));
+        regions.extend(problems.record(parse_region(name, &value, &regions, node_count, &shares)));
     }
+    warn_of_gaps(&section, &section.entries().map(|(_, nodes)| nodes).collect::<Vec<_>>(), node_count);
     Some(regions)
 }
 
@@ -129,14 +132,21 @@ fn parse_region_name<'e>(
 }
 
 /// Parses a region or zone, which must not overlap any of the `earlier` regions.
-fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], node_count: u32) -> ParseResult<Region> {
+fn parse_region(
+    raw_name: &str,
+    value: &SpannedValue<'_>,
+    earlier: &[Region],
+    node_count: u32,
+    shares: &NodeShares,
+) -> ParseResult<Region> {
     let name = &*parse_region_name(raw_name, value, earlier.iter().map(|region| region.name.as_str()))?;
     if earlier.iter().any(|other| other.name == name) {
         return Err(value.problem(format!("duplicate region {}; remove one", quoted(name))));
     }
     // An empty region is allowed, because nodes can move there during the run.
     let is_empty = value.list().is_some_and(|nodes| nodes.is_empty());
-    let set = if is_empty { NodeSet::default() } else { parse_node_set(value, &Cluster::without_regions(node_count))? };
+    let set =
+        if is_empty { NodeSet::default() } else { parse_related_set(value, &Cluster::without_regions(node_count), shares)? };
     for other in earlier {
         if let Some(node) = set.iter().find(|node| other.nodes.contains(*node)) {
             return Err(value.problem(format!(
@@ -150,7 +160,11 @@ fn parse_region(raw_name: &str, value: &SpannedValue<'_>, earlier: &[Region], no
 }
 
 /// Parses a set of nodes, but keeps regions by name, because their nodes can change during the run.
-pub(crate) fn parse_node_selection(value: &SpannedValue<'_>, cluster: &Cluster<'_>) -> ParseResult<NodeSelection> {
+pub(crate) fn parse_node_selection(
+    value: &SpannedValue<'_>,
+    cluster: &Cluster<'_>,
+    shares: &NodeShares,
+) -> ParseResult<NodeSelection> {
     let items = value.items();
     if items.is_empty() {
         // This call always fails, with the standard error for an empty set.
@@ -161,7 +175,7 @@ pub(crate) fn parse_node_selection(value: &SpannedValue<'_>, cluster: &Cluster<'
     for item in &items {
         match cluster.parse_region(item)? {
             Some(name) => selection.regions.push(name.to_string()),
-            None => ranges.extend_from_slice(parse_node_set(item, cluster)?.ranges()),
+            None => ranges.extend_from_slice(parse_related_set(item, cluster, shares)?.ranges()),
         }
     }
     selection.nodes = NodeSet::from_ranges(ranges);

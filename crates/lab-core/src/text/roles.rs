@@ -2,7 +2,8 @@
 
 use super::error::{ParseResult, Problems};
 use super::is_plain_name;
-use super::nodes::{Cluster, parse_node_set};
+use super::nodes::{Cluster, parse_related_set, warn_of_gaps};
+use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
@@ -19,20 +20,27 @@ pub(crate) fn parse_roles(section: Option<SpannedValue<'_>>, cluster: &Cluster<'
         problems.add(section.problem(format!("too many roles: {count}; write at most {ROLES_MAX}")));
         return None;
     }
-    let mut roles = Roles::default();
+    let (mut roles, shares) = (Roles::default(), NodeShares::default());
     for (name, value) in section.entries() {
-        if let Some(nodes) = problems.record(parse_members(name, &value, cluster, &roles)) {
+        if let Some(nodes) = problems.record(parse_members(name, &value, cluster, &roles, &shares)) {
             roles = roles.with(name, nodes);
         }
     }
+    warn_of_gaps(&section, &section.entries().map(|(_, nodes)| nodes).collect::<Vec<_>>(), cluster.count);
     (roles.iter().count() == count).then_some(roles)
 }
 
-fn parse_members(name: &str, value: &SpannedValue<'_>, cluster: &Cluster<'_>, earlier: &Roles) -> ParseResult<NodeSet> {
+fn parse_members(
+    name: &str,
+    value: &SpannedValue<'_>,
+    cluster: &Cluster<'_>,
+    earlier: &Roles,
+    shares: &NodeShares,
+) -> ParseResult<NodeSet> {
     if !is_plain_name(name) {
         return Err(value.problem(format!("invalid name {}; use only a-z, 0-9 and -, such as server", quoted(name))));
     }
-    let nodes = parse_node_set(value, cluster)?;
+    let nodes = parse_related_set(value, cluster, shares)?;
     for (other, other_nodes) in earlier.iter() {
         if let Some(node) = nodes.without(&nodes.without(other_nodes)).nth(0) {
             return Err(value.problem(format!("node {} already has the role {}; give it only one", node.0, quoted(other))));

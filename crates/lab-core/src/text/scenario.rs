@@ -19,6 +19,7 @@ use super::spanned_value::{SpannedValue, ValueContext};
 use super::window::check_window;
 use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
+use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
 use crate::plan::{Additions, Ci, Plan, ProtocolRef, engine_network};
@@ -40,6 +41,9 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
     let parse_nodes = || root.require("nodes")?.integer(1..=u64::MAX);
     let nodes = problems.record((!layout::is_automatic(root)).then(parse_nodes).transpose());
+    let parameters = root.context.parameters;
+    duration.iter().for_each(|duration| parameters.add_top_level("duration", *duration, Dimension::Time));
+    nodes.flatten().iter().for_each(|nodes| parameters.add_top_level("nodes", *nodes, Dimension::Plain));
     let ci = CI.read_all(&root.table_or_empty("ci"), Ci { seeds: 0, skip: false }, problems);
     let mut protocol = protocol::parse_protocol(root, problems);
     let bodies = super::own_requests::collect_bodies(root, protocol.as_mut(), problems);
@@ -50,6 +54,9 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let variant = protocol.as_ref().and_then(|choice| problems.record(protocol::parse_variant(root, &choice.protocol)));
     // The remaining sections depend on the duration and the node count. If either is invalid, stop to avoid follow-up errors.
     let (duration, nodes) = (duration?, nodes?);
+    if layout::is_automatic(root) {
+        parameters.add_top_level("nodes", nodes.into(), Dimension::Plain);
+    }
     // Without `regions`, a built-in matrix brings its own, and each row of a headerless matrix file stands for one node.
     let matrix_key = |key| root.get("network")?.get("matrix")?.get(key);
     let regions = match (root.get("regions"), matrix_key("name"), matrix_key("figures")) {

@@ -4,7 +4,8 @@
 use super::error::{ParseResult, Problem};
 use super::files::Files;
 use super::tree::{Content, EMPTY_TABLE, Position, SyntaxNode};
-use crate::arithmetic::{Dimension, Parameters, Rational};
+use crate::arithmetic::{Dimension, Parameters, Rational, may_multiply_d};
+use crate::escape::one_line;
 use crate::suggest::did_you_mean;
 use crate::units::{self, Rate, quoted};
 use quorate_engine::random::Probability;
@@ -29,7 +30,7 @@ pub(crate) struct ValueContext<'a> {
     pub(crate) files: &'a Files,
     pub(crate) registry: &'a Registry,
     pub(crate) schema: Schema,
-    /// Collects the warnings about included files.
+    /// Collects the warnings about values and included files.
     pub(crate) warnings: &'a RefCell<Vec<String>>,
     /// Collects what was understood of the data files.
     pub(crate) data_files: &'a RefCell<Vec<crate::plan::DataFile>>,
@@ -124,6 +125,10 @@ impl<'a> SpannedValue<'a> {
         self.node.position.problem(&self.path, message).with_label("here")
     }
 
+    pub(crate) fn warn(&self, message: &str) {
+        self.context.warnings.borrow_mut().push(format!("warning: {}: {}", self.path, one_line(message)));
+    }
+
     /// Creates a problem that points at the value of `key`, or at this table if the key is absent.
     pub(crate) fn problem_at(&self, key: &str, message: impl Into<String>) -> Box<Problem> {
         self.get(key).as_ref().unwrap_or(self).problem(message)
@@ -144,6 +149,23 @@ impl<'a> SpannedValue<'a> {
 
     fn type_error<T>(&self, expected: &str) -> ParseResult<T> {
         Err(self.problem(format!("expected {expected}, found {}", self.describe())))
+    }
+
+    /// Like [`SpannedValue::type_error`], and gives the plain number if the value is one in another notation.
+    fn number_error<T>(&self, expected: &str) -> ParseResult<T> {
+        let text = match &self.node.content {
+            Content::Text(text) => text.trim().to_string(),
+            Content::Float(number) if number.fract() == 0.0 => format!("{number}"),
+            _ => String::new(),
+        };
+        let is_number = |text: &&str| text.parse::<f64>().is_ok_and(f64::is_finite) && !text.starts_with('.');
+        let without = |suffix: &str| text.strip_suffix(suffix).map(str::trim_end).filter(is_number);
+        let advice = match (without("%"), ["", "x", "ppm"].into_iter().find_map(without)) {
+            (Some(number), _) => format!("; write {number}, or \"ceil({number}% * nodes)\" for a share of the nodes"),
+            (_, Some(number)) => format!("; write {number}"),
+            _ => String::new(),
+        };
+        Err(self.problem(format!("expected {expected}, found {}{advice}", self.describe())))
     }
 
     /// Like [`SpannedValue::text`], but also takes a number or a flag from `--set`, where text needs no quotes.
@@ -192,34 +214,42 @@ impl<'a> SpannedValue<'a> {
         let text = match &self.node.content {
             Content::Integer(number) => return Ok((*number, self.describe())),
             Content::Text(text) => text,
-            _ => return self.type_error("a whole number"),
+            _ => return self.number_error("a whole number"),
         };
         let Some(quantity) = self.expression(text, "a whole number", Dimension::Plain)? else {
-            return self.type_error("a whole number");
+            return self.number_error("a whole number");
         };
         let number = self.to_integer(text, quantity.value)?;
         Ok((Some(number), format!("{}, which is {number},", quoted(text))))
     }
 
+    /// Parses a number or a percentage.
     pub(crate) fn number(&self) -> ParseResult<f64> {
+        self.percentage().map_or_else(|| self.plain_number(), |share| Ok(share.to_f64()))
+    }
+
+    /// Returns 1/10 for `"10%"`, and `None` for a value that is no percentage.
+    pub(crate) fn percentage(&self) -> Option<Rational> {
+        if let Content::Text(text) = &self.node.content { units::parse_percentage(text) } else { None }
+    }
+
+    /// Parses a number for which a percentage would not mean hundredths.
+    pub(crate) fn plain_number(&self) -> ParseResult<f64> {
         match &self.node.content {
             Content::Integer(Some(number)) => Ok(*number as f64),
             Content::Float(number) if number.is_finite() => Ok(*number),
             Content::Text(text) => match self.expression(text, "a number", Dimension::Plain)? {
                 Some(quantity) => Ok(quantity.value.to_f64()),
-                None => self.type_error("a number"),
+                None => self.number_error("a number"),
             },
             _ => self.type_error("a number"),
         }
     }
 
-    /// Parses a number from 0 to 1. For a percentage, the error suggests the equivalent number.
+    /// Parses a number from 0 to 1, or a percentage.
     pub(crate) fn probability(&self) -> ParseResult<Probability> {
-        if let Content::Text(text) = &self.node.content
-            && let Some(percent) = text.strip_suffix('%').and_then(|number| number.trim().parse::<f64>().ok())
-            && (0.0..=100.0).contains(&percent)
-        {
-            return Err(self.problem(format!("{} is not a probability; write {}", self.describe(), percent / 100.0)));
+        if self.percentage().is_some_and(|share| !(0.0..=1.0).contains(&share.to_f64())) {
+            return Err(self.problem(format!("{} is not a probability; write \"0%\" to \"100%\"", self.describe())));
         }
         units::to_probability(self.number()?).map_err(|message| self.problem(message))
     }
@@ -253,8 +283,46 @@ impl<'a> SpannedValue<'a> {
         }
     }
 
+    /// Reads how long this table's fault or change lasts, from `for` or `until`. It starts at `from`, and the run ends at `end`.
+    pub(crate) fn lifetime(&self, from: Time, end: Nanos) -> ParseResult<Option<Nanos>> {
+        let is_endless = |value: &SpannedValue<'_>| {
+            value.text().is_ok_and(|text| ["forever", "never", "end"].contains(&text) && !value.contains_parameter(text))
+        };
+        if let Some((key, value)) = self.lifetime_entry().filter(|(_, value)| is_endless(value)) {
+            return Err(
+                value.problem(format!("{} is not a duration; remove \"{key}\" to last to the end of the run", value.describe()))
+            );
+        }
+        let Some(until) = self.get("until") else { return self.optional("for", |value| value.duration_until(from, end)) };
+        let time = Time(until.duration()?);
+        if time <= from {
+            return Err(
+                until.problem(format!("{time} is not after the start at {from}; write a later time, or for = \"{time}\""))
+            );
+        }
+        if time.0 > end {
+            let end = format_duration(end);
+            return Err(
+                until.problem(format!("{time} is after the end of the run; write at most \"{end}\", or remove \"until\""))
+            );
+        }
+        let duration = time.since(from);
+        match self.get("for") {
+            Some(_) => Err(until.problem(format!(
+                "the entry also has \"for\"; write only for = \"{}\" to end at {time}",
+                format_duration(duration)
+            ))),
+            None => Ok(Some(duration)),
+        }
+    }
+
+    /// The key that [`SpannedValue::lifetime`] reads, with its value.
+    pub(crate) fn lifetime_entry(&self) -> Option<(&'static str, SpannedValue<'a>)> {
+        ["until", "for"].into_iter().find_map(|key| Some((key, self.get(key)?)))
+    }
+
     /// Parses the value of `for`: a positive duration that starts at `from` and ends no later than `end`, the end of the run.
-    pub(crate) fn duration_until(&self, from: Time, end: Nanos) -> ParseResult<Nanos> {
+    fn duration_until(&self, from: Time, end: Nanos) -> ParseResult<Nanos> {
         let duration = self.positive_duration()?;
         match from.0.checked_add(duration) {
             Some(until) if until <= end => Ok(duration),
@@ -318,15 +386,22 @@ impl<'a> SpannedValue<'a> {
             _ => return self.type_error(parser.expected),
         };
         let literal_error = match (parser.parse_literal)(text) {
+            Ok(value) if may_multiply_d(text, self.context.parameters) => {
+                return self.expression(text, parser.expected, parser.dimension).map(|_| value);
+            }
             Ok(value) => return Ok(value),
             Err(message) => self.problem(message),
         };
+        if self.percentage().is_some() && parser.dimension == Dimension::Time {
+            return Err(self.problem(format!("expected a duration; for a share of the run, write \"{text} * duration\"")));
+        }
         // Treat "10MB/sec" as a malformed literal, not as a division.
         if parser.is_rate() && units::looks_like_rate(text) && !self.contains_parameter(text) {
             return Err(literal_error);
         }
         let corrected = units::corrected_spelling(text).filter(|corrected| (parser.parse_literal)(corrected).is_ok());
-        if let Some(corrected) = corrected {
+        let as_expression = || units::duration_as_expression(text).filter(|_| parser.dimension == Dimension::Time);
+        if let Some(corrected) = corrected.or_else(|| as_expression().filter(|_| !self.contains_parameter(text))) {
             return Err(self.problem(format!("cannot read {}; write {}", quoted(text), quoted(&corrected))));
         }
         let quantity = self.expression(text, parser.expected, parser.dimension)?.ok_or(literal_error)?;

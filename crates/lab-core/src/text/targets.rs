@@ -4,6 +4,7 @@
 
 use super::error::ParseResult;
 use super::nodes::{Cluster, is_dynamic_target, parse_union};
+use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use quorate_engine::fault::{DynamicTarget, TargetSelector};
 use quorate_engine::id::NodeSet;
@@ -15,6 +16,7 @@ pub(crate) struct TargetParser<'a> {
     has_trigger: bool,
     /// Index of the fault in `[[faults]]`.
     entry_index: u32,
+    shares: NodeShares,
     /// The fault's dynamic target, if any. Set by [`TargetParser::finish`].
     pub(crate) target: Option<DynamicTarget>,
 }
@@ -47,7 +49,7 @@ impl TargetSet {
 
 impl<'a> TargetParser<'a> {
     pub(crate) fn new(cluster: &'a Cluster<'a>, has_trigger: bool, entry_index: u32) -> TargetParser<'a> {
-        TargetParser { cluster, has_trigger, entry_index, target: None }
+        TargetParser { cluster, has_trigger, entry_index, shares: NodeShares::default(), target: None }
     }
 
     /// Parses the node set of a fault that has only one, and calls [`TargetParser::finish`] on it.
@@ -75,7 +77,7 @@ impl<'a> TargetParser<'a> {
         let nodes = if static_items.is_empty() && !dynamic_items.is_empty() {
             NodeSet::default()
         } else {
-            parse_union(value, &static_items, self.cluster)?
+            parse_union(value, &static_items, self.cluster, &self.shares)?
         };
         if nodes.len() == u64::from(self.cluster.count) && !dynamic_items.is_empty() {
             return Err(value.problem("lists all nodes as well as a dynamic target; remove one of them"));

@@ -77,7 +77,7 @@ fn parse_random_graph(options: &TopologyOptions<'_>, model: RandomGraphModel) ->
 fn parse_density(options: &TopologyOptions<'_>) -> ParseResult<EdgeDensity> {
     match (options.get("probability"), options.get("mean-degree")) {
         (Some(probability), None) => Ok(EdgeDensity::Probability(probability.probability()?)),
-        (None, Some(mean)) => Ok(EdgeDensity::MeanDegree(mean.number()?)),
+        (None, Some(mean)) => Ok(EdgeDensity::MeanDegree(mean.plain_number()?)),
         (Some(_), Some(mean)) => Err(mean.problem("cannot be combined with \"probability\"; remove one")),
         (None, None) => Err(options.value.problem("needs \"probability\" or \"mean-degree\"")),
     }

@@ -38,7 +38,7 @@ impl Decimal {
 
     /// Multiplies the number by `scale`, the size of its unit. Fails unless the product is an integer.
     pub(super) fn multiply(&self, scale: i128) -> Result<i128, ScaleError> {
-        // If the divisor overflows, the product cannot be whole: no unit (at most 36 × 10^11) cancels more than 13 decimal
+        // If the divisor overflows, the product cannot be whole: no unit (at most 864 × 10^11) cancels more than 16 decimal
         // places.
         let divisor = 10i128.checked_pow(self.places).ok_or(ScaleError::NotWhole)?;
         let product = self.digits.checked_mul(scale).ok_or(ScaleError::Overflow)?;

@@ -28,8 +28,9 @@ pub(super) const DURATION_UNITS: Units = Units {
         ("s", 1_000_000_000),
         ("m", 60_000_000_000),
         ("h", 3_600_000_000_000),
+        ("d", 86_400_000_000_000),
     ],
-    unit_list: "ns, us, ms, s, m, h",
+    unit_list: "ns, us, ms, s, m, h, d",
     base_unit: "nanosecond",
 };
 
@@ -109,7 +110,7 @@ impl Units {
 }
 
 /// Maps spelled-out unit names, in the singular, to their symbols.
-const UNIT_WORDS: [(&str, &str); 13] = [
+const UNIT_WORDS: [(&str, &str); 14] = [
     ("nanosecond", "ns"),
     ("nsec", "ns"),
     ("microsecond", "us"),
@@ -122,6 +123,7 @@ const UNIT_WORDS: [(&str, &str); 13] = [
     ("min", "m"),
     ("hour", "h"),
     ("hr", "h"),
+    ("day", "d"),
     ("byte", "B"),
 ];
 
@@ -144,6 +146,23 @@ pub(crate) fn corrected_spelling(text: &str) -> Option<String> {
     let unit_symbol = UNIT_WORDS.iter().find(|(long_name, _)| *long_name == singular).map(|(_, symbol)| *symbol);
     (corrected_number != number || unit_symbol.is_some() || text != written)
         .then(|| format!("{corrected_number}{}", unit_symbol.unwrap_or(unit.trim())))
+}
+
+/// Rewrites a duration in a notation that scenarios lack as an expression: `1h30m` becomes `1h + 30m`, and `2 weeks` becomes `2 * 7d`.
+pub(crate) fn duration_as_expression(text: &str) -> Option<String> {
+    let (mut terms, mut rest) = (Vec::new(), text.trim());
+    while !rest.is_empty() {
+        let (number, after) = split_number(rest);
+        let (unit, after) = after.split_at(after.find(|c: char| c.is_ascii_digit()).unwrap_or(after.len()));
+        Decimal::parse(number).filter(|_| !number.starts_with('-'))?;
+        terms.push(match unit.trim() {
+            "w" | "week" | "weeks" => format!("{number} * 7d"),
+            "y" | "year" | "years" => format!("{number} * 365d"),
+            unit => DURATION_UNITS.scale(unit).map(|_| format!("{number}{unit}"))?,
+        });
+        rest = after;
+    }
+    Some(terms.join(" + ")).filter(|expression| expression.contains(' '))
 }
 
 pub(super) fn split_number(text: &str) -> (&str, &str) {

@@ -18,7 +18,7 @@ use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, format_duration};
 use rational::Rational;
 
-pub(crate) use literal::corrected_spelling;
+pub(crate) use literal::{corrected_spelling, duration_as_expression};
 pub use rates::{Rate, format_bytes_per_second, format_rate, parse_bytes_per_second, parse_rate};
 pub(crate) use rates::{
     is_period, looks_like_rate, missing_bandwidth_unit_message, missing_rate_unit_message, to_bytes_per_second, to_rate,
@@ -203,6 +203,11 @@ pub(crate) fn parse_any_quantity(text: &str) -> Result<Quantity, String> {
     }
 }
 
+/// Parses `10%` or `10 %` as 1/10. Returns `None` for any other text.
+pub(crate) fn parse_percentage(text: &str) -> Option<Rational> {
+    Decimal::parse(text.strip_suffix('%')?.trim_end())?.to_rational()?.checked_div(Rational::from_integer(100)?)
+}
+
 fn parse_number(number: &str, text: &str) -> Result<Rational, String> {
     let decimal = Decimal::parse(number).ok_or_else(|| format!("invalid number {}", quoted(text)))?;
     decimal.to_rational().ok_or_else(|| too_many_digits_message(text))
@@ -246,6 +251,7 @@ mod tests {
             ("1.5s", 1_500_000_000),
             ("2m", 120_000_000_000),
             ("1h", 3_600_000_000_000),
+            ("1.5d", 36 * 3_600_000_000_000),
             ("250us", 250_000),
             ("250µs", 250_000),
             ("17ns", 17),

@@ -148,6 +148,9 @@ fn parse_period(period_name: &str, amount: &str, text: &str) -> Result<Rational,
             word if word.starts_with("ms") || word.starts_with("milli") => "ms",
             word if word.starts_with('m') => "min",
             word if word.starts_with('h') => "h",
+            word if word.starts_with('d') => "1d",
+            word if word.starts_with('w') => "7d",
+            word if word.starts_with('y') => "365d",
             _ => "s",
         };
         format!("unknown unit of time in {}; write \"{amount}/{suggestion}\"; units are s, ms, min, h", quoted(text))

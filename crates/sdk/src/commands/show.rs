@@ -3,11 +3,12 @@
 use crate::built_in::library::{self, portable_path};
 use crate::flags::{ScenarioFormat, ShowFlags};
 use crate::loading::{Loader, ScenarioInput, scenario_file};
+use crate::sweeps::request::key_of;
 use crate::terminal::{CliError, SourceTexts, Status, json_text, print, print_raw, print_to_stderr};
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
 use quorate_lab::describe::option_text;
-use quorate_lab::internal::{changed_defaults_of, entry_of};
+use quorate_lab::internal::{changed_defaults_of, entry_of, stands_for};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape;
 use quorate_lab::text::{SOURCE_BYTES_MAX, with_defaults, with_paths};
@@ -28,12 +29,12 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
     // The copy must find a program from any folder, unless the scenario is in the current one.
     let folder = flags.file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let table = format!("protocol.{}.", plan.protocol.name);
-    let moves_code = |set: &String| match set.strip_prefix(&table) {
-        Some(rest) => {
-            entry_of(&plan).capabilities.starts_programs && !library::is_built_in(&flags.file)
-                || [PYTHON, FOLDER].contains(&rest.split('=').next().unwrap_or("").trim())
-        }
-        None => false,
+    let moves_code = |set: &String| {
+        let key = key_of(set);
+        let sets_option = |option: &str| stands_for(key, &format!("{table}{option}"));
+        let is_option = key.starts_with(&table) || plan.protocol.options.iter().any(|field| sets_option(field.name));
+        is_option && entry_of(&plan).capabilities.starts_programs && !library::is_built_in(&flags.file)
+            || [PYTHON, FOLDER].into_iter().any(sets_option)
     };
     if let Some(folder) = folder.filter(|_| entry_of(&plan).capabilities.has_outside_code && !sets.iter().any(moves_code)) {
         let folder = portable_path(&library::join(folder, &plan.options.text(FOLDER)));

@@ -9,6 +9,7 @@ use crate::sweeps::stored_result::StoredResult;
 use crate::sweeps::{plan_sweep, run_whole, varied_set_args};
 use crate::terminal::CliError;
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::stands_for;
 use quorate_lab::internal::{CASE, named_measures, relative_bounds};
 use quorate_lab::report::cases::Case;
 use quorate_lab::sweep::{Manifest, Sweep};
@@ -72,7 +73,8 @@ impl Experiment {
             request.seeds_min = count;
             // A stored sweep brings its grid, unless the scenario has one.
             if let StoredResult::Sweep(results) = stored {
-                let is_free = |key: &str| key != CASE && request.set.iter().chain(&request.vary).all(|flag| key_of(flag) != key);
+                let is_free =
+                    |key: &str| key != CASE && request.set.iter().chain(&request.vary).all(|flag| !stands_for(key_of(flag), key));
                 let axes: Vec<String> =
                     results.manifest.axes.iter().filter(|axis| is_free(&axis.key)).map(|axis| axis.text()).collect();
                 request.vary.splice(0..0, axes);

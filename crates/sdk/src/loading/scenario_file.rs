@@ -9,7 +9,7 @@ use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, program
 use flate2::read::MultiGzDecoder;
 use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
-use quorate_lab::internal::entry_of;
+use quorate_lab::internal::{entry_of, stands_for};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, check_with_protocol};
 use quorate_lab::text::{
@@ -135,8 +135,8 @@ impl<'a> Parser<'a> {
             // So does a recording, whose folder is relative to itself.
             let has_folder = |set: &Override| override_folder(&set.value).join(plan.options.text(hosted::FOLDER)).is_dir();
             let moves = |set: &&Override| match set.key.trim() {
-                key if key == command_key => !library::is_built_in(path) && has_folder(set),
-                key => key == folder_key,
+                key if stands_for(key, &command_key) => !library::is_built_in(path) && has_folder(set),
+                key => stands_for(key, &folder_key),
             };
             let base = match overrides.iter().rfind(moves) {
                 Some(set) => override_folder(&set.value),

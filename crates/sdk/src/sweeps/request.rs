@@ -2,7 +2,7 @@
 
 use crate::loading::scenario_file::overrides;
 use crate::terminal::{CliError, SourceTexts, warn_once};
-use quorate_lab::internal::{CASE, Design};
+use quorate_lab::internal::{CASE, Design, stands_for};
 use std::path::{Path, PathBuf};
 
 pub(crate) struct SweepRequest {
@@ -32,7 +32,8 @@ impl SweepRequest {
         let (overrides, texts) = (overrides(set)?, SourceTexts::read(file)?);
         let design =
             Design::of(&texts.source(), &overrides).map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
-        let is_free = |key: &str| set.iter().chain(vary).all(|flag| key_of(flag) != key);
+        let is_free =
+            |key: &str| set.iter().chain(vary).all(|flag| !stands_for(key_of(flag), key) && !stands_for(key, key_of(flag)));
         let written = design.vary.iter().filter(|(key, _)| is_free(key)).map(|(key, values)| format!("{key}={values}"));
         let mut vary: Vec<String> = written.chain(vary.iter().cloned()).collect();
         if !design.cases.is_empty() {
@@ -63,8 +64,11 @@ impl SweepRequest {
 
 fn warn_of_hidden_values<'a>(file: &str, design: &Design, flags: impl Iterator<Item = &'a String>) {
     for key in flags.map(|flag| key_of(flag)) {
-        let is_hidden = |own: &String| own.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']));
-        if design.keys_of_cases.iter().any(is_hidden) {
+        let is_hidden = |own: &String| {
+            stands_for(key, own) || own.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+        };
+        if let Some(own) = design.keys_of_cases.iter().find(|own| is_hidden(own)) {
+            let key = if own.starts_with(key) { key } else { own };
             let advice = format!("to change one case, write cases.NAME.{key}");
             warn_once(&[format!("{file}: warning: {key}: this replaces the values that the cases give it; {advice}")]);
         }

@@ -67,7 +67,10 @@ impl Comparison {
         }
         let is_in_table = |protocol: &str| cells.iter().any(|(mechanism, _)| self.mechanisms[*mechanism].protocol == protocol);
         if let Some(flag) = flags.iter().find(|flag| protocol_of(flag).is_some_and(|protocol| !is_in_table(protocol))) {
-            return Err(flag_problem(flag, "no mechanism in this table uses that protocol".to_string()));
+            return Err(flag_problem(
+                flag,
+                "no mechanism in this table uses that protocol; write protocol.NAME.OPTION".to_string(),
+            ));
         }
         let (mut scenarios, mut planned) = (Vec::new(), PlannedRuns::default());
         for cell in cells {
@@ -98,10 +101,10 @@ impl Comparison {
                 parsed.ok_or_else(|| flag_problem(flag, format!("write a whole number from {min} to {max}")))
             };
             match flag.key.trim() {
-                "nodes" | "parameters.n" if self.quantities.iter().all(|column| column.nodes.is_some()) => {
+                "nodes" | "n" | "parameters.n" if self.quantities.iter().all(|column| column.nodes.is_some()) => {
                     return Err(flag_problem(flag, "every column of this table sets its own number of nodes".to_string()));
                 }
-                "nodes" | "parameters.n" => self.nodes = parse_integer(NODES_MIN.into(), NODES_MAX.into())? as u32,
+                "nodes" | "n" | "parameters.n" => self.nodes = parse_integer(NODES_MIN.into(), NODES_MAX.into())? as u32,
                 "changes" | Comparison::PRICES_KEY if self.price_files().is_empty() => {
                     return Err(flag_problem(flag, "no column of this table shows dollars".to_string()));
                 }

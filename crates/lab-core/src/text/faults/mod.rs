@@ -30,7 +30,7 @@ pub(crate) struct ParsedFault<'a> {
     pub(crate) entry: FaultEntry,
     /// The value of `at`, or of `when` if `at` is absent.
     pub(crate) time_value: SpannedValue<'a>,
-    /// The value of `for`, or the whole entry if `for` is absent.
+    /// The value of `for` or `until`, or else the whole entry.
     pub(crate) duration_value: SpannedValue<'a>,
     /// The value of the key that names the fault, such as `crash`.
     pub(crate) action_value: SpannedValue<'a>,
@@ -75,17 +75,18 @@ fn parse_entry<'a>(index: u32, value: &SpannedValue<'a>, context: FaultContext<'
         );
         return Err(when.problem_at("after", message));
     }
-    let duration = value.optional("for", |value| parse_fault_duration(value, kind, Time(earliest_start), run_duration))?;
+    let duration = parse_fault_duration(value, kind, Time(earliest_start), run_duration)?;
     let flapping_value = if kind == "partition" { action_value.get("flapping") } else { None };
     let flapping = flapping_value.map(|value| parse_flapping(&value, duration)).transpose()?;
     let mut targets = TargetParser::new(cluster, trigger.is_some(), index);
     let action = parse_action(kind, index, &action_value, &mut targets, context)?;
     let entry = FaultEntry { at, trigger, duration, target: targets.target, flapping, action };
-    Ok(ParsedFault { entry, time_value, duration_value: value.get("for").unwrap_or_else(|| value.clone()), action_value })
+    let duration_value = value.lifetime_entry().map_or_else(|| value.clone(), |(_, value)| value);
+    Ok(ParsedFault { entry, time_value, duration_value, action_value })
 }
 
 fn fault_names() -> impl Iterator<Item = &'static str> {
-    schema::FAULT.iter().map(|key| key.name).filter(|name| !["at", "when", "for"].contains(name))
+    schema::FAULT.iter().map(|key| key.name).filter(|name| !["at", "when", "for", "until"].contains(name))
 }
 
 /// Returns the name and value of the entry's fault. Fails unless the entry has exactly one fault.
@@ -104,16 +105,25 @@ fn require_single_fault<'a>(value: &SpannedValue<'a>) -> ParseResult<(&'static s
 const FAULTS_WITH_DURATION: [&str; 10] =
     ["partition", "crash", "pause", "leave", "slow", "degrade", "slow-disk", "full-disk", "drift", "byzantine"];
 
-/// Parses `for`. A fault that starts at `earliest_start` must end no later than the run.
-fn parse_fault_duration(value: &SpannedValue<'_>, kind: &str, earliest_start: Time, run_duration: Nanos) -> ParseResult<Nanos> {
+/// Parses `for` or `until` of an entry. A fault that starts at `earliest_start` must end no later than the run.
+fn parse_fault_duration(
+    entry: &SpannedValue<'_>,
+    kind: &str,
+    earliest_start: Time,
+    run_duration: Nanos,
+) -> ParseResult<Option<Nanos>> {
+    let Some((key, value)) = entry.lifetime_entry() else { return Ok(None) };
     if !FAULTS_WITH_DURATION.contains(&kind) {
         let [others @ .., last] = &FAULTS_WITH_DURATION;
         return Err(value.problem(format!(
-            "\"{kind}\" cannot have a duration; remove \"for\", which applies only to {} and {last}",
+            "\"{kind}\" cannot have a duration; remove \"{key}\", which applies only to {} and {last}",
             others.join(", ")
         )));
     }
-    value.duration_until(earliest_start, run_duration)
+    if key == "until" && entry.get("when").is_some() {
+        return Err(value.problem("a fault with \"when\" has no fixed start; write how long it lasts, such as for = \"2s\""));
+    }
+    entry.lifetime(earliest_start, run_duration)
 }
 
 /// Parses the value of the fault key named `kind`, such as `crash`. `index` is the entry's position, which also serves as the ID

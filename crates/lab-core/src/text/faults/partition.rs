@@ -2,6 +2,7 @@
 
 use crate::plan::Flapping;
 use crate::text::error::ParseResult;
+use crate::text::nodes::warn_of_gaps;
 use crate::text::schema::faults::FLAPPING;
 use crate::text::spanned_value::SpannedValue;
 use crate::text::targets::TargetParser;
@@ -55,6 +56,7 @@ fn parse_groups(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Par
         return Err(value.problem(format!("a partition can have at most {GROUPS_MAX} groups, found {}", items.len())));
     }
     let sets = items.iter().map(|item| targets.parse_set(item)).collect::<Result<_, _>>()?;
+    warn_of_gaps(value, &items, targets.cluster.count);
     targets.finish(value, sets).map(Partition::Groups)
 }
 

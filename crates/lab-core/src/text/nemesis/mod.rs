@@ -10,6 +10,7 @@ use super::faults::FaultContext;
 use super::latency::parse_random_duration;
 use super::nodes::{is_dynamic_target, parse_node_set};
 use super::schema;
+use super::shares::{parse_share_as_count, share_of};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::plan::Region;
@@ -120,6 +121,10 @@ fn parse_window(section: &SpannedValue<'_>, run_duration: Nanos) -> ParseResult<
 
 /// Parses `spare`, the maximum number of nodes that may be unavailable at once. `None` means no limit.
 fn parse_max_unavailable(value: &SpannedValue<'_>, node_count: u32) -> ParseResult<Option<u32>> {
+    // A limit is rounded down.
+    if let Some(share) = share_of(value, value.text().unwrap_or_default(), node_count)? {
+        return Ok(Some(share.floor().numerator() as u32));
+    }
     match &value.node.content {
         Content::Text(word) if word == "none" => Ok(None),
         Content::Text(word) if word == "minority" => Ok(Some((node_count - 1) / 2)),
@@ -197,6 +202,9 @@ fn parse_targets(value: &SpannedValue<'_>, name: &str, context: &NemesisContext<
 
 /// Parses how many nodes each fault affects, out of `set_size` candidates.
 fn parse_count(value: &SpannedValue<'_>, set_size: u32) -> ParseResult<u32> {
+    if let Some(count) = parse_share_as_count(value, set_size)? {
+        return Ok(count);
+    }
     let count = match &value.node.content {
         Content::Text(word) if word == "all" => set_size,
         Content::Text(word) if word == "majority" => set_size / 2 + 1,

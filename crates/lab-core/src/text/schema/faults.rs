@@ -8,7 +8,7 @@ use crate::plan::Flapping;
 use quorate_engine::fault::{Degradation, UnsyncedTail};
 use quorate_engine::latency::RandomDuration;
 
-/// The keys of an entry of `[[faults]]`. An entry needs `at` or `when` and exactly one fault, and may have `for`.
+/// The keys of an entry of `[[faults]]`. An entry needs `at` or `when` and exactly one fault, and may have `for` or `until`.
 pub const FAULT: &[Key] = &[
     key("at", types::DURATION, "Time of the fault. With `when`: time at which the trigger is armed. Default with `when`: \"0s\"."),
     key("when", types::TRIGGER,
@@ -16,6 +16,7 @@ pub const FAULT: &[Key] = &[
     .value_or_table(WHEN),
     key("for", types::DURATION,
         "Time after which the fault ends: a partition heals, crashed nodes restart, and so on. Default: the fault does not end by itself."),
+    key("until", types::DURATION, "Time at which the fault ends, instead of `for`. Not with `when`."),
     key("partition", types::PARTITION,
         "Cuts nodes off from each other; `from` and `to` cut one direction only. With [regions], a client is on the side of its home replica.")
     .table(PARTITION),

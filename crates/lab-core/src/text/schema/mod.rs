@@ -119,6 +119,22 @@ impl Key {
     }
 }
 
+/// Whether `10%` and `0.1` differ for the key of an override. For a set of nodes, `100%` is all nodes, and `1` is one.
+pub(crate) fn needs_percent_sign(path: &str) -> bool {
+    let names: Vec<&str> = path.trim().split(['.', '[']).filter(|name| name.starts_with(char::is_alphabetic)).collect();
+    let names = if let ["cases", _, names @ ..] = &names[..] { names } else { &names };
+    let mut keys = SCENARIO;
+    let declared =
+        names.iter().map_while(|name| keys.iter().find(|key| key.name == *name).inspect(|key| keys = help::child_keys(key)));
+    match declared.last() {
+        None | Some(Key { shape: ValueShape::Protocol, .. }) => path.contains("percent"),
+        Some(Key { name: "parameters", .. }) => false,
+        Some(key) => {
+            key.name == "ppm" || [types::PROBABILITY, types::NUMBER, types::FACTOR].iter().all(|number| number.text != key.takes)
+        }
+    }
+}
+
 /// Keys reserved for a later version, as `(table kind, key)`. They get a better message than "unknown key". The top level has the
 /// kind "".
 pub(crate) const PLANNED: &[(&str, &str)] = &[("", "monitors")];
@@ -127,6 +143,26 @@ pub(crate) const PLANNED: &[(&str, &str)] = &[("", "monitors")];
 const ALTERNATIVES: &[(&str, &str, &str)] = &[
     ("", "leader", "write first-leader = NODE or a region"),
     ("", "value-size", "this is a key of [workload]"),
+    ("", "seeds", "write --seeds 100 on the command line, or seeds = 100 under [ci] for quorate check"),
+    ("", "crash", "write it in an entry of [[faults]], with at = \"5s\""),
+    ("", "partition", "write it in an entry of [[faults]], with at = \"5s\""),
+    ("", "rate", "write it in an entry of [[workload.clients]]"),
+    ("network", "rtt", "latency is one way, so write half of the round trip: latency = \"100ms / 2\""),
+    ("network", "jitter", "write latency = { uniform = [\"8ms\", \"12ms\"] }"),
+    ("network", "mtu", "write packets = { payload = \"1460B\", header = \"40B\" }"),
+    ("network", "partition", "write it in an entry of [[faults]], with at = \"5s\""),
+    ("latency", "min", "write { uniform = [\"1ms\", \"10ms\"] }"),
+    ("latency", "max", "write { uniform = [\"1ms\", \"10ms\"] }"),
+    ("nemesis", "until", "write the time without faults at the end of the run, such as quiet = \"duration - 20s\""),
+    ("clients", "for", "write the time at which the clients stop, such as until = \"20s\""),
+    ("clients", "duration", "write the time at which the clients stop, such as until = \"20s\""),
+    ("clients", "reads", "write mix = { reads = \"90%\", updates = \"10%\" }"),
+    ("clients", "zipf", "write keys = { count = 1000, zipf = 0.99 }"),
+    ("fault", "type", "the fault is a key, such as crash = 1 or partition = { isolate = 1 }"),
+    ("fault", "kind", "the fault is a key, such as crash = 1 or partition = { isolate = 1 }"),
+    ("fault", "node", "the nodes are the value of the fault, such as crash = 1"),
+    ("fault", "nodes", "the nodes are the value of the fault, such as crash = [1, 2] or slow = { nodes = 1, factor = 10 }"),
+    ("fault", "every", "faults repeat under [nemesis], as in crash = { every = \"10s\", lasts = \"2s\" }"),
     ("fault", "outage", "write crash = \"region:eu\" for a region, or crash = \"all\""),
     ("fault", "churn", "random churn is a key of [nemesis]; see quorate describe nemesis.churn"),
     ("fault", "isolate", "write partition = { isolate = SET }"),

@@ -104,6 +104,7 @@ pub(crate) const LINKS: Section<LinkOptions> = section![
 const CHANGES: &[Key] = &[
     key("at", types::DURATION, "Time of the change.").required(),
     key("for", types::DURATION, "Time after which the change is undone. Default: never."),
+    key("until", types::DURATION, "Time at which the change is undone, instead of `for`."),
     key("add", types::LINKS, "Links to add."),
     key("remove", types::REMOVED_LINKS, "Links to remove."),
     key("attach", types::table("{ nodes = SET, to = SET }"), "Replaces all links of `nodes` with links to the nodes in `to`.").table(ATTACH),

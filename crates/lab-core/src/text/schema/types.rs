@@ -114,7 +114,7 @@ const LATENCY_EXPLANATION: &str = "a duration such as \"5ms\", or a table such a
 types! {
     // The help explains these in this order. A text must precede any text that is its prefix.
     SIGNED_DURATION = explained("duration, negative allowed", ValueType::SignedDuration, "a duration, which may be negative: \"-50ms\"");
-    DURATION = explained("duration", Duration, "a number with a unit (ns, us, ms, s, m or h): \"1.5s\"");
+    DURATION = explained("duration", Duration, "a number with a unit (ns, us, ms, s, m, h or d): \"1.5s\"");
     LATENCY = explained("latency", Duration, LATENCY_EXPLANATION);
     LATENCY_IN_EXAMPLE = explained("LATENCY", Duration, LATENCY_EXPLANATION);
     LATENCY_ROWS = explained("rows of latencies", List(&List(&Duration)),
@@ -125,13 +125,13 @@ types! {
     RATE = explained("rate", ValueType::Rate, "bytes or bits per second: \"10MB/s\", \"1Gbit/s\"");
     FREQUENCY = explained("frequency", ValueType::Frequency, "a number per unit of time: \"500/s\", \"2/min\"");
     NODE = explained("node", Integer, "a node number, counted from 0");
-    PROBABILITY = explained("probability", ValueType::Probability, "a number from 0 to 1");
+    PROBABILITY = explained("probability", ValueType::Probability, "a number from 0 to 1, or a percentage: \"5%\"");
     PATH = explained("path", Text, "the path of a file, relative to the scenario");
     REGION = explained("a region or zone", Text, "a name under [regions]");
-    SET = explained("SET", ValueType::Set, "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these");
+    SET = explained("SET", ValueType::Set, "7, \"0..60\" (excludes node 60), \"4..nodes\", \"10%\" (the first tenth), \"minority\", \"majority\", \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", or a list of these");
     TARGET = explained("TARGET", ValueType::Target, "\"leader\" (the latest leader) or \"fact:NAME\" (the last node to state this fact)");
     NODES = explained("NODES", ValueType::Nodes,
-        "7, \"0..60\" (excludes node 60), \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these");
+        "7, \"0..60\" (excludes node 60), \"4..nodes\", \"10%\" (the first tenth), \"minority\", \"majority\", \"all\", \"region:NAME\", \"zone:NAME\", \"role:NAME\", \"leader\" (the latest leader), \"fact:NAME\" (the last node to state this fact), \"there\" (the node where the trigger fired), \"leader+1\" (the next node by number), or a list of these");
     PROTOCOL = explained("PROTOCOL", Text, "the name of a protocol, to run it with default options; see quorate list protocols");
     FACT = explained("FACT", Text, "the name of a fact of the protocol; quorate describe PROTOCOL lists them");
     KIND = explained("KIND", Text, "a message kind of the protocol; quorate describe PROTOCOL lists them");

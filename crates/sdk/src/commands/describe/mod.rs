@@ -308,7 +308,8 @@ fn append_fault_page(registry: &Registry, text: &mut String, name: &'static str,
     let example_lines = fault_example(registry, name);
     // Only some faults accept `for`. The example is known to be valid, so it shows whether this fault accepts it.
     let has_duration = example_lines.as_deref().is_some_and(|lines| lines.contains("\nfor = "));
-    let entry_keys = FAULT.iter().filter(|key| ["at", "when"].contains(&key.name) || (key.name == "for" && has_duration));
+    let entry_keys =
+        FAULT.iter().filter(|key| ["at", "when"].contains(&key.name) || (["for", "until"].contains(&key.name) && has_duration));
     append_rows(text, 2, &entry_keys.map(key_row).collect::<Vec<_>>());
     append_example(text, example_lines);
 }
