@@ -8,7 +8,7 @@ use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
 use super::unknown_keys::KnownKeys;
 use crate::suggest::nearest;
-use crate::units::quoted;
+use crate::units::{parse_duration, quoted};
 use quorate_harness::hosted::PYTHON;
 use quorate_harness::options::{Field, fields_of_table, table_keys};
 use quorate_harness::registry::Protocol;
@@ -17,6 +17,9 @@ use quorate_harness::registry::Protocol;
 pub(super) fn check_scenario(root: &SpannedValue<'_>, problems: &mut Problems) {
     let protocol = root.get("protocol").and_then(|section| root.context.registry.find(protocol_name(&section)?));
     check_table(root, schema::SCENARIO, protocol, problems);
+    if let Some(until) = root.get("until").filter(|until| until.text().is_ok_and(|text| parse_duration(text).is_ok())) {
+        problems.add(until.problem(format!("this key takes a condition; for a time, write duration = {}", until.describe())));
+    }
     protocol.iter().for_each(|protocol| point_to_hidden_options(root, protocol, problems));
 }
 

@@ -39,12 +39,14 @@ fn parse_constant(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
     Ok(Distribution::Constant { ns })
 }
 
-/// Recognises `["1ms", "9ms"]`, `"1ms..9ms"`, `"1-9ms"` and `"5ms +- 4ms"`.
+/// Recognises `["1ms", "9ms"]`, `"1ms..9ms"`, `"1-9ms"`, `"uniform(1ms, 9ms)"` and `"5ms +- 4ms"`.
 fn bounds_of_range(value: &SpannedValue<'_>) -> Option<[Nanos; 2]> {
     if let Some([low, high]) = value.list().as_deref() {
         return Some([low.duration().ok()?, high.duration().ok()?]);
     }
     let text = value.text().ok()?;
+    let arguments = text.strip_prefix("uniform(").and_then(|rest| rest.strip_suffix(')'));
+    let text = arguments.unwrap_or(text);
     let split = |separators: &[&str]| {
         let (left, right) = separators.iter().find_map(|separator| text.split_once(separator))?;
         let (left, right) = (left.trim(), right.trim());
@@ -53,7 +55,7 @@ fn bounds_of_range(value: &SpannedValue<'_>) -> Option<[Nanos; 2]> {
     };
     match split(&["+-", "+/-", "±"]) {
         Some([middle, spread]) => Some([middle.saturating_sub(spread), middle.checked_add(spread)?]),
-        None => split(&["..", "-", " to "]).filter(|[low, high]| low < high),
+        None => split(if arguments.is_some() { &[","] } else { &["..", "-", " to "] }).filter(|[low, high]| low < high),
     }
 }
 

@@ -89,6 +89,7 @@ pub(crate) use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;
 use crate::plan::Plan;
+use crate::units::parse_any_quantity;
 use error::{ParseResult, Problems};
 use quorate_harness::internal::Schema;
 use quorate_harness::registry::Registry;
@@ -164,8 +165,10 @@ fn suggest_sweeps(mut errors: Errors) -> Errors {
     for problem in &mut errors.problems {
         let Origin::Flag(flag) = &problem.origin else { continue };
         let values: Vec<&str> = flag.split_once('=').map_or("", |(_, values)| values).split(',').collect();
-        if values.len() > 1 && values.iter().all(|value| crate::units::parse_any_quantity(value.trim()).is_ok()) {
-            problem.help = Some(format!("for a run with each of these values, write quorate sweep --vary {flag}"));
+        if values.len() > 1 && values.iter().all(|value| parse_any_quantity(value.trim()).is_ok()) {
+            let decimal =
+                if let ["0", fraction] = values[..] { format!("write 0.{fraction} for one number; ") } else { String::new() };
+            problem.help = Some(format!("{decimal}for a run with each value, write quorate sweep --vary {flag}"));
         }
     }
     errors

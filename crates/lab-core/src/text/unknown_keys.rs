@@ -49,6 +49,9 @@ const SYNONYMS: &[(&str, &[&str])] = &[
     ("median", &["p50"]),
 ];
 
+/// More suggestions would help no more than the list of all keys.
+const SUGGESTIONS_MAX: usize = 3;
+
 /// A table of a scenario whose keys are checked.
 #[derive(Clone, Copy)]
 pub(super) struct KnownKeys<'k> {
@@ -93,17 +96,21 @@ impl<'k> KnownKeys<'k> {
     /// Returns the message, and the known key that the user probably meant.
     fn explain(&self, table: &SpannedValue<'_>, entry: &Entry) -> (String, Option<&'k str>) {
         let (name, kind) = (entry.key.as_str(), table_kind(self.declared));
-        let meant = synonym(name, self.names.iter().copied()).or_else(|| nearest(name, self.names.iter().copied()));
+        let known_synonym = synonym(name, self.names.iter().copied());
+        let meant = known_synonym.or_else(|| nearest(name, self.names.iter().copied()));
+        let suggest = |key: &str| format!("did you mean \"{key}\"?");
         if schema::PLANNED.contains(&(kind, name)) {
             return (format!("{} is not supported yet; remove it", quoted(name)), meant);
         }
         let is_flag = matches!(entry.key_position, Position::Override(_));
         let advice = (schema::alternative(kind, name).map(String::from))
             .or_else(|| self.as_option(table, name, is_flag))
+            .or_else(|| known_synonym.map(suggest))
             .or_else(|| self.in_inner_tables(table, is_flag, &|keys| keys.iter().map(|key| key.name).find(|key| *key == name)))
-            .or_else(|| meant.map(|meant| format!("did you mean \"{meant}\"?")))
+            .or_else(|| meant.map(suggest))
             .or_else(|| self.in_inner_tables(table, is_flag, &|keys| synonym(name, keys.iter().map(|key| key.name))))
-            .or_else(|| self.at_top_level(name, is_flag));
+            .or_else(|| self.at_top_level(name, is_flag))
+            .or_else(|| self.with_same_first_word(name));
         (format!("unknown key {}{}", quoted(name), advice.map_or(String::new(), |advice| format!("; {advice}"))), meant)
     }
 
@@ -128,7 +135,6 @@ impl<'k> KnownKeys<'k> {
         is_flag: bool,
         find: &dyn Fn(&[Key]) -> Option<&'static str>,
     ) -> Option<String> {
-        const PLACES_MAX: usize = 3;
         let place = |outer: &Key| {
             let index = if matches!(outer.shape, ValueShape::Tables(_)) { "[0]" } else { "" };
             let inner = find(child_keys(outer))?;
@@ -140,7 +146,15 @@ impl<'k> KnownKeys<'k> {
             })
         };
         let places: Vec<String> = self.declared.iter().filter_map(place).collect();
-        (1..=PLACES_MAX).contains(&places.len()).then(|| format!("write {}", places.join(", or ")))
+        (1..=SUGGESTIONS_MAX).contains(&places.len()).then(|| format!("write {}", places.join(", or ")))
+    }
+
+    /// Finds `election-min` and `election-max` for `election-timeout`.
+    fn with_same_first_word(&self, name: &str) -> Option<String> {
+        let first_word = |name: &str| name.split(['-', '_']).next().map(str::to_lowercase);
+        let related: Vec<String> =
+            self.names.iter().filter(|known| first_word(known) == first_word(name)).map(|known| quoted(known)).collect();
+        (1..=SUGGESTIONS_MAX).contains(&related.len()).then(|| format!("did you mean {}?", related.join(" or ")))
     }
 
     /// In TOML, a key belongs to the last header above it.
