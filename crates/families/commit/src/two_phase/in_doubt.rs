@@ -10,9 +10,15 @@ use super::options::{Heuristic, Mistake, Presumption, Topology, Waste};
 use super::participant::Stage;
 use crate::{AbortReason, Awaited, CommitActor, Fact, TimerId, TxId, resend_or_handle};
 use quorate::internal::is_planted;
-use quorate_engine::NodeId;
+use quorate_engine::{Nanos, NodeId};
 
 impl Node {
+    /// A coordinator decides within `prepare-timeout`. Longer measured waits come from faults, and would keep locks long after them.
+    pub(super) fn set_decision_timeout(&mut self, ctx: Ctx<'_, '_>, tx: TxId, least: Nanos, awaited: Awaited) {
+        let wait = self.timers.adapt(ctx, TimerId::DecisionTimeout(tx), least, awaited);
+        self.timers.set(ctx, TimerId::DecisionTimeout(tx), wait.min(least.max(ctx.options().prepare_timeout)));
+    }
+
     /// Asks for the decision after a timeout or a restart, with exponential back-off. A node that has not voted yet votes no
     /// instead.
     pub(super) fn ask_for_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
@@ -40,7 +46,7 @@ impl Node {
         state.inquiry_count += u32::from(!is_planted(ctx, Waste::NoInquiryBackoff));
         let participants = state.work.participants.clone();
         let wait = options.retry.backoff_delay(options.commit_timeout, state.inquiry_count);
-        self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), wait, Awaited::Repeated);
+        self.set_decision_timeout(ctx, tx, wait, Awaited::Repeated);
         for node in participants.iter().filter(|node| **node != me) {
             ctx.resend(*node, Message::Inquire(tx));
         }

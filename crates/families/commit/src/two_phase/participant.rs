@@ -195,7 +195,7 @@ impl Node {
         ctx.attribute_to(tx.operation);
         ctx.fact(Fact::Voted { tx, yes: true });
         let awaited = Awaited::first(self.coordinator_states.get(&tx).is_none_or(|state| state.accesses.len() > 1));
-        self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout, awaited);
+        self.set_decision_timeout(ctx, tx, options.commit_timeout, awaited);
         self.schedule_heuristic_decision(ctx, tx);
         if options.mistake == Some(Mistake::EarlyRelease) {
             self.release_locks(ctx, tx);
