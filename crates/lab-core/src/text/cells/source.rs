@@ -2,7 +2,6 @@
 
 use super::Diagnostic;
 use super::titles::read_below_title;
-use crate::escape::one_line;
 use crate::plan::{DataFile, Reading};
 use crate::text::error::{ParseResult, line_column};
 use crate::text::schema::{Key, types};
@@ -53,9 +52,5 @@ impl<'a> SpannedValue<'a> {
         // Some values are parsed twice.
         files.retain(|file| file.key != self.path);
         files.push(DataFile { key: self.path.clone(), path: path.map(String::from), title: title.map(String::from), reading });
-    }
-
-    pub(in crate::text) fn warn(&self, message: &str) {
-        self.context.warnings.borrow_mut().push(format!("warning: {}: {}", self.path, one_line(message)));
     }
 }
