@@ -77,6 +77,8 @@ fn bottlenecks_are_named() {
     check("raft", 500, &["hosts.service=3ms", "first-leader=2"], &["the host of n2", "hosts.service"]);
     check("primary-backup", 500, &["network.bandwidth=5KB/s"], &["the link from", "network.bandwidth"]);
     check("primary-backup", 500, &["hosts.egress=20KB/s"], &["the network interface of", "hosts.egress"]);
+    let bursts = ["hosts.egress={rate='300KB/s',queue='16KB'}", "workload.value-size=4KB", "workload.clients[0].until=6s"];
+    check("gossip", 20, &bursts, &["messages at its full queue (hosts.egress)"]);
     check("g-counter", 2_000, &["disks.sync=5ms"], &["takes 5ms (disks.sync)", "set protocol.g-counter.group-commit=true"]);
 }
 

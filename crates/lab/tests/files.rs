@@ -79,7 +79,7 @@ fn errors_in_included_files_point_into_those_files() {
         b"ms\n-5\n",
         b"ns\n0.5\n",
         b"latency\n5\n",
-        b"from,to,ms\n1,2,5\n",
+        b"min_ms,max_ms\n1,5\n",
         b"# nothing\n\n",
         b"ms\n",
         b"# \xc2\xb5s\n\xff\n",

@@ -6,6 +6,7 @@ mod resources;
 mod timeouts;
 
 use super::RunReport;
+use crate::expect::RunResults;
 use options::TunedOptions;
 use quorate_engine::outcome::Outcome;
 
@@ -117,4 +118,8 @@ impl RunReport<'_> {
 
 fn has_faults(outcome: &Outcome) -> bool {
     !outcome.faults().episodes().is_empty()
+}
+
+fn fails_without_faults(run: &RunReport<'_>) -> bool {
+    !has_faults(&run.outcome) && run.metric("availability").is_some_and(|share| share < 0.9)
 }

@@ -1,7 +1,7 @@
 //! Finds the disks, hosts and links that limited a run.
 
 use super::options::TunedOptions;
-use super::{Diagnosis, Symptom, has_faults};
+use super::{Diagnosis, Symptom, fails_without_faults, has_faults};
 use crate::expect::RunResults;
 use crate::numbers::{format_count, format_nanos};
 use crate::run::{Overloaded, RunReport, busiest_queue};
@@ -15,6 +15,8 @@ const NODES_LISTED_MAX: usize = 3;
 const UTILISATION_MIN: f64 = 0.9;
 /// At this load, random arrivals wait twice as long as a write takes.
 const DISK_UTILISATION_MIN: f64 = 0.8;
+/// Of the messages that a queue has served.
+const DROPPED_SHARE_MIN: f64 = 0.05;
 /// Fewer jobs are a burst, and no load.
 const JOBS_MIN: u64 = 20;
 
@@ -61,7 +63,7 @@ pub(super) fn busy_disk(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Opti
         format!("waits {} for others", format_nanos(wait))
     } else if is_saturated && do_clients_wait && !options.cures(Tuning::GroupCommit).is_empty() {
         "operations queue for one each".to_string()
-    } else if is_saturated && has_stalls && is_overloaded(run) {
+    } else if is_saturated && has_stalls && (is_overloaded(run) || fails_without_faults(run)) {
         format!("the longest took {}", format_nanos(disk.longest))
     } else {
         return None;
@@ -84,13 +86,20 @@ pub(super) fn busy_host(run: &RunReport<'_>) -> Option<Diagnosis> {
 }
 
 pub(super) fn busy_link(run: &RunReport<'_>) -> Option<Diagnosis> {
-    let share = describe_saturation(run, "links.utilisation")?;
-    let queue = busiest_queue(&run.outcome.additions().link_load)?;
+    let load = &run.outcome.additions().link_load;
+    let saturated = busiest_queue(load).zip(describe_saturation(run, "links.utilisation"));
+    // Bursts can overflow the queue of a link that is idle most of the time.
+    let overflowing = || {
+        let queue = load.queues.iter().max_by_key(|queue| queue.dropped)?;
+        let overflows = queue.dropped >= JOBS_MIN && queue.dropped as f64 >= DROPPED_SHARE_MIN * queue.served as f64;
+        overflows.then(|| (queue, format!("dropped {} messages at its full queue", format_count(queue.dropped))))
+    };
+    let (queue, detail) = saturated.or_else(overflowing)?;
     let (subject, key) = match queue.to {
         Some(to) => (format!("the link from {} to {to}", queue.node), "network.bandwidth"),
         None => (format!("the network interface of {}", queue.node), "hosts.egress"),
     };
-    Some(Diagnosis::new(Symptom::BusyLink, format!("{subject} {share} ({key})"), vec![key.into()]))
+    Some(Diagnosis::new(Symptom::BusyLink, format!("{subject} {detail} ({key})"), vec![key.into()]))
 }
 
 /// For an overload that no resource explains.

@@ -1,7 +1,7 @@
 //! Compares a protocol's timeouts with the round trips that the run has measured.
 
 use super::options::{TunedOptions, Wait, list_waits};
-use super::{Diagnosis, Symptom, has_faults};
+use super::{Diagnosis, Symptom, fails_without_faults};
 use crate::expect::RunResults;
 use crate::numbers::format_nanos;
 use crate::run::RunReport;
@@ -73,9 +73,10 @@ impl RoundTrip {
 }
 
 pub(super) fn short_timeouts(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Option<Diagnosis> {
-    let fails_without_faults = !has_faults(&run.outcome) && run.metric("availability").is_some_and(|share| share < 0.9);
+    let has_full_queues = run.outcome.ledger.between_replicas().dropped[DropCause::Queue as usize] > 0;
+    let lacks_cause = fails_without_faults(run) && !has_full_queues;
     let round_trips = RoundTrip::all(&run.outcome).into_iter();
-    round_trips.take(if fails_without_faults { usize::MAX } else { 1 }).find_map(|round_trip| {
+    round_trips.take(if lacks_cause { usize::MAX } else { 1 }).find_map(|round_trip| {
         let mut waits = round_trip.shorter_waits(options, Tuning::ElectionTimeout);
         let affects_elections = !waits.is_empty();
         waits.extend(round_trip.shorter_waits(options, Tuning::Timeout));
