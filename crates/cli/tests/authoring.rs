@@ -77,7 +77,7 @@ fn every_scenario_and_every_table_validates() {
     let validate_files: Vec<&str> = ["validate"].into_iter().chain(files.iter().map(String::as_str)).collect();
     let output = run(effort(&validate_files[..], &VALIDATE_ALL));
     check(&output, 0, &[]);
-    assert_eq!(output.stdout.lines().count(), files.len());
+    assert_eq!(output.stdout.lines().filter(|line| line.starts_with("ok ")).count(), files.len());
 }
 
 fn parse_plan(text: &str) -> Plan {

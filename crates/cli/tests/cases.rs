@@ -145,14 +145,14 @@ fn shares_that_agree_in_a_few_seeds_prove_nothing() {
     assert_eq!((&few["verdict"], &few["seeds_needed"]), (&json!("undecided"), &json!(36)));
     assert_eq!(comparison(36)["verdict"], "held");
     folder.write("same.toml", format!("{PLAIN}expect.x = 'rate(converges) >= base'"));
-    check(&run(&folder, "check same.toml --against plain.toml"), 0, &["identical"]);
+    assert_contains(&run(&folder, "check same.toml --against plain.toml").success(), &["identical"]);
 }
 
 #[test]
 fn the_totals_count_what_was_not_compared() {
     let folder = folder("");
     folder.write("renamed.toml", folder.read("cases.toml").replace("slow-4", "slow"));
-    check(&run(&folder, "check renamed.toml --against cases.toml --seeds 6"), 0, &["0 failed, 1 not compared"]);
+    assert_contains(&run(&folder, "check renamed.toml --against cases.toml --seeds 6").success(), &["0 failed, 1 not compared"]);
 }
 
 #[test]
