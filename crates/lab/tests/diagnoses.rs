@@ -77,7 +77,7 @@ fn bottlenecks_are_named() {
     check("raft", 500, &["hosts.service=3ms", "first-leader=2"], &["the host of n2", "hosts.service"]);
     check("primary-backup", 500, &["network.bandwidth=5KB/s"], &["the link from", "network.bandwidth"]);
     check("primary-backup", 500, &["hosts.egress=20KB/s"], &["the network interface of", "hosts.egress"]);
-    let bursts = ["hosts.egress={rate='300KB/s',queue='16KB'}", "workload.value-size=4KB", "workload.clients[0].until=6s"];
+    let bursts = ["hosts.egress={rate='300KB/s',queue='16KB'}", "workload.value-size=4KB", "workload.clients[0].until=11s"];
     check("gossip", 20, &bursts, &["messages at its full queue (hosts.egress)"]);
     check("g-counter", 2_000, &["disks.sync=5ms"], &["takes 5ms (disks.sync)", "set protocol.g-counter.group-commit=true"]);
 }
@@ -86,7 +86,7 @@ fn bottlenecks_are_named() {
 fn an_overload_without_a_queue_names_the_pipeline_or_a_stalling_disk() {
     let raft = ["protocol.raft={pipeline=1,batch=1}", "network.latency=20ms"];
     check("raft", 60, &raft, &["no disk, host or link has a backlog", "batch (1)", "pipeline (1)"]);
-    let stalls = ["schema=2", "disks.sync={lognormal={median='50ms',p99='2s'}}", "workload.clients[0].timeout=8s"];
+    let stalls = ["schema=2", "disks.sync={uniform=['10ms','300ms']}", "workload.clients[0].timeout=500ms"];
     check("three-phase-commit", 40, &stalls, &["(disks.sync), and the longest took"]);
 }
 
