@@ -29,9 +29,10 @@ from web_wasm import CODE_SECTION, DATA_SECTION, Module, Span, leb
 REGISTRY_LAYOUT = "QUORATE_REGISTRY_LAYOUT"
 # Patterns for the mangled names of the functions that lead to the part `rare`. They must not be inlined.
 RARE_FUNCTIONS = [
-    r"quorate_web\d+many_seeds3run",
-    r"quorate_web\d+scenario.*Problems2of",
-    r"quorate_web\d+scenario.*Scenario6locate",
+    r"quorate_playground\d+many_seeds3run",
+    r"quorate_playground\d+one_seed4part",
+    r"quorate_playground\d+scenario.*Problems2of",
+    r"quorate_playground\d+scenario.*Scenario6locate",
     r"jsonc_parser\d+parse_to_ast\d+parse_to_ast",
     # Parsers of what few scenarios have, and the explanations of violated checks.
     r"quorate_lab_core\d+text\d+request_trace\d+(rows|values)",

@@ -7,7 +7,7 @@ const TEXT_BYTES_MAX = 16 << 20;
 
 export async function readAddress(fragment, mayHavePin = true) {
   const fields = new URLSearchParams(fragment.replace(/^#/, ''));
-  const state = { scenario: fields.get('scenario') || undefined, set: fields.getAll('set') };
+  const state = { scenario: fields.get('scenario') || undefined, set: fields.getAll('set'), steer: fields.getAll('steer') };
   for (const name of PLAIN_FIELDS) state[name] = fields.get(name) || undefined;
   if (fields.has('text')) state.text = await unpack(fields.get('text'));
   if (fields.has('pin') && mayHavePin) state.pin = await readAddress(fields.get('pin'), false);
@@ -19,6 +19,7 @@ export async function writeAddress(state) {
     ['scenario', state.scenario],
     ['text', state.text === undefined ? undefined : await pack(state.text)],
     ...state.set.map((override) => ['set', override]),
+    ...(state.steer ?? []).map((intervention) => ['steer', intervention]),
     ...PLAIN_FIELDS.map((name) => [name, state[name]]),
     ['pin', state.pin && await writeAddress(state.pin)],
   ];

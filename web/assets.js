@@ -43,11 +43,8 @@ async function unpack(file) {
 
 const unpackJson = async (file) => JSON.parse(new TextDecoder().decode(await unpack(file)));
 
-/** The scenarios lack `text`, `teaches` and `suggestions` until `loadTexts` adds them. */
-export async function loadLibrary() {
-  const library = await unpackJson('library.json');
-  return { ...library, scenarios: new Map(library.scenarios.map((scenario) => [scenario.name, scenario])) };
-}
+/** The scenarios lack `text` and `teaches` until `loadTexts` adds them. */
+export const fetchLibrary = () => unpackJson('library.json');
 
 /** Completes the library's scenarios of one protocol. */
 export async function loadTexts(library, protocol) {

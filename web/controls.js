@@ -1,4 +1,4 @@
-// The sliders and menus of a scenario. crates/web/src/controls.rs decides which there are.
+// The sliders and menus of a scenario. crates/playground/src/controls.rs decides which there are.
 
 import { element, fill } from './dom.js';
 

@@ -1,24 +1,9 @@
-// Builds elements. Strings always become text nodes: the page never parses HTML, so text from a link cannot become markup.
+// Small parts that the whole page uses.
 
+import { element, fill } from './viewer/elements.js';
+
+export { element, fill };
 export const byId = (id) => document.getElementById(id);
-
-/** `element('p.note', { title }, 'text', child)`. Null and false children are skipped, and `onclick` and the like are listeners. */
-export function element(selector, ...content) {
-  const [tag, ...classes] = selector.split('.');
-  const node = document.createElement(tag);
-  if (classes.length) node.classList.add(...classes);
-  const attributes = content[0]?.constructor === Object ? content.shift() : {};
-  for (const [name, value] of Object.entries(attributes)) {
-    if (name.startsWith('on')) node.addEventListener(name.slice(2), value);
-    else if (value != null && value !== false) node.setAttribute(name, value);
-  }
-  return fill(node, content);
-}
-
-export function fill(node, ...children) {
-  node.replaceChildren(...children.flat(Infinity).filter((child) => child != null && child !== false));
-  return node;
-}
 
 const SVG_NAMESPACE = 'http://www.w3.org/2000/svg';
 const SHAPES = new Set(['svg', 'g', 'title', 'desc', 'line', 'rect', 'path', 'circle', 'polygon', 'polyline', 'text', 'tspan']);
@@ -38,6 +23,10 @@ export function picture(markup) {
   return copy(new DOMParser().parseFromString(markup, 'image/svg+xml').documentElement);
 }
 
+export function showNotice(text) {
+  fill(byId('notice'), text).hidden = !text;
+}
+
 export function announce(text) {
   byId('announcement').textContent = text;
 }
@@ -55,8 +44,11 @@ export async function copyText(button, text) {
   setTimeout(() => { button.textContent = button.dataset.label; }, 1500);
 }
 
-export function saveButton(label, name, text) {
-  const save = () => {
+/** `fetchText` returns a promise of the file's content. */
+export function saveButton(label, name, fetchText) {
+  const save = async () => {
+    const text = await fetchText().catch(({ message }) => showNotice(message));
+    if (text === undefined) return;
     const href = URL.createObjectURL(new Blob([text], { type: 'application/octet-stream' }));
     element('a', { href, download: name }).click();
     setTimeout(() => URL.revokeObjectURL(href), 10_000);

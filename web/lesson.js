@@ -1,4 +1,4 @@
-// Shows a lesson, one exercise at a time. scripts/web-library.py converts docs/course/*.md into the trees that are drawn here.
+// Shows a lesson, one exercise at a time. course.js converts docs/course/*.md into the trees that are drawn here.
 
 import { element, fill } from './dom.js';
 

@@ -1,15 +1,15 @@
 // Holds the page's state, which is exactly what its address says, and connects the panel to the results.
 
 import { readAddress, writeAddress } from './address.js';
-import { loadLibrary } from './assets.js';
-import { announce, byId, copyText, element, fill, showTabs } from './dom.js';
+import { fetchLibrary, watchFiles } from './backend.js';
+import { announce, byId, copyText, element, showNotice, showTabs } from './dom.js';
 import { showProblems, showText } from './editor.js';
+import { FEATURED, arrange } from './library.js';
 import { DEFAULT_SEED_COUNT, Pane } from './pane.js';
 import { Panel, keyOf } from './panel.js';
 import { openPicker } from './picker.js';
 import { verdictSentence } from './result.js';
 
-const FIRST_SCENARIO = 'commit/coordinator-crash';
 const VIEWS = [['overview', 'Overview'], ['diagram', 'Diagram'], ['costs', 'Costs'], ['report', 'Report'], ['seeds', 'Many seeds']];
 const DIGEST_DIGITS = 8;
 const TYPING_PAUSE_MS = 350;
@@ -17,11 +17,7 @@ const SLIDER_PAUSE_MS = 60;
 /** Safari refuses more than 100 changes of the address in ten seconds. */
 const ADDRESS_PAUSE_MS = 150;
 
-function showNotice(text) {
-  fill(byId('notice'), text).hidden = !text;
-}
-
-const library = await loadLibrary().catch((error) => {
+const library = await fetchLibrary().then(arrange).catch((error) => {
   showNotice(`The scenarios could not be loaded: ${error.message}`);
   throw error;
 });
@@ -32,6 +28,8 @@ let promisedDigest;
 /** Set while a change waits for a pause in typing or sliding. The current result is then out of date. */
 let drawTimer;
 let addressTimer;
+/** The state after the latest intervention, which is taken back if the simulator refuses it. */
+let tentative;
 
 const view = () => (VIEWS.some(([name]) => name === state.view) ? state.view : 'overview');
 const hasScenario = ({ scenario, text }) => text !== undefined || library.scenarios.has(scenario);
@@ -72,6 +70,13 @@ function override(key, value) {
   change({ set: value === undefined ? others : [...others, `${key}=${value}`] }, SLIDER_PAUSE_MS);
 }
 
+function steer(intervention) {
+  change({ steer: [...state.steer ?? [], intervention], view: 'diagram' });
+  tentative = state;
+}
+
+const undo = () => state.steer?.length > 0 && change({ steer: state.steer.slice(0, -1) });
+
 /** On a narrow screen, the result is below the lesson or above the controls. */
 function revealResult() {
   if (matchMedia('(max-width: 860px)').matches) byId('output').scrollIntoView();
@@ -103,7 +108,7 @@ function plantedHint({ scenario, run, seeds }) {
 }
 
 function caption(label, { request }) {
-  const changes = [request.edited && 'edited text', ...request.set].filter(Boolean).join(', ');
+  const changes = [request.edited && 'edited text', ...request.set, request.steer.length && 'steered'].filter(Boolean).join(', ');
   return state.pin && element('p.pane-caption', element('b', label), `${request.scenario ?? 'scenario'}, ${changes || 'unchanged'}`);
 }
 
@@ -129,8 +134,13 @@ const current = new Pane(byId('current'), library, {
       figureStyle.replaceSync(message.style);
       byId('seed').value = message.seed;
     }
+    if (message.kind === 'problems' && tentative === state) {
+      undo();
+      return showNotice(`That is not possible: ${message.problems[0].text}`);
+    }
+    if (message.kind === 'run') tentative = undefined;
     if (message.kind === 'problems') showProblems(message.problems);
-    if (message.kind === 'done') storeForOfflineUse();
+    if (message.kind === 'done' && !watchFiles) storeForOfflineUse();
     const digest = currentReport()?.digest;
     if (digest && promisedDigest && !digest.startsWith(promisedDigest)) {
       showNotice('This is not the run that the link was made for. The link was edited, or it comes from another version of quorate.');
@@ -140,9 +150,10 @@ const current = new Pane(byId('current'), library, {
     updateAddress();
   },
   restart: draw,
+  steer,
   openSeed: (seed) => navigate({ ...state, seed, view: 'overview' }),
   caption: (result) => caption('Current', result),
-  extras: (result) => ({ hint: plantedHint(result), baseline: pinned.result?.run?.values }),
+  extras: (result) => ({ undo, hint: plantedHint(result), baseline: pinned.result?.run?.values }),
 });
 
 const pinned = new Pane(byId('pinned'), library, {
@@ -200,7 +211,7 @@ async function openAddress() {
   if (opened.pin && !hasScenario(opened.pin)) opened.pin = undefined;
   if (opened.scenario && !hasScenario(opened)) notice = `There is no scenario "${opened.scenario}" in this version of quorate.`;
   state = notice && !hasScenario(opened) ? { set: [] } : opened;
-  if (!hasScenario(state) && !state.lesson) state.scenario = FIRST_SCENARIO;
+  if (!hasScenario(state) && !state.lesson) state.scenario = library.own ?? FEATURED[0];
   promisedDigest = state.digest;
   showNotice(notice);
   draw();
@@ -219,8 +230,8 @@ byId('next-seed').onclick = () => {
   change({ seed: String(BigInt.asUintN(64, number('seed') + (view() === 'seeds' ? number('seeds') : 1n))) });
 };
 byId('pin').onclick = () => {
-  const { scenario, text, set, seed, seeds, from, until, nodes, past } = state;
-  change({ pin: state.pin ? undefined : { scenario, text, set, seed, seeds, from, until, nodes, past } });
+  const { scenario, text, set, steer, seed, seeds, from, until, nodes, past } = state;
+  change({ pin: state.pin ? undefined : { scenario, text, set, steer, seed, seeds, from, until, nodes, past } });
 };
 byId('share').onclick = async ({ target }) => copyText(target, new URL(await address(), location.href).href);
 byId('status').onclick = revealResult;
@@ -233,5 +244,15 @@ byId('open-lessons').onclick = () => {
   const choice = ({ name, title, summary }) => ({ name: title, summary, choose: () => openLesson(name, 1) });
   openPicker('Search the lessons', [['Predict, run, change, explain', library.lessons.map(choice)]]);
 };
+byId('widen').onclick = ({ target }) => { target.ariaPressed = byId('main').classList.toggle('widened'); };
+addEventListener('keydown', ({ key, ctrlKey, metaKey, target }) => key === 'z' && (ctrlKey || metaKey) && !target.matches('input, textarea') && undo());
 addEventListener('popstate', openAddress);
 await openAddress();
+watchFiles?.(async () => {
+  const before = library.scenarios.get(state.scenario)?.text;
+  Object.assign(library, arrange(await fetchLibrary()), { saves: (library.saves ?? 0) + 1 });
+  change({});
+  if (state.text !== undefined && library.scenarios.get(state.scenario)?.text !== before) {
+    showNotice('The file was saved, but the page runs the text that you edited here. Remove "edited text" to run the file.');
+  }
+}).catch(() => showNotice('The command has ended. Start it again, and open its new address.'));

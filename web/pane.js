@@ -1,10 +1,12 @@
 // One result on the page. A pane runs what its state and view need, collects the simulator's messages, and draws them.
 
-import { loadTexts } from './assets.js';
-import { element, fill } from './dom.js';
+import { Simulator, loadTexts } from './backend.js';
+import { element, fill, showNotice } from './dom.js';
 import { problemsBox, resultParts, verdictBanner } from './result.js';
 import { seedGrid } from './seeds.js';
-import { Simulator } from './simulator.js';
+import { timeOf } from './steering.js';
+import { formatTime } from './viewer/time.js';
+import { Viewer } from './viewer/viewer.js';
 
 export const DEFAULT_SEED_COUNT = '200';
 
@@ -19,11 +21,15 @@ export class Pane {
   #requestKey;
   #finished = new Map();
   #frame;
+  /** The viewer, the result that it shows, and what identifies that run apart from its steering. */
+  #shown;
+  /** These answer the questions about a result. A simulator cancels its previous request, so states have their own. */
+  #helpers = [new Simulator(), new Simulator()];
   #activity = element('div.activity', element('progress', { 'aria-label': 'Progress' }), element('span'),
     element('button.small', { onclick: () => this.#stop() }, 'Stop'));
   #content = element('div.content');
 
-  /** `events` has `changed(message)`, `restart()`, `openSeed(seed)`, `caption(result)` and `extras(result)`. */
+  /** `events` has `changed(message)`, `restart()`, `openSeed(seed)`, `caption(result)` and `extras(result)`, and may have `steer(intervention)`. */
   constructor(node, library, events) {
     this.#node = fill(node, this.#activity, this.#content);
     this.#library = library;
@@ -31,11 +37,11 @@ export class Pane {
   }
 
   show(state, view) {
-    const { scenario, set, seed, from, until, nodes, past } = state;
+    const { scenario, set, steer = [], seed, from, until, nodes, past } = state;
     const builtIn = this.#library.scenarios.get(scenario);
     const text = state.text ?? builtIn.text;
     const selection = view === 'seeds' ? { seeds: state.seeds ?? DEFAULT_SEED_COUNT } : { from, until, nodes, past };
-    const request = { scenario, text, edited: state.text !== undefined, set, seed, ...selection };
+    const request = { scenario, text, edited: state.text !== undefined, set, steer, seed, ...selection, saves: this.#library.saves };
     const key = JSON.stringify(request);
     this.#view = view;
     if (key === this.#requestKey) return this.#showKnown();
@@ -79,7 +85,7 @@ export class Pane {
   /** Shows `placeholder` instead of a result. */
   clear(placeholder) {
     this.#simulator.cancel();
-    this.result = this.#requestKey = undefined;
+    this.result = this.#requestKey = this.#shown = undefined;
     this.#node.dataset.state = 'empty';
     fill(this.#content, placeholder);
   }
@@ -111,12 +117,48 @@ export class Pane {
     }
   }
 
+  #fetchPart({ request, scenario }, part, statesFrom) {
+    return new Promise((resolve, reject) => this.#helpers[Number(part === 'states')].ask({ ...request, part, statesFrom, files: this.#library.files }, ({ kind, content, problems, message }) => {
+      if (kind === 'part') resolve(content);
+      else if (kind !== 'done') reject(new Error(problems?.[0].text ?? message));
+    }, scenario.protocol));
+  }
+
+  /** After steering or saving, the viewer stays at its moment. */
+  #viewer(result) {
+    const { request, scenario, diagram } = result, previous = this.#shown;
+    const key = JSON.stringify({ ...request, steer: null, text: null, edited: null, saves: null });
+    if (!diagram || previous?.result === result) return previous?.key === key ? previous.viewer.node : undefined;
+    // A run that has fallen quiet can still be steered.
+    const data = { ...diagram.run, end: diagram.run.isPartial ? diagram.run.end : Math.max(diagram.run.end, scenario.duration - 2) };
+    const times = request.steer.map(timeOf);
+    let viewer = previous?.key === key && previous.viewer;
+    if (viewer) {
+      const [before, isNew] = [viewer.run, times.length === previous.result.request.steer.length + 1];
+      viewer.replace(data, times, isNew ? Math.max(times.at(-1), viewer.cursor.time) : undefined);
+      const changed = isNew && !request.past && viewer.run.firstDifference(before, times.at(-1));
+      if (changed) showNotice(`This protocol reads its scenario in advance, so the run already differs at ${formatTime(changed.at)}.`);
+    } else {
+      const steer = (at, entry) => this.#shown.result === this.result && this.#events.steer(JSON.stringify({ at: `${at}ns`, ...entry }));
+      viewer = new Viewer(data, {
+        bill: (id) => this.#fetchPart(this.#shown.result, String(id)),
+        states: (from) => this.#fetchPart(this.#shown.result, 'states', `${from}ns`),
+        steer: this.#events.steer && steer,
+      }, times);
+      viewer.inspector.request.value = scenario.usualRequest;
+      viewer.node.classList.add('card');
+    }
+    this.#shown = { viewer, result, key };
+    return viewer.node;
+  }
+
   #parts(result) {
     if (result.problems) return problemsBox('The scenario cannot run', result.problems.problems);
     const crash = result.crash && problemsBox('The simulator stopped', [{ text: result.crash.message }], 'The next run starts a fresh one.');
     const report = result.run ?? result.seeds;
     const { openSeed, extras } = this.#events;
-    if (report) return [crash, verdictBanner(result), resultParts(result, this.#view, { openSeed, ...extras(result) })];
+    const tools = { viewer: () => this.#viewer(result), fetchPart: (part) => this.#fetchPart(result, part) };
+    if (report) return [crash, verdictBanner(result), resultParts(result, this.#view, { openSeed, ...tools, ...extras(result) })];
     const stopped = result.isStopped
       && element('div.empty', 'Stopped. ', element('button.small', { onclick: this.#events.restart }, 'Run again'));
     const grid = result.seedVerdicts.length > 0 && seedGrid(result, openSeed);

@@ -1,5 +1,6 @@
 // The left side of the page: the heading, the lesson, the controls, the text, and the list of changes.
 
+import { suggestionsOf } from './commands.js';
 import { Controls } from './controls.js';
 import { byId, element, fill, showTabs } from './dom.js';
 import { showProblems, showText } from './editor.js';
@@ -45,7 +46,7 @@ export class Panel {
   showScenario({ name, summary, teaches, controls }) {
     const { lesson, scenario, text } = this.#state;
     if (!lesson) this.#showHeading(text === undefined ? scenario : `${scenario ?? name}, edited`, summary || name, teaches);
-    const suggestions = this.#library.scenarios.get(scenario)?.suggestions ?? [];
+    const suggestions = suggestionsOf(this.#library.scenarios.get(scenario)?.text ?? '');
     const suggestion = ({ set, seed, note }) => {
       const onclick = () => this.#actions.change({ set, seed });
       return element('button', { onclick }, note && element('span', note), element('code', set.join('  ')));
@@ -70,10 +71,11 @@ export class Panel {
     this.#lessonKey = key;
   }
 
-  #showChanges({ set, text }, builtIn) {
+  #showChanges({ set, text, steer }, builtIn) {
     const chip = (label, undo) => element('button', { onclick: undo, 'aria-label': `Undo ${label}`, title: `Undo ${label}` }, element('span', label), '×');
     fill(byId('changes'),
       builtIn && text !== undefined && chip('edited text', () => this.#actions.change({ text: undefined })),
+      steer?.length > 0 && chip('all steering', () => this.#actions.change({ steer: [] })),
       set.map((override) => chip(override, () => this.#actions.override(keyOf(override), undefined))));
   }
 }

@@ -2,6 +2,7 @@
 
 import { copyText, element, picture, saveButton } from './dom.js';
 import { distribution, seedGrid } from './seeds.js';
+import { steeringCard } from './steering.js';
 
 const MARKS = { held: '✓', failed: '✕', undecided: '?' };
 const capitalise = (text) => text[0].toUpperCase() + text.slice(1);
@@ -24,12 +25,13 @@ export function verdictBanner(result) {
     element('span.subject', seeds));
 }
 
-/** `hint` goes below the verdict. `baseline` has the metrics of a pinned run. */
-export function resultParts(result, view, { openSeed, hint, baseline }) {
-  const { run, seeds, scenario, diagram } = result;
+/** `hint` goes below the verdict. `baseline` has the metrics of a pinned run. `fetchPart` asks the simulator for more. */
+export function resultParts(result, view, { openSeed, hint, baseline, viewer, undo, fetchPart }) {
+  const { run, seeds, scenario, diagram, request: { steer } } = result;
   const views = {
-    overview: () => [evidence(run), tiles(run, baseline), diagramCard(result, false), facts(run), figures(run)],
-    diagram: () => diagramCard(result, true),
+    overview: () => [evidence(run), tiles(run, baseline), diagramCard(result, viewer), facts(run), figures(run)],
+    diagram: () => [diagramCard(result, viewer), element('p.caption', 'Each node has a line, time runs to the right, and each arrow is a message. ',
+      saveButton('Save as SVG', `${scenario.name}.svg`, () => fetchPart('svg')))],
     costs: () => run.sections.map(section),
     report: () => report(run),
     seeds: () => [
@@ -43,7 +45,9 @@ export function resultParts(result, view, { openSeed, hint, baseline }) {
   };
   const { command, digest } = run ?? seeds;
   const warnings = scenario.warnings.map((warning) => element('p.hint', warning));
-  return [hint, warnings, views[view](), commandCard((view === 'diagram' && diagram?.command) || command, digest, scenario.file)];
+  const save = (label) => scenario.file && saveButton(label, scenario.file, () => fetchPart('file'));
+  const steering = steer.length > 0 && steeringCard(steer, run ?? seeds, [undo && element('button.small', { onclick: undo }, 'Undo'), save('Download')]);
+  return [hint, warnings, steering, views[view](), commandCard((view === 'diagram' && diagram?.command) || command, digest, save(`Save ${scenario.file}`))];
 }
 
 const report = ({ report: text }) => element('pre.card.report', { tabindex: 0, role: 'region', 'aria-label': 'Report' }, text);
@@ -67,17 +71,9 @@ function tiles({ metrics }, baseline) {
   return metrics.length > 0 && element('dl.tiles', metrics.map(tile));
 }
 
-function diagramCard({ diagram, isRunning, scenario }, isFullSize) {
-  if (!diagram) return isRunning && element('div.card.empty.pending', 'Drawing the diagram…');
-  if (diagram.problems) return problemsBox('The diagram cannot be drawn', diagram.problems);
-  // A diagram has thousands of shapes, and is drawn again whenever the view changes.
-  diagram.node ??= picture(diagram.svg);
-  const region = { tabindex: 0, role: 'region', 'aria-label': 'Space-time diagram' };
-  return [
-    element(`figure.card.diagram${isFullSize ? '.full' : ''}`, region, diagram.node),
-    isFullSize && element('p.caption', 'Each node has a line, time runs to the right, and each arrow is a message. ',
-      saveButton('Save as SVG', `${scenario.name}.svg`, diagram.svg)),
-  ];
+function diagramCard({ diagram, isRunning }, viewer) {
+  if (diagram?.problems) return problemsBox('The diagram cannot be drawn', diagram.problems);
+  return diagram || isRunning ? viewer() ?? element('div.card.empty.pending', 'Drawing the diagram…') : null;
 }
 
 function section({ heading, parts }) {
@@ -90,11 +86,11 @@ function section({ heading, parts }) {
   return element('section.card.section', { tabindex: 0, 'aria-label': heading }, element('h3', heading), parts.map(part));
 }
 
-function commandCard(command, digest, file) {
+function commandCard(command, digest, save) {
   return element('div.card.command',
     element('p', 'The same run in a terminal', element('span.digest', `digest ${digest}`)),
     element('div',
       element('code', command),
-      file && saveButton(`Save ${file.name}`, file.name, file.text),
+      save,
       element('button.small', { 'aria-label': 'Copy the command', onclick: ({ target }) => copyText(target, command) }, 'Copy')));
 }

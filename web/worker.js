@@ -1,4 +1,4 @@
-// Runs the simulator outside the page's thread, and posts its messages in arrays. crates/web describes requests and messages.
+// Runs the simulator outside the page's thread, and posts its messages in arrays. crates/playground describes requests and messages.
 
 /** Posting a message takes a noticeable part of a short run, so the verdicts of many seeds are posted at most once a frame. */
 const SEED_BATCH_MS = 16;

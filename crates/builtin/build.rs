@@ -1,4 +1,4 @@
-//! Embeds the repository's scenarios and tables in the binary, so that they are available after installation. Also records the
+//! Embeds the repository's scenarios, tables and lessons in the binary, so that they are available after installation. Also records the
 //! source commit and its repository, so that results and generated crates can name them.
 
 mod working_tree;
@@ -16,18 +16,24 @@ fn main() -> io::Result<()> {
     }
     println!("cargo::rustc-env=QUORATE_COMMIT={}", tree.as_ref().and_then(WorkingTree::commit).unwrap_or_default());
     println!("cargo::rustc-env=QUORATE_REPOSITORY={}", tree.as_ref().and_then(WorkingTree::repository).unwrap_or_default());
-    // On some systems, git checks the symbolic link out as a plain file.
-    let link = package_folder.join("scenarios");
-    let scenarios_folder = if link.is_dir() { link } else { package_folder.join("../../scenarios") }.canonicalize()?;
-    println!("cargo::rerun-if-changed={}", scenarios_folder.display());
     let mut files = Vec::new();
-    collect_files(&scenarios_folder, &mut files)?;
-    // As the command's binary search compares them: paths are sorted by their components instead.
-    files.sort_by_key(|file| file.to_string_lossy().replace('\\', "/"));
-    let entry = |file: &PathBuf| {
-        let name = file.strip_prefix(&scenarios_folder).expect("the file is in the folder").to_str().expect("the name is UTF-8");
-        format!("    ({:?}, include_bytes!({:?})),\n", name.replace('\\', "/"), file.display().to_string())
-    };
+    for (link, target, prefix) in [("scenarios", "../../scenarios", ""), ("lessons", "../../docs/course", "lessons/")] {
+        // On some systems, git checks the symbolic link out as a plain file.
+        let folder = package_folder.join(if package_folder.join(link).is_dir() { link } else { target }).canonicalize()?;
+        println!("cargo::rerun-if-changed={}", folder.display());
+        let mut paths = Vec::new();
+        collect_files(&folder, &mut paths)?;
+        for path in paths {
+            let name = path.strip_prefix(&folder).expect("the file is in the folder").to_str().expect("the name is UTF-8");
+            // The lessons are the numbered pages of the course.
+            if prefix.is_empty() || name.starts_with(|letter: char| letter.is_ascii_digit()) {
+                files.push((format!("{prefix}{}", name.replace('\\', "/")), path.display().to_string()));
+            }
+        }
+    }
+    // The command finds a file by binary search.
+    files.sort();
+    let entry = |(name, path): &(String, String)| format!("    ({name:?}, include_bytes!({path:?})),\n");
     let code = format!("&[\n{}]\n", files.iter().map(entry).collect::<String>());
     fs::write(PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR")).join("files.rs"), code)
 }

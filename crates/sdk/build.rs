@@ -6,7 +6,7 @@ use std::process::Command;
 use std::{env, fs};
 
 /// Sets the variables `QUORATE_EXAMPLE`, `QUORATE_PYTHON_EXAMPLES`, `QUORATE_COMMIT`, `QUORATE_CACHE` and `QUORATE_REPOSITORY`,
-/// and writes `servers.rs` and `museum.rs`.
+/// and writes `servers.rs`, `museum.rs` and `page.rs`.
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let package_folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR"));
@@ -22,6 +22,12 @@ fn main() {
         let source = embed_folders(&package_folder.join(parent).join(name));
         fs::write(out.join(format!("{name}.rs")), source).expect("OUT_DIR is writable");
     }
+    let page = if package_folder.join("web").is_dir() { "web" } else { "../../web" };
+    println!("cargo::rerun-if-changed={page}");
+    let page_files = entries(&package_folder.join(page)).into_iter().filter(|(name, _)| name.contains('.'));
+    let source =
+        String::from_iter(page_files.map(|(name, path)| format!("({name:?}, include_str!({:?})),", path.display().to_string())));
+    fs::write(out.join("page.rs"), format!("&[{source}]")).expect("OUT_DIR is writable");
     let commit = packaged_commit(&package_folder).or_else(|| checked_out_commit(&package_folder));
     println!("cargo::rustc-env=QUORATE_COMMIT={}", commit.unwrap_or_default());
     // Cargo marks the folders in its caches with the file `.cargo-ok`.

@@ -158,7 +158,7 @@ fn every_format_shows_the_cells_regardless_of_the_thread_count() {
         assert_eq!(folder.run(&["table", "small.toml", "--plot", "small.svg"]).status, 0);
         assert!(folder.read("small.svg").contains("no coordination"));
         assert_eq!(folder.run(&["report", "small.toml", "--out", "small.html"]).status, 0);
-        assert!(folder.read("small.html").contains(">own writes only</td>"));
+        assert_contains(&folder.read("small.html"), &[">own writes only</a>", "<a href=\"#run-0\">", "id=\"run-0\""]);
     }
 }
 

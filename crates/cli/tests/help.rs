@@ -75,7 +75,8 @@ fn the_first_example_of_every_command_works() {
     for command in crate::common::select(subcommand_names(), |command| !slow.contains(&command.as_str())) {
         let example = examples(&command).remove(0);
         let arguments: Vec<&str> = example[1..].iter().map(String::as_str).collect();
-        if arguments != crate::authoring::VALIDATE_ALL {
+        // The playground never ends; `playground_server` has its tests.
+        if arguments != crate::authoring::VALIDATE_ALL && command != "playground" {
             check(&folder.run(&arguments), 0, &[]);
         }
     }

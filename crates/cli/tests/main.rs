@@ -40,6 +40,7 @@ mod outputs;
 mod paper;
 mod pictures;
 mod playground;
+mod playground_server;
 mod plot;
 mod printed_commands;
 mod provisos;

@@ -139,3 +139,9 @@ fn impossible_figures_are_rejected_with_help() {
         assert!(output.stdout.is_empty(), "{args:?}: {}", output.stdout);
     }
 }
+
+#[test]
+fn single_operations_are_named_by_their_requests() {
+    let figure = crate::common::run(&["plot", "crdt/book-cart"]).success();
+    crate::common::assert_contains(&figure, &["n0: +2 at 1", "n2: read at 1 → 4"]);
+}

@@ -39,6 +39,8 @@ fn the_page_of_a_scenario_shows_the_failing_seed() {
             "@software{quorate,",
         ],
     );
+    let order = ["quorate shrink commit/partition", "id=\"story\"", "id=\"viewer\"", "id=\"verdicts\"", "<h2>Faults injected"];
+    assert!(order.map(|part| page.find(part).expect(part)).is_sorted());
     assert_eq!(page.matches("<script").count(), 2);
 }
 
@@ -93,13 +95,13 @@ fn the_page_of_a_sweep_shows_its_points_and_first_failure() {
     assert_contains(&held_page, &parts);
     assert_contains(&held_page, &[digest]);
     assert_contains(&held_page, &["quorate sweep gossip/push --vary nodes=10,20 --vary network.loss=0,0.1 --seeds 3"]);
-    assert!(!held_page.contains("<script") && !held_page.contains("<canvas"), "no run failed, so the page must show none");
+    assert!(!held_page.contains("<script"), "no run failed, so the page must show none");
 
     sweep("failed", &["--set", "expect.never=\"messages.total <= 1\""]);
     let failed_page = write_page(&folder, 0, &["failed"]);
     assert_contains(
         &failed_page,
-        &["<strong>failed</strong>: 12 of 12 runs failed", "fraction of", "<canvas", "never fails:", "first failed run"],
+        &["<strong>failed</strong>: 12 of 12 runs failed", "fraction of", "id=\"viewer\"", "never fails:", "first failed run"],
     );
 }
 

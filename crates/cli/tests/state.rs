@@ -225,3 +225,37 @@ fn replicas_that_do_not_converge_are_compared() {
         assert_contains(&text(&folder, &format!("run s.toml {flags}")), &["data without equal entries: n0 {1: 2}, n2 {1: 3}"]);
     }
 }
+
+#[test]
+fn mistaken_counters_and_outcomes_are_refused() {
+    for initial in ["value = -3", "n0.decrements = [1]"] {
+        check(&folder("g-counter", &format!("initial.{initial}")).run(&["run", "s.toml"]), 2, &["cannot decrease"]);
+    }
+    let folder = folder("gossip", "expect.even = 'stddev(messages.total) >= 1000'");
+    check(&folder.run(&words("run s.toml --outcomes max(messages.total)")), 2, &["statistic over many runs"]);
+    check(&folder.run(&words("run s.toml --outcomes messages.total --seeds 5")), 1, &["FAILED"]);
+}
+
+#[test]
+fn a_step_chooses_one_message_also_of_a_recorded_run() {
+    let folder = folder("raft", "first-leader = 0\nsteps = [{ delay = 'vote', by = '5ms' }]");
+    folder.run(&words("run s.toml --record r.toml")).success();
+    folder.run(&words("replay r.toml")).success();
+    let step = "--set steps=[{lose='heartbeat',to=1,nth=3}]";
+    for file in ["s.toml", "r.toml"] {
+        let events = lines(&folder, &format!("{file} {step}"));
+        let sent = events.iter().filter(|event| event["event"] == "send" && event["kind"] == "heartbeat" && event["to"] == "n1");
+        assert_eq!(Vec::from_iter(sent.take(4).map(|event| event["lost"].is_string())), [false, false, true, false]);
+    }
+}
+
+#[test]
+fn a_long_story_keeps_a_rare_fact_from_its_middle() {
+    let rest = "first-leader = 0\nfaults = [{ at = '1s', crash = 0 }]\nexpect.quiet = 'messages.total <= 1'\n\
+        workload.updates = { at = '500ms', from = 1, every = '50ms', count = 45 }";
+    let folder = folder("raft", rest);
+    check(&folder.run(&words("report s.toml --seed 1 --out r.html")), 1, &[]);
+    let page = folder.read("r.html");
+    let story = page.split_once("id=\"story\"").unwrap().1.split_once("</pre>").unwrap().0;
+    assert_contains(&collapse_whitespace(story), &["Sentences left out", "became the leader of term 2"]);
+}

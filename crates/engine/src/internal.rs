@@ -18,7 +18,9 @@ pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
 pub use crate::network::inbound::InboundQueue;
 pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::state::initial::Initial;
-pub use crate::state::log::{PrivateState, Snapshot, StateChange, StateDetail, StateLog, StatePath, request_states};
+pub use crate::state::log::{
+    PrivateState, Snapshot, StateChange, StateDetail, StateLog, StatePath, limit_states, request_states,
+};
 pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
 pub use crate::waits::{
     Awaited, Delay, MessageName, Owners, Step, StepId, WaitGraph, begin_wait, end_wait, name_timeout, request_wait_graph,

@@ -30,12 +30,16 @@ pub struct MessageChoice {
     pub until: Time,
     /// `None` for all.
     pub count: Option<u32>,
+    /// Chooses one message by its position from 1 among all that match, also those that are lost anyway or have another step.
+    pub nth: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct StepEffect {
     /// The number of messages or timers.
     pub count: u32,
+    /// The number of messages that matched.
+    seen: u32,
     /// The timers that the step could have fired.
     pub armed_timers: Vec<String>,
 }
@@ -50,7 +54,7 @@ impl NamedStep {
     }
 }
 
-/// Applies the first step that chooses a message which is about to cross `link`.
+/// Applies the first step that chooses a message which is about to cross `link`, and all that name it by its position.
 #[cold]
 pub(crate) fn decide_fate(
     steps: &[NamedStep],
@@ -58,24 +62,29 @@ pub(crate) fn decide_fate(
     now: Time,
     kind: &str,
     link: Endpoints,
-    fate: Fate,
+    mut fate: Fate,
 ) -> Fate {
-    let mut transit = fate?;
+    let mut is_taken = false;
     for (step, effect) in steps.iter().zip(effects) {
         let (StepAction::Lose(choice) | StepAction::Delay(choice, _)) = &step.action else { continue };
-        let is_open = (step.at..choice.until).contains(&now) && choice.count.is_none_or(|count| effect.count < count);
-        if is_open
-            && choice.kind.is_none_or(|chosen| chosen == kind)
-            && choice.from.contains(link.0)
-            && choice.to.contains(link.1)
-        {
-            effect.count = effect.count.saturating_add(1);
-            let StepAction::Delay(_, extra) = step.action else { return Err(DropCause::Loss) };
-            transit.add_delay(extra);
-            break;
+        let is_on_link = choice.from.contains(link.0) && choice.to.contains(link.1);
+        if !is_on_link || !(step.at..choice.until).contains(&now) || choice.kind.is_some_and(|chosen| chosen != kind) {
+            continue;
+        }
+        effect.seen = effect.seen.saturating_add(1);
+        let is_chosen = match choice.nth {
+            Some(nth) => nth == effect.seen,
+            None => !is_taken && choice.count.is_none_or(|count| effect.count < count),
+        };
+        let (true, Ok(transit)) = (is_chosen, &mut fate) else { continue };
+        effect.count = effect.count.saturating_add(1);
+        is_taken |= choice.nth.is_none();
+        match step.action {
+            StepAction::Delay(_, extra) => transit.add_delay(extra),
+            _ => fate = Err(DropCause::Loss),
         }
     }
-    Ok(transit)
+    fate
 }
 
 impl StepEffect {
@@ -83,8 +92,8 @@ impl StepEffect {
     pub(crate) fn choose_timer(&mut self, name: &str, armed: Vec<(u8, String, Time)>) -> Option<u8> {
         let named = armed.iter().filter(|(_, timer, _)| names_timer(name, timer));
         let index = named.min_by_key(|(.., deadline)| *deadline).map(|(index, ..)| *index);
-        *self =
-            StepEffect { count: index.is_some().into(), armed_timers: armed.into_iter().map(|(_, timer, _)| timer).collect() };
+        self.count = index.is_some().into();
+        self.armed_timers = armed.into_iter().map(|(_, timer, _)| timer).collect();
         index
     }
 }

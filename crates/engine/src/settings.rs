@@ -99,6 +99,8 @@ pub struct Settings {
     pub(crate) initial: Option<Box<Initial>>,
     pub(crate) steps: Vec<NamedStep>,
     pub(crate) traced_states: Option<StateDetail>,
+    /// See [`crate::state::log::limit_states`].
+    pub(crate) state_periods: Vec<(crate::Time, crate::Time)>,
 }
 
 /// How a group of hosts serves one kind of message.

@@ -67,6 +67,10 @@ impl Canvas {
         self.shapes += &if attributes.is_empty() { shapes } else { format!("<g {attributes}>\n{shapes}</g>\n") };
     }
 
+    pub(crate) fn insert(&mut self, left: i32, Canvas { shapes, .. }: &Canvas) {
+        self.shapes += &if left == 0 { shapes.clone() } else { format!("<g transform=\"translate({left})\">\n{shapes}</g>\n") };
+    }
+
     /// Draws a line. `dashes` is an SVG dash pattern, or empty for a solid line.
     pub(crate) fn line(&mut self, points: &[Position], colour: Colour, width: i32, dashes: &str) {
         let style = Stroke { colour, width: width as u32 };

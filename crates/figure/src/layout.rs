@@ -25,9 +25,23 @@ impl Width {
     }
 }
 
-/// Draws a figure. Returns the canvas and the height of the figure.
+/// The height of the text on a page of a paper.
+const PAGE_HEIGHT: i32 = 9 * 72 * POINT;
+
+/// Draws a figure. Returns the canvas and the height of the figure. Panels that would overflow a page stand side by side.
 pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
-    let mut canvas = Canvas::new(figure.width.in_canvas_units());
+    let mut best = draw_in_columns(figure, figure.width, 1);
+    for column_count in [2, 3] {
+        if best.1 > PAGE_HEIGHT {
+            let wide = draw_in_columns(figure, Width::Double, column_count.min(figure.plots.len().max(1)));
+            best = if wide.1 < best.1 { wide } else { best };
+        }
+    }
+    best
+}
+
+fn draw_in_columns(figure: &Chart, width: Width, column_count: usize) -> (Canvas, i32) {
+    let mut canvas = Canvas::new(width.in_canvas_units());
     let text_width = canvas.width - 2 * MARGIN;
     let mut y = MARGIN;
     // Bold text is about 13 % wider than measured.
@@ -36,11 +50,16 @@ pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
         canvas.text(line, (MARGIN, y - 2 * POINT), Anchor::Start, TITLE_STYLE);
     }
     y = draw_legend(&mut canvas, figure, y + 3 * POINT);
-    for panel in &figure.plots {
-        // The measures of a sweep share their horizontal axis, so their panels are aligned.
-        let aligned = figure.plots.iter().filter(|other| panel.y.is_measured && other.y.is_measured).chain([panel]);
-        let label_width = aligned.map(panel::label_width).max().unwrap_or(0);
-        y = panel::draw_panel(&mut canvas, panel, y + 2 * POINT, label_width) + 3 * POINT;
+    for row in figure.plots.chunks(column_count) {
+        let top = y + 2 * POINT;
+        for (panel, column) in row.iter().zip(0..) {
+            // The measures of a sweep share their horizontal axis, so their panels are aligned.
+            let aligned = figure.plots.iter().filter(|other| panel.y.is_measured && other.y.is_measured).chain([panel]);
+            let label_width = aligned.map(panel::label_width).max().unwrap_or(0);
+            let mut part = Canvas::new(canvas.width / column_count as i32);
+            y = y.max(panel::draw_panel(&mut part, panel, top, label_width) + 3 * POINT);
+            canvas.insert(column * part.width, &part);
+        }
     }
     let corner = figure.corner_text.as_deref().unwrap_or_default();
     let corner_width = if corner.is_empty() { 0 } else { text::width(corner, NOTE_STYLE.size) + 6 * POINT };
@@ -62,4 +81,20 @@ pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
         }
     }
     (canvas, y + MARGIN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Axis, Plot, Scale, Unit};
+
+    #[test]
+    fn panels_that_would_overflow_a_page_stand_side_by_side() {
+        let axis = || Axis::new("time", Unit::Seconds, Scale::Linear).including([0.0, 1.0]).into();
+        for (count, width) in [(3, Width::Single), (5, Width::Double), (9, Width::Double)] {
+            let (canvas, height) =
+                draw_chart(&Chart::new("Title".into(), String::new(), vec![Plot::new(axis(), axis(), Vec::new()); count]));
+            assert!(height <= PAGE_HEIGHT && canvas.width == width.in_canvas_units(), "{count} panels are {height} high");
+        }
+    }
 }

@@ -10,6 +10,7 @@ pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_o
 pub use crate::expect::proviso::NotApplied;
 pub use crate::explore::moment::starting_at;
 pub use crate::explore::outcomes::FoundOutcomes;
+pub use crate::figures::run_data::draw_with_operation_names;
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
 pub use crate::measure::stored::may_be_derived;
@@ -20,6 +21,8 @@ pub use crate::report::steps::{describe_steps, describe_steps_of_seed};
 pub use crate::report::workload::{describe_workload, workload_json};
 pub use crate::run::diagnosis::DiagnosisTally;
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
+pub use crate::shrink::concise::concise_toml;
+pub use crate::steering::{Steered, steer};
 pub use crate::table::counted::{CountedMessages, MeasuredPart};
 pub use crate::text::short_keys::stands_for;
 pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
@@ -30,9 +33,10 @@ use crate::plan::Plan;
 use crate::report::cases::Case;
 use crate::report::text::Style;
 use crate::run::{MarkTally, MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
-use crate::table::{SelectedCell, TablePlan};
+use crate::table::{SelectedCell, TablePlan, TableReport};
 use crate::text::{Errors, Source};
-use quorate_engine::internal::{StateDetail, request_states};
+use quorate_engine::Time;
+use quorate_engine::internal::{StateDetail, limit_states, request_states};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::internal::Entry;
 
@@ -88,6 +92,13 @@ pub fn trace_with_states(
             StateDetail::Private => |settings| request_states(settings, StateDetail::Private),
         },
     )
+}
+
+/// Like [`trace_with_states`], with all state, but only in these periods.
+pub fn trace_periods(plan: &Plan, seed: u64, selection: TraceSelection, periods: Vec<(Time, Time)>) -> Result<Trace, RunFailure> {
+    let mut plan = plan.for_seed(seed).into_owned();
+    limit_states(plan.settings_mut(), periods);
+    trace_with_states(&plan, seed, selection, StateDetail::Private).map(|(_, trace)| trace)
 }
 
 /// The messages or the path that a cell measures in the run of this seed, if it measures either.
@@ -175,3 +186,8 @@ pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
 }
 pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
 pub use crate::run::logged::{LoggedRun, log_seed};
+
+/// A table as HTML. In a comparison, `link` gives the id of the element to which the cell of a row and a column leads.
+pub fn linked_table_html(plan: &TablePlan, report: &TableReport, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
+    report.comparison.as_ref().map_or_else(|| plan.label(report).to_html(), |comparison| comparison.to_html(report, link))
+}

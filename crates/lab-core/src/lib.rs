@@ -48,6 +48,7 @@ mod measure;
 mod outcomes;
 pub mod search;
 pub mod shrink;
+mod steering;
 pub mod sweep;
 pub mod table;
 pub mod why;

@@ -1,11 +1,10 @@
 //! The question of `--outcomes`: the first leader, a declared variable, or any measure of one run.
 
 use crate::events::StateReading;
-use crate::expect::VerdictStatus;
 use crate::measure::{Measure, Missing};
 use crate::numbers::format_value;
 use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
+use crate::run::{ReportDetail, RunFailure, RunReport, SeedResult, Verify, run_seed_with_detail};
 use quorate_engine::Time;
 use quorate_engine::internal::{Fixation, HasAdditions, Query, Snapshot};
 use quorate_engine::state::{Datum, StateVariable};
@@ -36,7 +35,7 @@ impl OutcomeQuestion {
         let is_own_measure = plan.additions().measures.iter().any(|measure| measure.name == text);
         let call =
             if variable_of(text).is_some() && first_word == text && !is_own_measure { &format!("state({text})") } else { text };
-        let measure = Measure::in_plan(call, plan).map_err(|error| {
+        let measure = Measure::of_one_run(call, plan).map_err(|error| {
             if variable_of(first_word).is_some() && first_word != text {
                 return format!("in an expression, write state({first_word})");
             }
@@ -66,15 +65,15 @@ impl OutcomeQuestion {
         }))
     }
 
-    /// The value and the verdict of one run.
+    /// The value and the result of one run.
     ///
     /// # Errors
     /// Like [`crate::run::run_seed`].
-    pub fn run(&self, plan: &Plan, seed: u64) -> Result<(String, VerdictStatus), RunFailure> {
+    pub fn run(&self, plan: &Plan, seed: u64) -> Result<(String, SeedResult), RunFailure> {
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
         let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
-        Ok((self.value(&run), run.verdict))
+        Ok((self.value(&run), run.brief()))
     }
 
     /// Says why a run has no value, if `values` has nothing else: the question is then probably mistaken.

@@ -54,6 +54,7 @@ fn outputs(command: &Command) -> Vec<(&'static str, Option<&PathBuf>, Kind)> {
         Command::History { command: HistoryCommand::Check(flags) } => vec![("--html", flags.html.as_ref(), Markup)],
         Command::History { command: HistoryCommand::Convert(flags) } => vec![("--out", flags.out.as_ref(), Data)],
         Command::Replay(_)
+        | Command::Playground(_)
         | Command::Merge(_)
         | Command::Search(_)
         | Command::Diff(_)

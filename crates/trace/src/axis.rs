@@ -83,7 +83,7 @@ impl Axis {
     }
 
     /// Creates an axis for real programs, whose handlers, messages and timers differ by orders of magnitude. The width of a gap
-    /// between `times` grows with the square root of its duration, up to that of `gap_max`. `page.js` does the same.
+    /// between `times` grows with the square root of its duration, up to that of `gap_max`. `viewer/time.js` does the same.
     pub(crate) fn not_to_scale(mut times: Vec<Time>, gap_max: Nanos, left: f64, right: f64) -> Axis {
         times.compact_sort();
         times.dedup();

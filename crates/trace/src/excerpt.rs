@@ -30,6 +30,11 @@ const MILESTONES_MAX: usize = 16;
 /// Selects what to record of a run for a diagram or page: everything if it fits, otherwise an interval around the violation, the
 /// first fault or the first operation.
 pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelection {
+    selection_around(outcome, nodes, None)
+}
+
+/// Like [`selection_for`], but an interval includes `focus`.
+pub fn selection_around(outcome: &Outcome, nodes: Option<NodeSet>, focus: Option<Time>) -> TraceSelection {
     let whole_run = TraceSelection { nodes, ..TraceSelection::default() };
     // Each engine event causes a few trace events, such as a send and a receive.
     let events_max = EVENTS_MAX as u64 / 5;
@@ -43,9 +48,9 @@ pub fn selection_for(outcome: &Outcome, nodes: Option<NodeSet>) -> TraceSelectio
     let first_operation = outcome.operations.iter().filter_map(|operation| operation.invoked()).min();
     // Estimate how much time fits into the trace, assuming a constant event rate.
     let span_ns = (u128::from(outcome.ended.0) * u128::from(events_max) / u128::from(outcome.events)) as Nanos;
-    let from = match violation {
+    let from = match violation.filter(|_| focus.is_none()) {
         Some(at) => at.0.saturating_sub(span_ns / 5 * 4),
-        None => first_fault.or(first_operation).unwrap_or(Time::ZERO).0.saturating_sub(span_ns / 10),
+        None => focus.or(first_fault).or(first_operation).unwrap_or(Time::ZERO).0.saturating_sub(span_ns / 10),
     };
     TraceSelection { from: Time(from), ..whole_run }
 }

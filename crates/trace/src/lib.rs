@@ -29,6 +29,7 @@ mod states;
 pub mod story;
 mod svg;
 mod twins;
+mod viewer;
 pub mod violation;
 mod words;
 

@@ -41,6 +41,11 @@ pub(crate) fn describe_each_field(value: &Value<'_>) -> Vec<String> {
     phrases
 }
 
+/// The fields with maps, which [`describe_each_field`] leaves out.
+pub(crate) fn describe_maps(value: &Value<'_>) -> Vec<String> {
+    field_phrases(unwrapped(value).fields()).into_iter().filter(|phrase| phrase.contains('{')).collect()
+}
+
 /// The fields in the `Debug` text of a struct, by name. Any other text is one part.
 pub(crate) fn named_parts(text: &str) -> Vec<(String, String)> {
     fn write(value: &Value<'_>) -> String {

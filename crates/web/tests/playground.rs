@@ -52,7 +52,7 @@ fn a_run_has_the_golden_digest() {
         let messages = ask(scenario, json!({}));
         assert_eq!(kinds(&messages), ["scenario", "run", "diagram"]);
         assert!(golden.contains(&format!("{scenario}.toml {}\n", messages[1]["digest"].as_str().unwrap())), "{scenario}");
-        assert!(messages[2]["svg"].as_str().unwrap().starts_with("<svg"));
+        assert!(messages[2]["run"]["steps"][0].is_u64());
     }
 }
 
@@ -125,7 +125,8 @@ fn a_saved_scenario_needs_neither_data_files_nor_overrides() {
     );
     let messages = ask_edited(&with_file, json!({ "set": ["network.loss=0.1"] }));
     assert_eq!(messages[1]["command"], "quorate run small.toml --seed 1");
-    let saved = ask_edited(messages[0]["file"]["text"].as_str().unwrap(), json!({ "files": {} }));
+    let file = ask_edited(&with_file, json!({ "set": ["network.loss=0.1"], "part": "file" }));
+    let saved = ask_edited(file[0]["content"].as_str().unwrap(), json!({ "files": {} }));
     assert_eq!(saved[1]["digest"], messages[1]["digest"]);
 }
 
@@ -144,5 +145,54 @@ fn histograms_count_every_seed_and_name_the_extremes() {
             let run = &ask_edited(SMALL, json!({ "seed": extreme["seed"] }))[1];
             assert_eq!(run["values"][metric["name"].as_str().unwrap()], extreme["value"]);
         }
+    }
+}
+
+/// The time, the node and the words of each handler.
+fn handlers(messages: &[Value]) -> Vec<(u64, u64, &Value)> {
+    assert_eq!(kinds(messages), ["scenario", "run", "diagram"], "{}", messages[messages.len() - 1]);
+    let (run, mut at) = (&messages[2]["run"], 0);
+    let handler = |row: &[Value]| {
+        at += row[0].as_u64().unwrap();
+        Some((at, row[1].as_u64()?, &run["texts"][row[4].as_u64()? as usize]))
+    };
+    run["steps"].as_array().unwrap().chunks(8).filter_map(handler).collect()
+}
+
+#[test]
+fn steering_keeps_the_past_and_gives_an_ordinary_scenario() {
+    let random = "[nemesis]\npreset = 'harsh'\n[[workload.clients]]\ncount = 2\nthink = '700ms'\n";
+    let planned = "[[faults]]\nat = '1s'\nfor = '8s'\npartition.isolate = 4\n[[faults]]\nat = '7s'\npause = 1\n";
+    for (rest, mut intervention, note) in [
+        (random, json!({ "crash": 1 }), ""),
+        (random, json!({ "update": 3, "to": 1 }), ""),
+        (planned, json!({ "heal": "all" }), "no longer ends by itself"),
+        (planned, json!({ "crash": 1 }), "no longer possible"),
+        (planned, json!({ "lose": "all", "nth": 3, "from": 0, "to": "1..4" }), "lost 1 message"),
+    ] {
+        intervention["at"] = "4s".into();
+        let text = format!("{}{rest}", SMALL.replace("fanout = 1", "fanout = 2"));
+        let steer = [intervention.to_string()];
+        let (before, after) = (ask_edited(&text, json!({})), ask_edited(&text, json!({ "steer": steer })));
+        let past = |messages| Vec::from_iter(handlers(messages).into_iter().filter(|(at, ..)| *at < 4_000_000_000));
+        assert!(past(&before).len() > 20 && past(&before) == past(&after), "{intervention}");
+        assert_ne!(before[1]["digest"], after[1]["digest"], "{intervention}");
+        assert!(after[1]["changes"]["notes"].to_string().contains(note), "{}", after[1]["changes"]);
+        let file = ask_edited(&text, json!({ "steer": steer, "part": "file" }));
+        assert_eq!(ask_edited(file[0]["content"].as_str().unwrap(), json!({}))[1]["digest"], after[1]["digest"]);
+    }
+}
+
+#[test]
+fn impossible_interventions_are_refused() {
+    for (intervention, reason) in [
+        (r#"{"at":"1s","restart":0}"#, "is not down"),
+        (r#"{"at":"1h","crash":0}"#, "end of the run"),
+        (r#"{"at":"1s","to":0,"update":{"run":"x"}}"#, "write one of"),
+        ("[]", "needs a time"),
+        ("{", "EOF"),
+    ] {
+        let problems = ask_edited(SMALL, json!({ "steer": [intervention] }))[1]["problems"].to_string();
+        assert!(problems.contains(reason), "{intervention}: {problems}");
     }
 }

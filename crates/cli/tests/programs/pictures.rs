@@ -134,8 +134,5 @@ pub(crate) fn standard_error_is_exported_and_escaped() {
     for (format, output) in outputs {
         assert!(output.contains("Bad(1)") && !output.contains(['\u{1b}', '\u{202e}']), "{format}: {output}");
         assert!(!["svg", "html"].contains(&format) || !output.contains("<img"), "{format}: {output}");
-        assert_eq!(output.contains("function createLog"), format == "html");
     }
-    let built_in = folder.line("trace raft/steady --until 1s --to html").success();
-    assert!(!built_in.contains("createLog") && !built_in.contains("nodeNames") && !built_in.contains("/*"));
 }

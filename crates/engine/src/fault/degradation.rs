@@ -67,7 +67,7 @@ pub struct Corruption {
 impl fmt::Display for Degradation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let arrow = if self.both_ways { "--" } else { "->" };
-        write!(f, "degrade {{{}}} {arrow} {{{}}}{}", self.from, self.to, self.effects())
+        write!(f, "degrade {} {arrow} {}{}", super::format_set(&self.from, f), super::format_set(&self.to, f), self.effects())
     }
 }
 

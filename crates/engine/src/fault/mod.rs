@@ -231,39 +231,45 @@ pub const FAULTS: &[(&str, &str)] = &[
     ("byzantine", "Makes the nodes stay silent, equivocate, or delay, replay or forge messages."),
 ];
 
+/// With `{:#}`, nodes are written as in reports: `0-2` instead of `{0..3}`.
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let nodes = self.affected_nodes().map_or(String::new(), |nodes| format_set(nodes, f));
         match self {
             Fault::Partition(_, partition) => partition.fmt(f),
             Fault::Heal(_) => f.write_str("heal"),
-            Fault::Crash(nodes, UnsyncedTail::Lost) => write!(f, "crash {{{nodes}}}"),
-            Fault::Crash(nodes, UnsyncedTail::Torn) => write!(f, "crash {{{nodes}}}, unsynced records torn"),
-            Fault::Restart(nodes) => write!(f, "restart {{{nodes}}}"),
-            Fault::Pause(nodes) => write!(f, "pause {{{nodes}}}"),
-            Fault::Resume(nodes) => write!(f, "resume {{{nodes}}}"),
-            Fault::Leave(nodes) => write!(f, "{{{nodes}}} leave"),
-            Fault::Join(nodes) => write!(f, "{{{nodes}}} join"),
-            Fault::Slow(nodes, 1000) => write!(f, "hosts of {{{nodes}}} as fast as usual"),
-            Fault::Slow(nodes, factor) => write!(f, "hosts of {{{nodes}}} {} times as slow", format_thousandths(*factor)),
+            Fault::Crash(_, UnsyncedTail::Lost) => write!(f, "crash {nodes}"),
+            Fault::Crash(_, UnsyncedTail::Torn) => write!(f, "crash {nodes}, unsynced records torn"),
+            Fault::Restart(_) => write!(f, "restart {nodes}"),
+            Fault::Pause(_) => write!(f, "pause {nodes}"),
+            Fault::Resume(_) => write!(f, "resume {nodes}"),
+            Fault::Leave(_) => write!(f, "{nodes} leave"),
+            Fault::Join(_) => write!(f, "{nodes} join"),
+            Fault::Slow(_, 1000) => write!(f, "hosts of {nodes} as fast as usual"),
+            Fault::Slow(_, factor) => write!(f, "hosts of {nodes} {} times as slow", format_thousandths(*factor)),
             Fault::Degrade(_, degradation) => degradation.fmt(f),
             Fault::Mend(_) => f.write_str("mend"),
-            Fault::SlowDisk(nodes, 1000) => write!(f, "disks of {{{nodes}}} as fast as usual"),
-            Fault::SlowDisk(nodes, factor) => write!(f, "disks of {{{nodes}}} {} times as slow", format_thousandths(*factor)),
-            Fault::FullDisk(nodes) => write!(f, "disks of {{{nodes}}} full"),
-            Fault::RoomOnDisk(nodes) => write!(f, "disks of {{{nodes}}} no longer full"),
-            Fault::Corrupt(nodes, 1) => write!(f, "a bit flips on each disk of {{{nodes}}}"),
-            Fault::Corrupt(nodes, bits) => write!(f, "{bits} bits flip on each disk of {{{nodes}}}"),
-            Fault::Wipe(nodes) => write!(f, "wipe the disks of {{{nodes}}}"),
-            Fault::ClockJump(nodes, by_ns) => {
+            Fault::SlowDisk(_, 1000) => write!(f, "disks of {nodes} as fast as usual"),
+            Fault::SlowDisk(_, factor) => write!(f, "disks of {nodes} {} times as slow", format_thousandths(*factor)),
+            Fault::FullDisk(_) => write!(f, "disks of {nodes} full"),
+            Fault::RoomOnDisk(_) => write!(f, "disks of {nodes} no longer full"),
+            Fault::Corrupt(_, 1) => write!(f, "a bit flips on each disk of {nodes}"),
+            Fault::Corrupt(_, bits) => write!(f, "{bits} bits flip on each disk of {nodes}"),
+            Fault::Wipe(_) => write!(f, "wipe the disks of {nodes}"),
+            Fault::ClockJump(_, by_ns) => {
                 let sign = if *by_ns < 0 { "-" } else { "" };
-                write!(f, "wall clocks of {{{nodes}}} jump by {sign}{}", format_duration(by_ns.unsigned_abs()))
+                write!(f, "wall clocks of {nodes} jump by {sign}{}", format_duration(by_ns.unsigned_abs()))
             }
-            Fault::Drift(nodes, ppb) => write!(f, "clocks of {{{nodes}}} drift at {ppb} ppb"),
-            Fault::UsualDrift(nodes) => write!(f, "clocks of {{{nodes}}} drift as usual"),
-            Fault::Byzantine(nodes, behaviour) => write!(f, "{{{nodes}}} byzantine: {behaviour}"),
-            Fault::Honest(nodes) => write!(f, "{{{nodes}}} honest again"),
+            Fault::Drift(_, ppb) => write!(f, "clocks of {nodes} drift at {ppb} ppb"),
+            Fault::UsualDrift(_) => write!(f, "clocks of {nodes} drift as usual"),
+            Fault::Byzantine(_, behaviour) => write!(f, "{nodes} byzantine: {behaviour}"),
+            Fault::Honest(_) => write!(f, "{nodes} honest again"),
         }
     }
+}
+
+fn format_set(nodes: &NodeSet, f: &fmt::Formatter<'_>) -> String {
+    if f.alternate() { format!("{nodes:#}") } else { format!("{{{nodes}}}") }
 }
 
 /// Formats a factor in thousandths as a decimal number: 1500 as `1.5`.

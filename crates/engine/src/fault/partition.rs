@@ -1,5 +1,6 @@
 //! Network partitions, and the test of whether a partition blocks a message.
 
+use super::format_set;
 use crate::id::{NodeId, NodeSet};
 use std::fmt;
 
@@ -64,10 +65,10 @@ impl fmt::Display for Partition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Partition::Groups(groups) => {
-                let sides: Vec<String> = groups.iter().map(|group| format!("{{{group}}}")).collect();
+                let sides: Vec<String> = groups.iter().map(|group| format_set(group, f)).collect();
                 write!(f, "partition {}", sides.join(" | "))
             }
-            Partition::OneWay(from, to) => write!(f, "one-way partition {{{from}}} -/-> {{{to}}}"),
+            Partition::OneWay(from, to) => write!(f, "one-way partition {} -/-> {}", format_set(from, f), format_set(to, f)),
         }
     }
 }

@@ -25,6 +25,11 @@ pub fn request_states(settings: &mut Settings, detail: StateDetail) {
     settings.traced_states = Some(detail);
 }
 
+/// Spends the budget only on these periods, which ascend and include their ends. Each begins with changes that have no event.
+pub fn limit_states(settings: &mut Settings, periods: Vec<(Time, Time)>) {
+    settings.state_periods = periods;
+}
+
 /// The declared states at one moment.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Snapshot {
@@ -73,6 +78,8 @@ pub struct StateChange {
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct StateLog {
     pub changes: Vec<StateChange>,
+    /// See [`limit_states`]. Empty for the whole trace.
+    pub periods: Vec<(Time, Time)>,
     /// The name and the nodes of each of the scenario's roles.
     pub roles: Vec<(String, NodeSet)>,
     /// The states at the end of the selected period, whatever the budget.
@@ -93,12 +100,23 @@ pub(crate) struct StateRecorder {
 }
 
 impl StateRecorder {
-    pub(crate) fn new(detail: StateDetail) -> StateRecorder {
-        StateRecorder { log: StateLog::default(), detail, current: ChunkMap::new(), values_read: 0, bytes_read: 0 }
+    pub(crate) fn new(detail: StateDetail, periods: Vec<(Time, Time)>) -> StateRecorder {
+        StateRecorder {
+            log: StateLog { periods, ..StateLog::default() },
+            detail,
+            current: ChunkMap::new(),
+            values_read: 0,
+            bytes_read: 0,
+        }
     }
 
-    pub(crate) fn follows(&self, node: NodeId) -> bool {
-        self.log.stopped_at.is_none() && self.log.end.states.is_empty() && self.current.contains_key(&node)
+    pub(crate) fn follows(&self, node: NodeId, now: Time) -> bool {
+        let periods = &self.log.periods;
+        let next_period = periods.get(periods.partition_point(|(_, until)| *until < now));
+        next_period.map_or(periods.is_empty(), |(from, _)| *from <= now)
+            && self.log.stopped_at.is_none()
+            && self.log.end.states.is_empty()
+            && self.current.contains_key(&node)
     }
 
     /// The number of the node's records that the log has, if it still takes private state.
@@ -120,7 +138,9 @@ impl StateRecorder {
             *record_count = private.record_count;
             self.bytes_read += private.fields.len() + private.new_records.iter().map(String::len).sum::<usize>();
         }
-        self.log.stopped_at = (self.values_read > VALUES_MAX).then_some(change.at);
+        // Each period reads all nodes, and has only a few handlers.
+        let values_max = VALUES_MAX * self.log.periods.len().clamp(1, 5);
+        self.log.stopped_at = (self.values_read > values_max).then_some(change.at);
         if self.bytes_read > PRIVATE_BYTES_MAX {
             self.log.private_stopped_at.get_or_insert(change.at);
         }

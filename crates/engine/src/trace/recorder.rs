@@ -201,7 +201,7 @@ fn mark_branch_as_cold() {}
 impl<A: Actor> Recording<A> {
     pub(crate) fn configure(&mut self, settings: &Settings) {
         self.waits = settings.records_waits.then(WaitRecorder::new);
-        self.state_recorder = settings.traced_states.map(StateRecorder::new);
+        self.state_recorder = settings.traced_states.map(|detail| StateRecorder::new(detail, settings.state_periods.clone()));
         self.links_syncs_across_crashes = settings.links_syncs_across_crashes;
     }
 

@@ -140,7 +140,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let queueing_delay = drawn.map_or(0, |(_, queueing_delay)| queueing_delay);
         // The connection keeps its order if the link that it crosses does, or else if the default link does.
         let class = path.site_link.map_or(LinkClass::FIRST, |(from, to)| self.links.class(from, to));
-        let (fate, departure) = self.depart(path.endpoints, class, drawn.map(|(delay, _)| Transit::after(delay)), queueing_delay);
+        let fate = self.resolve_fate(path.endpoints, drawn.map(|(delay, _)| Transit::after(delay)));
+        let (fate, departure) = self.depart(path.endpoints, class, fate, queueing_delay);
         (fate.map(|transit| transit.delay), departure)
     }
 

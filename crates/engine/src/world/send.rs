@@ -214,7 +214,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             sent.map(|(transit, queueing_delay)| (self.links.add_kind_delay(transit, kind, draw), queueing_delay))
         };
         let queueing_delay = drawn.map_or(0, |(_, queueing_delay)| queueing_delay);
-        let mut drawn = drawn.map(|(transit, _)| transit);
+        // Steps follow the script, so that they also change a recorded run.
+        let mut drawn = self.resolve_fate((from, to), drawn.map(|(transit, _)| transit));
         if S::TIMED && !self.step_effects.is_empty() {
             let name = A::message_kinds(&self.options)[kind].name;
             drawn = decide_fate(&self.run.settings.steps, &mut self.step_effects, self.now, name, (from, to), drawn);

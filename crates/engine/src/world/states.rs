@@ -12,7 +12,7 @@ use crate::timers::Slots;
 use crate::trace::truncated_debug_text;
 
 /// A trace that begins later shows only the last records of a disk.
-const EARLIER_RECORDS_MAX: usize = 100;
+const EARLIER_RECORDS_MAX: usize = 20;
 
 /// A reason to read all states before the events of some instant.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -35,7 +35,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let mut probes = Vec::new();
         if let Some((states, selection)) = self.recorder.states() {
             states.log.roles = self.run.settings.roles.iter().map(|(name, nodes)| (name.to_string(), nodes.clone())).collect();
-            probes.extend([(selection.from, Probe::TraceStart), (selection.until, Probe::TraceEnd)]);
+            let starts =
+                states.log.periods.iter().map(|(from, _)| *from).chain(states.log.periods.is_empty().then_some(selection.from));
+            probes.extend(starts.map(|at| (at, Probe::TraceStart)).chain([(selection.until, Probe::TraceEnd)]));
         }
         let queries = self.run.settings.event_queries.iter().flat_map(|asked| asked.queries.iter().enumerate());
         probes.extend(queries.filter_map(|(index, query)| Some((query.time_of_state()?, Probe::Query(index)))));
@@ -51,6 +53,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let all = (0..self.run.nodes).map(NodeId);
         let traced = all.clone().filter(|node| selected.as_ref().is_none_or(|nodes| nodes.contains(*node))).take(NODES_MAX);
         match probe {
+            Probe::TraceStart if self.recorder.states().is_some_and(|(states, _)| states.log.stopped_at.is_some()) => {}
             Probe::TraceStart => traced.for_each(|node| self.log_state(at, node, None)),
             Probe::TraceEnd => {
                 let end = self.snapshot(traced.collect());
@@ -77,7 +80,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     #[inline(never)]
     pub(super) fn trace_state(&mut self, id: NodeId) {
-        if self.recorder.states().is_some_and(|(states, _)| states.follows(id))
+        if self.recorder.states().is_some_and(|(states, _)| states.follows(id, self.now))
             && let Some(event) = self.recorder.latest_event(self.now, id)
         {
             self.log_state(self.now, id, Some(event));

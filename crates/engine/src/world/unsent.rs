@@ -47,11 +47,16 @@ pub(super) struct UnsentMessages {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Settles the fate of a message that spends `queueing_delay` in its sender's queues. A script may override the `drawn` fate,
-    /// but not the order of a link of an ordered `class`.
+    /// Settles the fate of a message that spends `queueing_delay` in its sender's queues. Neither a script nor a step
+    /// overrides the order of a link of an ordered `class`.
     #[inline]
-    pub(super) fn depart(&mut self, link: Endpoints, class: LinkClass, drawn: Fate, queueing_delay: Nanos) -> (Fate, Departure) {
-        let mut fate = self.resolve_fate(link, drawn);
+    pub(super) fn depart(
+        &mut self,
+        link: Endpoints,
+        class: LinkClass,
+        mut fate: Fate,
+        queueing_delay: Nanos,
+    ) -> (Fate, Departure) {
         let wait = self.links.last_queue_wait().min(queueing_delay);
         self.recorder.waits(|waits| {
             waits.plan_departure(&[

@@ -22,6 +22,8 @@ use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants a
 use quorate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
 use quorate::run::CONVERGES;
 use quorate::run::RunView;
+use quorate_engine::internal::Initial;
+use quorate_engine::state::State;
 use quorate_epidemic::gossip::options::Rounds;
 use quorate_harness::declaration::Declaration;
 
@@ -65,6 +67,11 @@ pub(super) trait CrdtDeclaration: 'static {
     fn request(operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         object::to_request(Self::KIND, operation_number, operation)
     }
+
+    /// Refuses an `[initial]` that only the refused requests could reach.
+    fn check_initial(_: &Job<'_>) -> Result<(), OptionError> {
+        Ok(())
+    }
 }
 
 /// The G-Counter: a [`PnCounter`] that rejects decrements.
@@ -89,6 +96,17 @@ impl CrdtDeclaration for GCounter {
             ClientOperation::Remove { .. } => Err("a g-counter cannot decrease; use a pn-counter".to_string()),
             _ => object::to_request(CrdtKind::Counter, operation_number, operation),
         }
+    }
+
+    fn check_initial(job: &Job<'_>) -> Result<(), OptionError> {
+        let Some(initial) = Initial::of(job.setup.settings()) else { return Ok(()) };
+        let has_decreased =
+            |state: &State| !state.get("decrements").is_empty() || state.get("value").integer().is_ok_and(|value: i64| value < 0);
+        if initial.by_node.values().chain([&initial.common]).any(has_decreased) {
+            let message = "a g-counter cannot decrease, so it has neither decrements nor a negative value; use a pn-counter";
+            return Err(OptionError { field: "initial", message: message.to_string() });
+        }
+        Ok(())
     }
 }
 
@@ -336,6 +354,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     const LAWS: Option<fn(&str) -> Laws> = Some(test_laws::<T>);
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        T::check_initial(job)?;
         Options::for_type(T::KIND, job)
     }
 

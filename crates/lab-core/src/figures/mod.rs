@@ -12,7 +12,7 @@ mod labels;
 mod latency;
 mod operations;
 mod over_time;
-mod run_data;
+pub(crate) mod run_data;
 mod scaling_law;
 pub(crate) mod sweep;
 

@@ -5,14 +5,15 @@ use super::run_data::RunData;
 use crate::plan::Plan;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{Time, seconds};
-use quorate_figure::{Axis, Chart, Curve, Lane, Mark, Plot, Point, Sample, Scale, Unit};
+use quorate_figure::{Axis, Chart, Curve, Lane, Mark, NEUTRAL, Plot, Point, Sample, Scale, Unit};
 
 /// With this many operations, each time slice of the figure of availability has enough.
 const OPERATIONS_MAX: usize = 300;
 /// Up to this many operations get a row each.
 const ROWS_MAX: usize = 12;
-/// The styles of operations are their indices here.
 const OUTCOMES: [&str; 3] = ["succeeded", "refused", "unanswered"];
+/// The style of each outcome. The legend draws points without a value in the neutral one.
+const STYLES: [usize; 3] = [0, 1, NEUTRAL];
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) struct Operation {
@@ -41,9 +42,9 @@ impl Operation {
     }
 }
 
-pub(super) fn draw(plan: &Plan, run: &RunData) -> Chart {
+pub(super) fn draw(plan: &Plan, run: &RunData, names: &dyn Fn(u64) -> Vec<String>) -> Chart {
     let (title, mut plot) = match run.operations.len() {
-        ..=ROWS_MAX => ("Each operation from request to answer", timeline(run)),
+        ..=ROWS_MAX => ("Each operation from request to answer", timeline(run, names(run.seed))),
         _ => ("Latency of each operation", latencies(&run.operations)),
     };
     let lane = |(name, periods): &(&str, Vec<(Time, Time)>)| Lane {
@@ -68,16 +69,18 @@ fn sample(x: f64, y: f64) -> Sample {
 }
 
 /// An operation without an answer is a dotted line to the end of the run.
-fn timeline(run: &RunData) -> Plot {
+fn timeline(run: &RunData, mut names: Vec<String>) -> Plot {
     let row = |(row, operation): (usize, &Operation)| {
         let (end, mark) = match operation.latency_s {
             Some(latency) => (operation.sent_s + latency, Mark::Line),
             None => (run.ended.seconds(), Mark::Formula),
         };
         let (outcome, ends) = (operation.outcome(), [operation.sent_s, end].map(|at| sample(at, row as f64)));
-        Curve::new(OUTCOMES[outcome].to_string(), outcome, mark, ends.to_vec()).with_dashes(Some(0))
+        Curve::new(OUTCOMES[outcome].to_string(), STYLES[outcome], mark, ends.to_vec()).with_dashes(Some(0))
     };
-    let names = (1..=run.operations.len()).map(|number| format!("operation {number}")).collect();
+    if names.len() != run.operations.len() {
+        names = (0..run.operations.len()).map(|number| format!("operation {number}")).collect();
+    }
     let x = Axis::new("time since the start", Unit::Seconds, Scale::Linear).including([0.0]);
     let y = Axis::new("", Unit::Count, Scale::Names(names));
     Plot::new(x.into(), y.into(), run.operations.iter().enumerate().map(row).collect())
@@ -88,7 +91,7 @@ fn latencies(operations: &[Operation]) -> Plot {
         let chosen = || operations.iter().filter(|operation| operation.outcome() == outcome);
         let samples: Vec<Sample> = chosen().filter_map(|one| Some(sample(one.sent_s, one.latency_s?))).collect();
         let legend = (!samples.is_empty()).then(|| name.to_string());
-        let mut curve = Curve::new(name.to_string(), outcome, Mark::Dots, samples).with_legend(legend);
+        let mut curve = Curve::new(name.to_string(), STYLES[outcome], Mark::Dots, samples).with_legend(legend);
         curve.missing = chosen().filter(|one| one.latency_s.is_none()).map(|one| one.sent_s).collect();
         curve
     };

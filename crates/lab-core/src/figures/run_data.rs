@@ -16,6 +16,7 @@ use quorate_engine::time::{Nanos, Time};
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunData {
     pub digest: Digest,
+    pub(super) seed: u64,
     pub(super) ended: Time,
     pub(super) spread: Option<Spread>,
     /// Whether the replicas expose their state to the simulator, so that it can detect convergence.
@@ -79,6 +80,7 @@ impl RunData {
         });
         RunData {
             digest: outcome.digest,
+            seed: report.seed,
             ended: outcome.ended,
             spread,
             has_replicated_state: convergence.replicated,
@@ -117,9 +119,14 @@ pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Figure
 /// # Errors
 /// Fails if the runs have neither operations nor updates.
 pub fn draw_default(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
+    draw_with_operation_names(plan, groups, &|_| Vec::new())
+}
+
+/// Like [`draw_default`]. `names` describes the operations that the run of a seed sent.
+pub fn draw_with_operation_names(plan: &Plan, groups: &[RunGroup], names: &dyn Fn(u64) -> Vec<String>) -> Result<Chart, String> {
     let kind = default_kind(plan, &groups[0].1);
     let kind = match (groups, &groups[0].1[..], kind) {
-        ([_], [run], FigureKind::Availability) if !run.operations.is_empty() => return Ok(operations::draw(plan, run)),
+        ([_], [run], FigureKind::Availability) if !run.operations.is_empty() => return Ok(operations::draw(plan, run, names)),
         ([_], [run], FigureKind::Availability) if run.faults.is_empty() && run.availability.is_complete() => FigureKind::Latency,
         _ => kind,
     };

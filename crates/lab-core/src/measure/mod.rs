@@ -85,6 +85,15 @@ impl Measure {
         Ok(measure)
     }
 
+    /// Like [`Measure::in_plan`], but refuses a statistic over runs.
+    pub(crate) fn of_one_run(text: &str, plan: &Plan) -> Result<Measure, ExpressionError> {
+        if let Some((_, inner)) = PlanScope::of(plan).names(Place::Table).parse(text)?.over_runs() {
+            let message = format!("{text} is a statistic over many runs; write a value of one run, such as {}", inner.text);
+            return Err(ExpressionError::new(message, 0..text.len()));
+        }
+        Measure::in_plan(text, plan)
+    }
+
     fn in_table(text: &str, names: Names<'_>) -> Result<Measure, ExpressionError> {
         let mut measure = Measure::parse(text, names)?;
         if measure.formula.is_condition {

@@ -35,6 +35,7 @@ pub(super) fn step_json(step: &NamedStep) -> Value {
             .with("from", nodes_json(&choice.from))
             .with("to", nodes_json(&choice.to))
             .with_some("count", choice.count)
+            .with_some("nth", choice.nth)
             .with_some("until", (choice.until != Time::NEVER).then(|| format_duration(choice.until.0)))
     };
     Value::from(match &step.action {

@@ -12,7 +12,7 @@ use quorate_engine::time::Time;
 use std::mem::discriminant;
 
 /// Returns the faults that the plan's nemesis drew in the run with this seed, as `[[faults]]` entries.
-pub(super) fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<FaultEntry> {
+pub(crate) fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<FaultEntry> {
     let setup = plan.setup(seed);
     // The faults of the preset and of triggered patterns depend on the protocol, so only the outcome has them.
     let as_drawn = |record: &FaultRecord| {

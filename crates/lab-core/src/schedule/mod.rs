@@ -2,7 +2,7 @@
 //! (delay, loss, duplication) is a separate entry, which can be removed or edited without affecting the others.
 
 pub(crate) mod bodies;
-mod faults;
+pub(crate) mod faults;
 
 use crate::plan::{Plan, PopulationEntry, Schedule};
 use crate::run::{RunFailure, WindowedRun, record_with_evidence};

@@ -1,11 +1,18 @@
 //! Writes a scenario as minimal TOML, omitting every key whose removal leaves its meaning unchanged.
 
 use crate::document::{self, Step};
+use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
+use crate::schedule::parse_json_scenario;
 use serde_json::Value;
 
 /// In a longer scenario, the entries of lists keep all their keys, because each attempt to remove one parses the whole scenario.
 const BYTES_MAX: usize = 8_000;
+
+/// The plan as TOML, without the keys that have their default value.
+pub fn concise_toml(plan: &Plan) -> String {
+    to_toml(&mut plan.to_json(), |scenario| parse_json_scenario(plan, scenario).ok())
+}
 
 /// Removes the keys that do not change the result of `meaning`, and formats the rest.
 pub(super) fn to_toml<T: PartialEq>(scenario: &mut Value, meaning: impl Fn(&Value) -> T) -> String {

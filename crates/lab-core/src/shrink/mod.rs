@@ -6,7 +6,7 @@
 //! messages and timers. The passes repeat until they reach a fixed point or the budget of runs is spent.
 
 mod cause;
-mod concise;
+pub(crate) mod concise;
 mod condition;
 mod control;
 mod cures;
@@ -26,7 +26,6 @@ mod trials;
 use crate::expect::VerdictStatus;
 use crate::plan::{FaultAction, Plan};
 use crate::run::{RunFailure, RunReport};
-use crate::schedule::parse_json_scenario;
 use crate::text::short_keys::stands_for;
 use crate::text::{Override, Source};
 use cause::Cause;
@@ -116,7 +115,7 @@ impl Shrunk {
 
     /// Formats the scenario as TOML, omitting keys that have their default value.
     pub fn scenario(&self) -> String {
-        concise::to_toml(&mut self.plan.to_json(), |scenario| parse_json_scenario(&self.plan, scenario).ok())
+        concise::concise_toml(&self.plan)
     }
 }
 

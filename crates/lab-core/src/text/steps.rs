@@ -8,8 +8,11 @@ use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, Time};
 
 /// Each action, and the other keys that it takes besides `at`.
-const ACTIONS: [(&str, &[&str]); 3] =
-    [("lose", &["from", "to", "count", "until"]), ("delay", &["by", "from", "to", "count", "until"]), ("fire", &["node"])];
+const ACTIONS: [(&str, &[&str]); 3] = [
+    ("lose", &["from", "to", "count", "nth", "until"]),
+    ("delay", &["by", "from", "to", "count", "nth", "until"]),
+    ("fire", &["node"]),
+];
 
 pub(super) fn parse_step(entry: &SpannedValue<'_>, cluster: &Cluster<'_>, duration: Nanos) -> ParseResult<NamedStep> {
     if cluster.protocol.is_some_and(|protocol| protocol.capabilities.is_opaque) {
@@ -31,12 +34,16 @@ pub(super) fn parse_step(entry: &SpannedValue<'_>, cluster: &Cluster<'_>, durati
         entry.optional(key, |nodes| parse_node_set(nodes, cluster)).map(|nodes| nodes.unwrap_or_else(|| cluster.all_nodes()))
     };
     let count = entry.optional("count", |count| count.integer(1..=u32::MAX))?;
+    if let Some(nth) = entry.get("nth").filter(|_| count.is_some()) {
+        return Err(nth.problem("\"nth\" chooses one message; remove \"count\""));
+    }
     let choice = MessageChoice {
         kind: (!is_all(&name)).then(|| cluster.parse_message_kind(&name)).transpose()?,
         from: nodes("from")?,
         to: nodes("to")?,
         until: entry.lifetime(at, Nanos::MAX)?.map_or(Time::NEVER, |lifetime| at + lifetime),
         count,
+        nth: entry.optional("nth", |nth| nth.integer(1..=u32::MAX))?,
     };
     let action = if action == "lose" {
         StepAction::Lose(choice)

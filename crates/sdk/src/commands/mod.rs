@@ -13,6 +13,7 @@ mod list;
 mod manual;
 mod merge;
 mod new;
+mod playground;
 mod plot;
 mod replay;
 mod report;
@@ -62,13 +63,14 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
         quorate_program::allow_programs();
     }
     let loader = &Loader { registry: registry.clone(), permission };
-    let _running = note_if_slow();
+    let _running = (!matches!(command, Command::Playground(_))).then(note_if_slow);
     let result = match &command {
         Command::Run(flags) => run::run_file(loader, flags),
         Command::Check(flags) => check::check_scenarios(loader, flags),
         Command::Test(flags) => test::test_program(loader, flags),
         Command::Report(flags) => report::write_report(loader, flags),
         Command::Trace(flags) => trace::write_trace(loader, flags),
+        Command::Playground(flags) => playground::serve(loader, flags),
         Command::Replay(flags) => replay::replay_schedule(loader, flags),
         Command::Certify(flags) => certify::certify_run(loader, flags),
         Command::Verify(flags) => verify::verify_certificate(loader, flags),

@@ -5,33 +5,34 @@ use crate::files::write_file;
 use crate::flags::{TraceFlags, TraceFormat};
 use crate::loading::table_plan::{load_plan, select_cell};
 use crate::loading::{Loader, ScenarioInput, tables};
-use crate::running::emphasis::{counted_svg, path_svg};
+use crate::running::cell::CellRun;
 use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_packets};
 use crate::running::story::{describe_run, tell_run};
+use crate::running::viewer::embedded_run;
 use crate::terminal::{CliError, Status, classify_failure, print_raw, print_to_stderr};
 use quorate_check::visible::one_line;
 use quorate_engine::internal::StateDetail;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_lab::internal::{BilledRun, MeasuredPart, entry_of, event_tables, log_seed, measured_part, trace_with_states};
+use quorate_lab::internal::{entry_of, event_tables, log_seed, trace_with_states};
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed, trace_seed};
-use quorate_trace::internal::describe_request;
-use quorate_trace::{RunInfo, chrome, diagram, html, jsonl, otlp, selection_for, shiviz};
+use quorate_lab::run::{RunReport, Verify, run_seed, trace_seed};
+use quorate_trace::internal::render_page;
+use quorate_trace::{RunInfo, chrome, diagram, jsonl, otlp, selection_for, shiviz};
 use std::path::Path;
 
 /// Runs a seed and writes its trace. If no time range is given, a preliminary run chooses one.
 pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
-    let (plan, seed, start, measured) = match &flags.cell {
+    let cell = match &flags.cell {
         Some(cell) => load_cell(scenario, cell, flags.seed)?,
         None => {
             let plan = scenario.load()?;
             let seed = flags.seed.unwrap_or(plan.seed);
-            (plan, seed, None, None)
+            CellRun { plan, seed, start: None, measured: None }
         }
     };
-    let plan = plan.for_seed(seed);
+    let (plan, seed, start) = (cell.plan.for_seed(cell.seed), cell.seed, cell.start);
     let run_error = |failure| match flags.cell {
         Some(_) => classify_failure(&failure, format!("{}, seed {seed}: {failure}", plan.summary)),
         None => scenario.run_error(seed, &failure),
@@ -99,16 +100,11 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     if flags.epoch.is_some() && !is_otlp {
         return Err(CliError::Input("--epoch applies only to --to otlp".to_string()));
     }
-    match measured.filter(|_| output_format(flags) == TraceFormat::Svg && !selects_events(flags)) {
-        Some(MeasuredPart::Messages(counted)) => {
-            return write_output(flags, &counted_svg(&plan, seed, &counted).map_err(run_error)?);
-        }
-        Some(MeasuredPart::Path(subject)) => {
-            if let Ok(bill) = BilledRun::new(&plan, seed, describe_request).map_err(run_error)?.bill(&subject) {
-                return write_output(flags, &path_svg(&plan, seed, &bill, &format!("{}: ", plan.summary)).map_err(run_error)?);
-            }
-        }
-        None => {}
+    if output_format(flags) == TraceFormat::Svg
+        && !selects_events(flags)
+        && let Some(svg) = cell.marked_svg().map_err(run_error)?
+    {
+        return write_output(flags, &svg);
     }
     // The causal past consists of packets.
     let journalled = match output_format(flags) == TraceFormat::Svg && !flags.packets && !flags.past {
@@ -150,7 +146,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
     let text = match output_format(flags) {
         TraceFormat::Svg => diagram::svg(&trace, &run_info),
         TraceFormat::Text => tell_run(&trace, &run_info, &report),
-        TraceFormat::Html => html::page(&trace, &run_info),
+        TraceFormat::Html => render_page(None, Some((&trace, &run_info, &embedded_run(&report, &trace, &run_info)))),
         TraceFormat::Blocks | TraceFormat::Logs | TraceFormat::Parquet | TraceFormat::Csv => {
             unreachable!("these are written above")
         }
@@ -239,25 +235,11 @@ fn output_format(flags: &TraceFlags) -> TraceFormat {
     })
 }
 
-/// Loads the scenario of a cell, and chooses one of its seeds unless `seed` is given. Also returns the time at which the
-/// measurement starts, unless it covers the whole run, and what it measures.
-fn load_cell(
-    scenario: ScenarioInput<'_>,
-    text: &str,
-    seed: Option<u64>,
-) -> Result<(Plan, u64, Option<Time>, Option<MeasuredPart>), CliError> {
+fn load_cell(scenario: ScenarioInput<'_>, text: &str, seed: Option<u64>) -> Result<CellRun, CliError> {
     let table = load_plan(scenario.loader, &tables::resolve(scenario.path)?, scenario.sets, None)?;
     let cell = select_cell(&table, text)?;
-    let run_error = |failure: RunFailure| classify_failure(&failure, format!("{}: {failure}", table.name()));
-    let seed = seed.map_or_else(|| table.seed_to_show(&cell), Ok).map_err(run_error)?;
-    let (_, plan) = table.scenarios().nth(cell.scenario).expect("a cell has a scenario");
     cell.note.iter().for_each(|note| print_to_stderr(&format!("note: {}\n", one_line(note))));
-    let run = cell.measures_last_operation.then(|| run_seed(plan, seed, Verify::IfExpected)).transpose().map_err(run_error)?;
-    let start = run.and_then(|run| run.outcome.operations.last()?.invoked());
-    let mut plan = plan.clone();
-    // The summary of the file describes the scenario before the table has changed it.
-    plan.summary = format!("{}: {}", table.name(), cell.name);
-    Ok((plan, seed, start, measured_part(&table, &cell, seed).map_err(run_error)?))
+    CellRun::new(&table, &cell, seed).map_err(|failure| classify_failure(&failure, format!("{}: {failure}", table.name())))
 }
 
 #[cfg(test)]

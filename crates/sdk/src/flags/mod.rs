@@ -7,6 +7,7 @@ mod explore;
 pub(crate) mod help;
 mod others;
 mod paper;
+mod playground;
 mod runs;
 mod search;
 mod test;
@@ -22,6 +23,7 @@ use clap_complete::Shell;
 pub(crate) use explore::*;
 pub(crate) use others::*;
 pub(crate) use paper::*;
+pub(crate) use playground::*;
 use quorate_harness::registry::Registry;
 use quorate_lab::internal::CASE;
 pub(crate) use runs::*;
@@ -44,8 +46,22 @@ pub(crate) struct Flags {
 }
 
 /// The commands that take `--case NAME`, which stands for `--set case=NAME`.
-const WITH_CASES: [&str; 13] =
-    ["run", "check", "report", "trace", "certify", "shrink", "why", "explore", "sweep", "search", "plot", "validate", "show"];
+const WITH_CASES: [&str; 14] = [
+    "run",
+    "check",
+    "report",
+    "trace",
+    "certify",
+    "shrink",
+    "why",
+    "explore",
+    "sweep",
+    "search",
+    "plot",
+    "validate",
+    "show",
+    "playground",
+];
 
 /// Builds the clap command, with the registry's protocols as the valid values of `new --protocol`.
 pub(crate) fn command(registry: &Registry) -> clap::Command {
@@ -81,6 +97,7 @@ fn overrides_of(command: &mut Command) -> &mut Vec<String> {
         Command::Check(flags) => &mut flags.set,
         Command::Report(flags) => &mut flags.set,
         Command::Trace(flags) => &mut flags.set,
+        Command::Playground(flags) => &mut flags.set,
         Command::Certify(flags) => &mut flags.set,
         Command::Shrink(flags) => &mut flags.set,
         Command::Why(flags) => &mut flags.set,
@@ -144,6 +161,8 @@ pub(crate) enum Command {
     /// Show one run as a diagram of its messages, faults and operations, or as a log for other tools.
     #[command(arg = colour_flag("colors in error messages"))]
     Trace(TraceFlags),
+    /// Serve a page on this machine, in which you step through a run and steer it: lose a message, crash a node, fire a timer.
+    Playground(PlaygroundFlags),
     /// Replay a recorded run, and verify that the result is identical.
     #[command(arg = colour_flag("colors"))]
     Replay(ReplayFlags),

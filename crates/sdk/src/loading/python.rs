@@ -8,7 +8,7 @@ use quorate_lab::report::escape;
 use quorate_lab::text::{Override, PathBase, PythonTable, locate_error, python_tables};
 use quorate_python::LoadError;
 use std::borrow::Cow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const NEEDS_PERMISSION: &str = "this runs code in Python; if you trust it, pass --allow-programs";
 
@@ -25,7 +25,7 @@ impl<'a> Bases<'a> {
         Bases { scenario: file.parent().unwrap_or(Path::new("")), of_override: &|_| Path::new("") }
     }
 
-    fn of(self, table: &PythonTable) -> &'a Path {
+    pub(crate) fn of(self, table: &PythonTable) -> &'a Path {
         match table.base {
             PathBase::Scenario => self.scenario,
             PathBase::Working => (self.of_override)(&table.class),
@@ -73,6 +73,14 @@ fn import_table(
 
 /// `class` is `FILE:CLASS`, relative to `folder`. Without a name, the protocol is named after its class.
 pub(crate) fn import(name: Option<&str>, folder: &Path, class: &str) -> Result<&'static Protocol, CliError> {
+    import_with_files(name, folder, class).map(|(protocol, _)| protocol)
+}
+
+pub(crate) fn import_with_files(
+    name: Option<&str>,
+    folder: &Path,
+    class: &str,
+) -> Result<(&'static Protocol, &'static [PathBuf]), CliError> {
     // Only the class knows its options, so even a command that runs no scenario must import it.
     if !quorate_program::are_programs_allowed() {
         return Err(CliError::Input(NEEDS_PERMISSION.to_string()));
@@ -82,5 +90,5 @@ pub(crate) fn import(name: Option<&str>, folder: &Path, class: &str) -> Result<&
         LoadError::Machine(problem) => CliError::System(problem),
     })?;
     files.iter().try_for_each(|file| protect_input(file))?;
-    Ok(protocol)
+    Ok((protocol, files))
 }

@@ -1,15 +1,17 @@
 //! Runs plans and presents their results, for more than one command.
 
+pub(crate) mod cell;
 pub(crate) mod emphasis;
 mod guided;
 pub(crate) mod museum;
 pub(crate) mod outcomes;
 pub(crate) mod overview;
 pub(crate) mod page;
-mod playground;
+pub(crate) mod playground;
 pub(crate) mod reproduction;
 pub(crate) mod run;
 pub(crate) mod seeds;
 pub(crate) mod story;
 pub(crate) mod table;
 pub(crate) mod verdicts;
+pub(crate) mod viewer;

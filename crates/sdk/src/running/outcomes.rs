@@ -1,5 +1,6 @@
 //! `--outcomes`: counts the values over seeds, and reports those of a search.
 
+use super::reproduction::Reproduction;
 use crate::built_in::version::with_commit;
 use crate::files::write_file;
 use crate::flags::{RunFlags, TableFormat};
@@ -8,10 +9,11 @@ use crate::resources::parallel::run_jobs;
 use crate::terminal::{CliError, Status, append_wrapped, labelled_command, print, print_json};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_lab::describe::plan_to_toml;
-use quorate_lab::expect::VerdictStatus;
+use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::internal::{FoundOutcomes, OutcomeQuestion, count_with_noun, describe_steps_of_seed};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
+use quorate_lab::run::summarise;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::path::Path;
@@ -31,16 +33,16 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
         (parse_question(asked, &plan)?, flags.seed.unwrap_or(plan.seed), u64::from(flags.seeds.unwrap_or(1)));
     let runs = run_jobs(flags.threads, count, "seeds", |index| {
         let seed = first.wrapping_add(index);
-        question
-            .run(&plan, seed)
-            .map(|(value, verdict)| (seed, value, verdict))
-            .map_err(|failure| scenario.run_error(seed, &failure))
+        question.run(&plan, seed).map_err(|failure| scenario.run_error(seed, &failure))
     })?;
+    let (values, results): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
+    let summary = summarise(&plan, &results, StoppingRule::FixedSample);
+    let verdict = if flags.seeds.is_some() { summary.verdict } else { results[0].verdict };
     let mut counts = ChunkMap::new();
-    runs.iter().for_each(|(seed, value, _)| counts.entry(value).or_insert((0_u64, *seed)).0 += 1);
+    values.iter().zip(&results).for_each(|(value, run)| counts.entry(value).or_insert((0_u64, run.seed)).0 += 1);
     let mut rows = Vec::from_iter(counts);
     rows.compact_sort_by_key(|(_, (runs, seed))| (Reverse(*runs), *seed));
-    let failed = Vec::from_iter(runs.iter().filter(|(.., verdict)| *verdict == VerdictStatus::Failed).map(|(seed, ..)| *seed));
+    let failed = Vec::from_iter(results.iter().filter(|run| run.verdict == VerdictStatus::Failed).map(|run| run.seed));
     let lack = question.explain_lack(&Vec::from_iter(rows.iter().map(|(value, _)| *value)), &plan, first);
     let notes =
         Vec::from_iter(lack.into_iter().chain(describe_steps_of_seed(&plan, first).map(|steps| format!("Steps {steps}."))));
@@ -48,7 +50,7 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
         let values =
             Vec::from_iter(rows.iter().map(|(value, (runs, seed))| json!({ "value": value, "runs": runs, "seed": seed })));
         print_json(&with_commit(
-            json!({ "seeds": count, "failed_seeds": failed, "notes": notes, "outcomes": { "of": asked, "values": values } }),
+            json!({ "seeds": count, "verdict": verdict.name(), "failed_seeds": failed, "notes": notes, "outcomes": { "of": asked, "values": values } }),
         ))?;
     } else {
         let mut text = String::new();
@@ -63,13 +65,14 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
         );
         text += "\nSeeds show what is likely; explore --outcomes lists what is possible.\n";
         notes.iter().for_each(|note| append_wrapped(&mut text, "", note));
-        if let Some(seed) = failed.first() {
-            text += &format!("\n{} failed.\n", count_with_noun(failed.len() as u64, "run"));
-            text += &labelled_command("Replay", &scenario.command_words("run", *seed));
+        if verdict != VerdictStatus::Held {
+            text.push('\n');
+            append_wrapped(&mut text, "", &format!("{}: {}", verdict.name().to_uppercase(), summary.overview().reason));
+            text += &labelled_command("Details", &Reproduction::of_seeds(first, count).command("run", scenario));
         }
         print(&text)?;
     }
-    Ok(if failed.is_empty() { VerdictStatus::Held } else { VerdictStatus::Failed }.into())
+    Ok(verdict.into())
 }
 
 /// Writes a scenario for each value into `folder`. Returns the report as text and as JSON.

@@ -2,13 +2,15 @@
 
 use super::reproduction::Reproduction;
 use super::seeds::extract_from_seeds;
-use crate::loading::{Loader, ScenarioInput};
+use super::story::format_story;
+use super::viewer::embedded_run;
+use crate::loading::{Loader, ScenarioInput, programs};
 use crate::terminal::{CliError, shell_quoted};
 use quorate_engine::internal::StateDetail;
 use quorate_engine::trace::Trace;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind, draw};
+use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind};
 use quorate_lab::internal::trace_with_states;
 use quorate_lab::internal::{cases_for_page, not_applied};
 use quorate_lab::plan::Plan;
@@ -17,6 +19,8 @@ use quorate_lab::report::html::{self, Source, verdicts};
 use quorate_lab::report::section::Section;
 use quorate_lab::report::text::describe_setting;
 use quorate_lab::run::{MultiRunReport, RunFailure, RunReport, Verify, run_seed};
+use quorate_playground::internal::default_chart;
+use quorate_trace::internal::narrate_failure;
 use quorate_trace::{RunInfo, selection_for};
 use std::path::Path;
 
@@ -28,13 +32,15 @@ pub(crate) enum ScenarioSource<'a> {
 }
 
 impl ScenarioSource<'_> {
+    fn with_input<T>(&self, plan: &Plan, action: impl FnOnce(ScenarioInput<'_>) -> T) -> T {
+        match self {
+            ScenarioSource::File(scenario) => action(*scenario),
+            ScenarioSource::Page(loader) => action(ScenarioInput::new(loader, Path::new(&saved_file_name(plan)), &[])),
+        }
+    }
+
     fn replay(&self, plan: &Plan, runs: &Reproduction) -> String {
-        let saved_file = saved_file_name(plan);
-        let scenario = match self {
-            ScenarioSource::File(scenario) => *scenario,
-            ScenarioSource::Page(loader) => ScenarioInput::new(loader, Path::new(&saved_file), &[]),
-        };
-        runs.command("run", scenario).join(" ")
+        self.with_input(plan, |scenario| runs.command("run", scenario).join(" "))
     }
 }
 
@@ -84,29 +90,39 @@ pub(crate) fn page(
         let kind = default_kind(plan, &runs);
         // Skip the traced run's figure if the figure of all runs is of the same kind, because that already includes its curve.
         if !kinds.contains(&kind) {
-            figures.extend(draw(kind, plan, &[(String::new(), runs)]));
+            figures.extend(default_chart(plan, &[(String::new(), runs)]));
             kinds.push(kind);
         }
     }
 
-    let mut above = verdicts(comparisons.iter().map(|case| case.standing).fold(report.verdict, Ord::max), &seeds_text, &cases);
-    above.extend(
+    let verdict = comparisons.iter().map(|case| case.standing).fold(report.verdict, Ord::max);
+    let mut results = verdicts(verdict, &seeds_text, &cases);
+    results.extend(
         not_applied(plan).iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
     );
-    above += &figures_html(&figures);
-    let mut below = String::new();
+    results += &figures_html(&figures);
+    let mut sections: String = traced_run.run.sections().iter().map(Section::to_html).collect();
+    sections += &format!(
+        "<section><h2>Setting</h2>\n<p>{}</p></section>\n",
+        html::escape_markup(&describe_setting(&drawn_plan, Some(seed)))
+    );
     if report.seeds > 1 {
         let reason = match cases.iter().find(|case| case.seed.is_some()).map(|case| case.standing) {
             Some(VerdictStatus::Failed) => "which fails",
             Some(VerdictStatus::Undecided) => "the worst for an undecided expectation",
             _ => "the first one",
         };
-        above +=
+        results +=
             &format!("<section id=\"of\"><p>The sections below describe the run with seed {seed}, {reason}.</p></section>\n");
-        below += &Section { heading: "Metrics of all seeds", ..report.metrics() }.to_html();
+        sections += &Section { heading: "Metrics of all seeds", ..report.metrics() }.to_html();
     }
-    let sections: String = traced_run.run.sections().iter().map(Section::to_html).collect();
-    above += &format!("<div class=\"parts\">\n{sections}</div>\n");
+    let (above, below) = match &failing_run {
+        Some(run) => (
+            origin.with_input(plan, |scenario| failure_html(scenario, run, &cases, &traced_run)),
+            format!("<div class=\"wide results\">{results}</div>\n{sections}"),
+        ),
+        None => (results, sections),
+    };
 
     let mut saved_plan = plan.clone();
     saved_plan.seed = seed;
@@ -133,8 +149,25 @@ pub(crate) fn page(
         facts,
         text: (caption, plan_to_toml(&saved_plan)),
     };
-    let subtitle = format!("{} {}", plan.summary, describe_setting(&drawn_plan, Some(seed)));
-    Ok(render_page(&plan.name, subtitle.trim(), &above, &(below + &source.to_html()), Some(&traced_run)))
+    Ok(render_page(&plan.name, &plan.summary, &above, &(below + &source.to_html()), Some(&traced_run)))
+}
+
+/// What failed, the commands that go further, and the story.
+fn failure_html(scenario: ScenarioInput<'_>, run: &Reproduction, cases: &[Case], traced: &TracedRun<'_>) -> String {
+    let failed = Vec::from_iter(cases.iter().filter(|case| case.standing == VerdictStatus::Failed).map(|case| &*case.text));
+    let mut text = format!("<p class=\"failed\"><strong>failed</strong> {}</p>\n", html::escape_markup(&failed.join("; ")));
+    let out = if scenario.path.ends_with("small.toml") { "--out smaller.toml" } else { "--out small.toml" };
+    let commands = [
+        ("Replay", Some(run.command("run", scenario))),
+        ("Shrink", run.shrink_command(scenario).map(|words| [words, vec![out.to_string()]].concat())),
+        ("Steer", Some(scenario.command_words("playground", run.seed))),
+    ];
+    let can_repeat = scenario.path != Path::new("-") && programs::repeats(traced.run.plan);
+    for (label, words) in commands.into_iter().filter_map(|(label, words)| Some((label, words.filter(|_| can_repeat)?))) {
+        text += &format!("<p class=\"entry\"><span>{label}</span> <code>{}</code></p>\n", html::escape_markup(&words.join(" ")));
+    }
+    let story = html::preformatted(&format_story(&narrate_failure(&traced.trace, &traced.run_info), ""));
+    format!("<div class=\"parts\"><section>{text}</section>\n<section id=\"story\">{story}</section></div>\n")
 }
 
 /// A run with its trace, for the diagram on the page.
@@ -148,7 +181,7 @@ impl TracedRun<'_> {
     /// Runs the seed twice: first to choose which time range to trace, then to record it.
     pub(crate) fn record(plan: &Plan, seed: u64) -> Result<TracedRun<'_>, RunFailure> {
         let outcome = run_seed(plan, seed, Verify::IfExpected)?.outcome;
-        let (run, trace) = trace_with_states(plan, seed, selection_for(&outcome, None), StateDetail::Declared)?;
+        let (run, trace) = trace_with_states(plan, seed, selection_for(&outcome, None), StateDetail::Private)?;
         let run_info = crate::running::story::describe_run(plan, &run);
         Ok(TracedRun { run, trace, run_info })
     }
@@ -163,7 +196,9 @@ pub(crate) fn render_page(title: &str, subtitle: &str, above: &str, below: &str,
         above: above.to_string(),
         below: format!("<div class=\"parts\">\n{below}</div>\n"),
     };
-    quorate_trace::html::report(&report, traced_run.map(|traced| (&traced.trace, &traced.run_info)))
+    let data = traced_run.map(|traced| embedded_run(&traced.run, &traced.trace, &traced.run_info));
+    let run = traced_run.zip(data.as_ref()).map(|(traced, data)| (&traced.trace, &traced.run_info, data));
+    quorate_trace::internal::render_page(Some(&report), run)
 }
 
 /// Renders the figures as HTML, or returns an empty string if there are none.

@@ -42,9 +42,12 @@ pub(crate) fn link_line(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Pl
         fields.extend([("seeds", count.to_string()), ("view", "seeds".to_string())]);
     }
     fields.push(("digest", digest.to_string()[..DIGEST_DIGITS].to_string()));
-    let fields: Vec<String> = fields.iter().map(|(name, value)| format!("{name}={}", percent_encode(value))).collect();
     let base_url = base_url.split_once('#').map_or(&*base_url, |(base_url, _)| base_url);
-    format!("  Playground   {base_url}#{}\n", fields.join("&"))
+    format!("  Playground   {base_url}#{}\n", fragment(&fields))
+}
+
+pub(crate) fn fragment(fields: &[(&str, String)]) -> String {
+    Vec::from_iter(fields.iter().map(|(name, value)| format!("{name}={}", percent_encode(value)))).join("&")
 }
 
 /// Returns the original scenario with its comments, or `None` if it references other files or came from a pipe.

@@ -4,23 +4,12 @@ use crate::terminal::append_wrapped;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::Trace;
 use quorate_lab::internal::describe_steps;
-use quorate_lab::plan::Plan;
 use quorate_lab::report::escape;
 use quorate_lab::run::RunReport;
+pub(crate) use quorate_playground::internal::describe_run;
 use quorate_trace::RunInfo;
 use quorate_trace::internal::{describe_final_states, narrate_steps};
 use quorate_trace::story::Sentence;
-
-/// Collects the captions of a diagram: the scenario, protocol and seed, and the checks and expectations that failed.
-pub(crate) fn describe_run(plan: &Plan, report: &RunReport<'_>) -> RunInfo {
-    RunInfo {
-        name: plan.name.to_string(),
-        summary: plan.summary.clone(),
-        protocol: plan.protocol.name.to_string(),
-        seed: report.seed,
-        failures: report.explained_failures(),
-    }
-}
 
 /// Formats the story with timestamps, starting each line with `line_prefix`.
 pub(crate) fn format_story(story: &[Sentence], line_prefix: &str) -> String {

@@ -16,7 +16,7 @@ impl Diagram<'_> {
         for bar in bars {
             let (left, right) = (self.x(bar.from), self.x(bar.until.min(self.excerpt.until)));
             let Some(lanes_below_bars) = bar_lanes(bar, &self.lanes, replica_count(self.trace)) else {
-                self.draw_note(bar.from, &bar.partition.to_string());
+                self.draw_note(bar.from, &format!("{:#}", bar.partition));
                 continue;
             };
             for lane in lanes_below_bars {
@@ -55,7 +55,7 @@ impl Diagram<'_> {
     pub(super) fn draw_faults(&mut self) {
         for (at, fault) in self.trace.faults.clone() {
             if !is_drawn_elsewhere(&fault) && self.is_in_excerpt(at) {
-                self.draw_note(at, &fault.to_string());
+                self.draw_note(at, &format!("{fault:#}"));
             }
         }
     }

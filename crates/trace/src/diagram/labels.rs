@@ -1,5 +1,6 @@
 //! Places the labels of the space-time diagram in the free space that remains after everything else is drawn.
 
+use super::contents::{has_several_keys, label_fields};
 use super::{Diagram, Line, WIDTH};
 use crate::arrows::Arrow;
 use crate::colours::MUTED_COLOUR;
@@ -68,14 +69,14 @@ impl Diagram<'_> {
         }
         // The lines of each label, keyed by (whether it has only the kind, kind, fields).
         let mut lines_by_label: ChunkMap<(bool, usize, Vec<String>), Vec<Line>> = ChunkMap::new();
-        let shows_keys = self.has_several_keys();
+        let shows_keys = has_several_keys(self.trace, self.arrow_lines.iter().map(|(index, _)| self.arrows[*index].event));
         for (index, line) in &self.arrow_lines {
             let arrow = &self.arrows[*index];
             // The bar of an operation already has its request and its answer.
             let is_between_replicas = arrow.from.0.max(arrow.to.0) < self.trace.nodes;
             // With a constant latency, the original's line hides that of the duplicate.
             let is_hidden = arrow.is_duplicate && has_programs(self.trace);
-            let fields = if is_hidden { vec![DUPLICATED.to_string()] } else { self.label_fields(arrow, shows_keys) };
+            let fields = if is_hidden { vec![DUPLICATED.to_string()] } else { label_fields(self.trace, arrow, shows_keys) };
             if is_between_replicas && !fields.is_empty() {
                 lines_by_label.entry((false, arrow.kind, fields)).or_default().push(*line);
             }

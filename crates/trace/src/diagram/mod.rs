@@ -1,17 +1,17 @@
 //! Draws the space-time diagram: each node has a horizontal line (its lane), time runs left to right, and each message is an
 //! arrow. Roles appear as bands, long gaps are compressed, and the legend counts messages by kind.
 
-mod contents;
+pub(crate) mod contents;
 pub(crate) mod emphasis;
 mod faults;
 mod labels;
 mod legend;
 mod messages;
 mod nodes;
-mod operations;
+pub(crate) mod operations;
 mod overview;
 mod time;
-mod variables;
+pub(crate) mod variables;
 
 use crate::arrows::{Arrow, collect_arrows};
 use crate::axis::{Axis, Period};

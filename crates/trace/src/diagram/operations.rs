@@ -66,35 +66,16 @@ impl Diagram<'_> {
                 continue;
             }
             let (left, right) = (self.x(stay_from), self.x(stay_until.min(self.excerpt.until)));
-            let (fill, outcome_name) = outcome_style(operation.status);
+            let (fill, _) = outcome_style(operation.status);
             if is_crowded && !drawn_places.insert((lane, left as i64 / 4, right as i64 / 4, fill)) {
                 continue;
             }
             let text_colour = if operation.status == OperationStatus::Ok { "#22543d" } else { "#7a4100" };
-            // No operation of a program is instant, and a short duration is not worth the space in its label.
-            let duration =
-                Some(until.since(operation.invoked)).filter(|duration| !has_programs(trace) || *duration >= 100 * MILLISECOND);
-            let duration = duration.unwrap_or(0);
-            let answer = describe_answer(operation).filter(|answer| answer != "done");
-            let result = answer.map_or(String::new(), |answer| format!(" → {}", shorten(&answer, 24)));
-            let outcome = match (operation.completed, duration) {
-                (None, _) => "never answered".to_string(),
-                _ if self.has_local_clients && lane != operation.to => {
-                    format!("{outcome_name} at {} after {}", node_name(trace, operation.to), format_rounded_duration(duration))
-                }
-                (_, 0) => outcome_name.to_string(),
-                _ => format!("{outcome_name} after {}", format_rounded_duration(duration)),
-            };
-            let mut request = shorten(&describe_request(operation), 48);
+            let mut label = operation_label(trace, operation, self.has_local_clients && lane != operation.to);
             let name = format!("operation {}", operation.id.0);
             if mentioned.contains(&name) || self.named_operations.iter().any(|named| named.id == operation.id) {
-                request = format!("{name}: {request}");
+                label = format!("{name}: {label}");
             }
-            let label = if outcome_name == "ok" && duration == 0 {
-                format!("{request}{result}")
-            } else {
-                format!("{request}{result}: {outcome}")
-            };
             self.svg.begin_tooltip_group(&label);
             if !self.has_local_clients {
                 self.svg.rect((left, y - 8.0), (right - left, 16.0), "#ffffff", " rx=\"7\"");
@@ -148,8 +129,31 @@ impl Diagram<'_> {
     }
 }
 
+/// The request of an operation, and the value that it returned.
+pub fn describe_exchange(operation: &TracedOperation) -> String {
+    let answer = describe_answer(operation).filter(|answer| answer != "done");
+    shorten(&describe_request(operation), 48) + &answer.map_or(String::new(), |answer| format!(" → {}", shorten(&answer, 24)))
+}
+
+/// `is_elsewhere` says that the label does not stand at the replica that answered.
+pub(crate) fn operation_label(trace: &Trace, operation: &TracedOperation, is_elsewhere: bool) -> String {
+    let (exchange, (_, outcome)) = (describe_exchange(operation), outcome_style(operation.status));
+    let duration = trace.end_of(operation).unwrap_or(trace.ended).since(operation.invoked);
+    // No operation of a program is instant, and a short duration is not worth the space in its label.
+    let duration = if has_programs(trace) && duration < 100 * MILLISECOND { 0 } else { duration };
+    match (operation.completed, duration) {
+        (None, _) => format!("{exchange}: never answered"),
+        (_, 0) if operation.status == OperationStatus::Ok => exchange,
+        _ if is_elsewhere => {
+            format!("{exchange}: {outcome} at {} after {}", node_name(trace, operation.to), format_rounded_duration(duration))
+        }
+        (_, 0) => format!("{exchange}: {outcome}"),
+        _ => format!("{exchange}: {outcome} after {}", format_rounded_duration(duration)),
+    }
+}
+
 /// Each replica that had the operation, with the start and the end of that time.
-fn stays(trace: &Trace, operation: &TracedOperation, end: Time) -> Vec<(NodeId, Time, Time)> {
+pub(crate) fn stays(trace: &Trace, operation: &TracedOperation, end: Time) -> Vec<(NodeId, Time, Time)> {
     let mut from = operation.invoked;
     let ends =
         trace.former_targets(operation.id).iter().map(|target| (target.replica, target.until)).chain([(operation.to, end)]);

@@ -12,7 +12,7 @@ use quorate_engine::state::{Datum, State};
 use quorate_engine::time::format_duration;
 
 /// The variable that is drawn as cells.
-const LOG: &str = "log";
+pub(crate) const LOG: &str = "log";
 const CELL_COLOURS: [&str; 6] = ["#e4e7eb", "#cfe8f7", "#fbe3b0", "#c8ebdd", "#f2d5e5", "#f7f2b0"];
 const CELL_WIDTH: f64 = 17.0;
 const CELL_HEIGHT: f64 = 14.0;

@@ -10,7 +10,7 @@ use quorate_engine::time::format_duration;
 use quorate_engine::trace::Trace;
 
 /// Describes a fault. Returns `None` for crashes, restarts, pauses and resumes, which are narrated from their trace events.
-pub(super) fn fault_sentence(trace: &Trace, fault: &Fault) -> Option<String> {
+pub(crate) fn fault_sentence(trace: &Trace, fault: &Fault) -> Option<String> {
     let list_nodes = |nodes: &NodeSet| join_names(nodes.iter().map(|node| node_name(trace, node)));
     Some(match fault {
         Fault::Partition(_, Partition::Groups(groups)) => match &groups[..] {

@@ -3,7 +3,7 @@
 
 mod abridge;
 mod events;
-mod faults;
+pub(crate) mod faults;
 mod overview;
 mod program_messages;
 mod programs;

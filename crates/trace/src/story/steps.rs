@@ -21,8 +21,8 @@ const CONTENT_LENGTH_MAX: usize = 60;
 const CAUSES_MAX: usize = 3;
 
 /// The events of one handler.
-struct Step<'a> {
-    events: &'a [TraceEvent],
+pub(crate) struct Step<'a> {
+    pub(crate) events: &'a [TraceEvent],
     /// The index of the step that sent the message.
     cause: Option<usize>,
     new_states: Vec<String>,
@@ -117,7 +117,7 @@ fn events_of_handler(trace: &Trace, start: usize) -> &[TraceEvent] {
     &trace.events[start..=start + trace.events[start + 1..].iter().take_while(continues).count()]
 }
 
-fn split_into_steps(trace: &Trace) -> Vec<Step<'_>> {
+pub(crate) fn split_into_steps(trace: &Trace) -> Vec<Step<'_>> {
     let is_declared = changes(trace).iter().any(|change| !change.state.is_empty());
     let summary = |event: &TraceEvent| match event.kind {
         Kind::State(state) if !is_declared => Some(describe_state(trace.state(state))),
@@ -146,7 +146,7 @@ fn split_into_steps(trace: &Trace) -> Vec<Step<'_>> {
 }
 
 /// A step is told if it has an effect, leads to one, or handles a message other than a heartbeat from a step with an effect.
-fn choose_told(trace: &Trace, steps: &[Step<'_>]) -> Vec<bool> {
+pub(crate) fn choose_told(trace: &Trace, steps: &[Step<'_>]) -> Vec<bool> {
     let is_heartbeat = |kind: u16| trace.kinds[usize::from(kind)].role == MessagePurpose::Heartbeat;
     let shows_no_state = steps.iter().all(|step| step.new_states.is_empty() || step.events[0].at == Time::ZERO);
     let is_effect = |event: &TraceEvent| match event.kind {
@@ -209,7 +209,7 @@ impl Step<'_> {
     }
 }
 
-fn describe_input(trace: &Trace, event: &TraceEvent) -> Option<String> {
+pub(crate) fn describe_input(trace: &Trace, event: &TraceEvent) -> Option<String> {
     Some(match event.kind {
         Kind::Receive { from, kind, .. } => {
             match event.operation.filter(|_| from.0 >= trace.nodes).and_then(|id| find_operation(trace, id)) {
@@ -231,11 +231,16 @@ fn describe_input(trace: &Trace, event: &TraceEvent) -> Option<String> {
     })
 }
 
+/// The content of a message, beginning with the field that decides.
+pub(crate) fn describe_message(trace: &Trace, send: &TraceEvent, length_max: usize) -> String {
+    let content = describe_content(trace, send, length_max);
+    let decisive = decisive_field(&fields_of(trace, send)).filter(|field| !content.contains(field));
+    Vec::from_iter(decisive.into_iter().chain((!content.is_empty()).then_some(content))).join(", ")
+}
+
 fn describe_send(trace: &Trace, event: &TraceEvent) -> Option<(NodeId, String)> {
     let Kind::Send { to, kind, fate, .. } = event.kind else { return None };
-    let content = describe_content(trace, event, CONTENT_LENGTH_MAX);
-    let decisive = decisive_field(&fields_of(trace, event)).filter(|field| !content.contains(field));
-    let fields = Vec::from_iter(decisive.into_iter().chain((!content.is_empty()).then_some(content))).join(", ");
+    let fields = describe_message(trace, event, CONTENT_LENGTH_MAX);
     let fields = if fields.is_empty() { fields } else { format!(" ({fields})") };
     let loss = match fate {
         Ok(_) => String::new(),

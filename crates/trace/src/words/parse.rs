@@ -41,13 +41,13 @@ impl<'a> Parser<'a> {
             return self.group("", depth);
         }
         let mut is_escaped = false;
-        let is_quoted = self.rest.starts_with('"');
+        let quote = self.rest.chars().next().filter(|first| ['"', '\''].contains(first));
         let end = self.rest.char_indices().skip(1).find_map(|(index, letter)| {
             let was_escaped = is_escaped;
             is_escaped = letter == '\\' && !was_escaped;
-            match is_quoted {
-                true => (letter == '"' && !was_escaped).then_some(index + 1),
-                false => " ,:()[]{}".contains(letter).then_some(index),
+            match quote {
+                Some(quote) => (letter == quote && !was_escaped).then_some(index + 1),
+                None => " ,:()[]{}".contains(letter).then_some(index),
             }
         });
         let (word, after) = self.rest.split_at(end.unwrap_or(self.rest.len()));

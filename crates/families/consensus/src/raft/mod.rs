@@ -146,6 +146,7 @@ impl Declaration for RaftDeclaration {
         "raft/hung-disk.toml",
         "raft/late-swarm.toml",
         "raft/leader-crash.toml",
+        "raft/by-hand.toml",
         "raft/leader-swarm.toml",
         "raft/lease-swarm.toml",
         "raft/lock.toml",

@@ -17,6 +17,8 @@ pub(super) struct Block {
 pub(super) struct TextColumn {
     pub(super) name: String,
     pub(super) is_numeric: bool,
+    /// The index of the quantity, if the column has its measured values.
+    pub(super) quantity: Option<usize>,
     /// One text for each row.
     pub(super) cells: Vec<String>,
 }
@@ -27,11 +29,13 @@ impl Comparison {
         for (index, quantity) in self.quantities.iter().enumerate() {
             let column = |name: &str, is_numeric: bool, text: &dyn Fn(usize, &Cell) -> String| TextColumn {
                 name: name.to_string(),
+                quantity: None,
                 is_numeric,
                 cells: rows.iter().map(|&row| text(row, &cells[&(row, index)].cell)).collect(),
             };
             let mut columns =
                 vec![column(&quantity.name, quantity.kind.unit().is_some(), &|_, cell| format_cell(cell, quantity.kind))];
+            columns[0].quantity = Some(index);
             if quantity.shows_closed_form {
                 let formula = |row| self.formula((row, index)).map(|formula| formula.text().replace(['*', ' '], ""));
                 columns.push(column("closed form", false, &|row, _| formula(row).unwrap_or_else(|| "-".to_string())));

@@ -8,7 +8,7 @@ use crate::table::TableReport;
 
 impl ComparisonReport {
     pub(in crate::table) fn tabulars(&self, report: &TableReport) -> Vec<Tabular> {
-        let column = |TextColumn { name, is_numeric, cells }: &TextColumn| {
+        let column = |TextColumn { name, is_numeric, cells, .. }: &TextColumn| {
             let text = |cell: &String| match cell.as_str() {
                 "-" => Text::plain("–"),
                 cell if *is_numeric => Text::quantity(cell),

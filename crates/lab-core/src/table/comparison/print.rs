@@ -32,7 +32,7 @@ impl ComparisonReport {
     /// Formats the blocks of columns, each preceded by an empty line. Columns that exceed the line width continue below.
     pub fn matrix_text(&self, report: &TableReport) -> String {
         let names = report.rows.iter().map(|row| row.name.clone()).collect();
-        let names = TextColumn { name: String::new(), is_numeric: false, cells: names };
+        let names = TextColumn { name: String::new(), is_numeric: false, quantity: None, cells: names };
         let mut text = String::new();
         for block in &self.blocks {
             text.push('\n');
@@ -80,22 +80,30 @@ impl ComparisonReport {
         text
     }
 
-    pub(in crate::table) fn to_html(&self, report: &TableReport) -> String {
+    pub(crate) fn to_html(&self, report: &TableReport, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
         let mut text = String::new();
         for block in &self.blocks {
             text.extend(block.heading.iter().map(|heading| format!("<h3>{}</h3>\n", escape_markup(heading))));
-            let cells = |tag: &str, content: &dyn Fn(&TextColumn) -> &String| -> String {
+            let cells = |tag: &str, content: &mut dyn FnMut(&TextColumn) -> String| -> String {
                 let cell = |column: &TextColumn| {
                     let alignment = if column.is_numeric { "right" } else { "left" };
-                    format!("<{tag} style=\"text-align:{alignment}\">{}</{tag}>", escape_markup(content(column)))
+                    format!("<{tag} style=\"text-align:{alignment}\">{}</{tag}>", content(column))
                 };
                 block.columns.iter().map(cell).collect()
             };
             text += "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\">";
-            text += &format!("<thead><tr><th>mechanism</th>{}</tr></thead>\n<tbody>", cells("th", &|column| &column.name));
+            text += &format!(
+                "<thead><tr><th>mechanism</th>{}</tr></thead>\n<tbody>",
+                cells("th", &mut |column| escape_markup(&column.name))
+            );
             for (index, row) in report.rows.iter().enumerate() {
                 let name = escape_markup(&row.name);
-                text += &format!("<tr><th scope=\"row\">{name}</th>{}</tr>\n", cells("td", &|column| &column.cells[index]));
+                let mut content = |column: &TextColumn| {
+                    let value = escape_markup(&column.cells[index]);
+                    let target = column.quantity.and_then(|quantity| link(&row.name, quantity));
+                    target.map_or(value.clone(), |id| format!("<a href=\"#{id}\">{value}</a>"))
+                };
+                text += &format!("<tr><th scope=\"row\">{name}</th>{}</tr>\n", cells("td", &mut content));
             }
             text += "</tbody></table></div>\n";
         }

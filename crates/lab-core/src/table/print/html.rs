@@ -7,7 +7,7 @@ use crate::table::LabelledReport;
 impl LabelledReport<'_> {
     pub fn to_html(&self) -> String {
         if let Some(comparison) = &self.comparison {
-            return comparison.to_html(self);
+            return comparison.to_html(self, &mut |_, _| None);
         }
         let mut text = format!(
             "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table class=\"cells\"><thead><tr><th>measure</th><th></th><th>{}</th><th>closed form</th>\

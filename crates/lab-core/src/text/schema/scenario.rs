@@ -81,6 +81,7 @@ const STEP: &[Key] = &[
     key("from", types::SET, "Senders of the messages. Default: all."),
     key("to", types::SET, "Receivers of the messages. Default: all."),
     key("count", types::INTEGER, "Chooses only the first so many messages. Default: all."),
+    key("nth", types::INTEGER, "Chooses only the n-th message, counting from 1 and including lost ones. Default: all."),
     key("until", types::DURATION, "Chooses only messages that are sent before this time. Default: the end of the run."),
     key("node", types::NODE, "The node whose timer fires."),
 ];

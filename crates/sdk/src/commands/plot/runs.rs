@@ -9,11 +9,12 @@ use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::RunResults;
-use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw, draw_default};
+use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw};
 use quorate_lab::internal::distribution_figure;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunReport;
 use quorate_lab::sweep::{grid, settings};
+use quorate_playground::internal::default_chart;
 use std::path::Path;
 
 /// Maximum number of lines in a figure.
@@ -127,7 +128,7 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Di
     let runs = groups.iter().map(|group| group.run(flags, RunData::of)).collect::<Result<Vec<_>, _>>()?;
     let chart = match kind {
         Some(kind) => draw(kind, &groups[0].plan, &runs).map_err(|reason| no_figure(flags, &reason))?.into(),
-        None => match draw_default(&groups[0].plan, &runs) {
+        None => match default_chart(&groups[0].plan, &runs) {
             Ok(chart) => chart,
             // Runs without operations or updates, such as elections, still have messages to show.
             Err(_) => return draw_metrics(flags, groups, &["rate(messages.total)".to_string()]),

@@ -1,5 +1,5 @@
-//! `quorate report`: writes an HTML page about a run, a check, a sweep or a table. Verdicts come first, then figures, costs and
-//! faults, a diagram of a failing run, and the commands to reproduce everything.
+//! `quorate report`: writes an HTML page about a run, a check, a sweep or a table. It opens with the answer: the story and the
+//! diagram of a failure, the question of a table, or the verdicts. The commands that reproduce everything come last.
 
 mod sweep;
 mod table;

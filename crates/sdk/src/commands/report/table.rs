@@ -5,10 +5,12 @@ use crate::flags::ReportFlags;
 use crate::loading::Loader;
 use crate::loading::subject::reject_flags;
 use crate::loading::table_plan::load_plan;
+use crate::running::cell::CellRun;
 use crate::running::page::{TracedRun, figures_html, render_page};
 use crate::running::table::{default_figure, run_plan};
 use crate::terminal::{CliError, SourceTexts, program, shell_quoted};
 use quorate_lab::figures::{Figure, combined_digest, costs_figure};
+use quorate_lab::internal::linked_table_html;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::html::{Source, escape_markup};
 use quorate_lab::table::{Cell, CellVerdict, Provenance, TablePlan, TableReport, TableScenario};
@@ -33,12 +35,16 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
         [] => "No cell has a value to compare with".to_string(),
         counts => format!("Of the cells, {}", counts.join(", ")),
     };
-    let mut above = format!(
-        "<section id=\"verdicts\"><p>{}; {} runs.</p>\n{}</section>\n",
-        escape_markup(&summary),
-        report.runs,
-        plan.label(&report).to_html()
-    );
+    let mut above = "<section id=\"verdicts\">".to_string();
+    above.extend(report.question.iter().map(|question| format!("<h2 class=\"question\">{}</h2>\n", escape_markup(question))));
+    above.extend(report.answer.iter().map(|answer| format!("<p class=\"answer\">{}</p>\n", escape_markup(answer))));
+    let mut diagrams = Vec::new();
+    above += &linked_table_html(&plan, &report, &mut |row, column| {
+        let id = format!("run-{}", diagrams.len());
+        diagrams.push(cell_diagram(&plan, &format!("{row} | {}", report.columns[column]), &id)?);
+        Some(id)
+    });
+    above += &format!("<p>{}; {} runs.</p></section>\n{}", escape_markup(&summary), report.runs, diagrams.concat());
     // If the table fits growth exponents, the default figure already shows the costs.
     let costs = costs_figure(&plan, &report, "").ok().filter(|_| !report.has_growth());
     let figures: Vec<Figure> = default_figure(&plan, &report, "").into_iter().chain(costs).collect();
@@ -59,6 +65,14 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
         text: ("The table".to_string(), String::from_utf8_lossy(SourceTexts::read(path)?.source().bytes).into_owned()),
     };
     Ok(render_page(&report.name, &report.summary, &above, &source.to_html(), traced_run.as_ref()))
+}
+
+/// A diagram that covers the page while the address names `id`. `None` for a cell without runs.
+fn cell_diagram(plan: &TablePlan, name: &str, id: &str) -> Option<String> {
+    let cell = plan.select_cell(name).ok()?;
+    let svg = CellRun::new(plan, &cell, None).and_then(|run| run.svg()).ok()?;
+    let note = escape_markup(cell.note.as_deref().unwrap_or_default());
+    Some(format!("<div class=\"cell-run\" id=\"{id}\"><p><a href=\"#table\">← Back to the table</a> {note}</p>{svg}</div>\n"))
 }
 
 /// Yields the record of which runs produced each measured cell.

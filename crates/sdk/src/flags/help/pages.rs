@@ -63,6 +63,10 @@ pub(crate) const GROUPS: &[Group] = &[
                 "plot scenario.toml --vary nodes=3,5,7 --y messages.total -o messages.svg"),
         ]).with_notes("Without --kind, the kind of figure is chosen to suit the result. All kinds, with examples: \
             docs/plots.md"),
+        page("playground", "Step through a run in the browser, and steer it", &[
+            built_in("Steer Raft by hand", "playground raft/by-hand"),
+            example("Watch your own protocol, and run it again on each save", "playground scenario.toml --allow-programs"),
+        ]).with_notes("Open the address that the command prints; Ctrl-C ends it. More: docs/playground.md"),
         page("report", "Write an HTML report with verdicts, figures and a failing run", &[
             built_in("Report on one scenario", "report raft/majority-partition --out report.html"),
             example("Report on 200 seeds", "report scenario.toml --seeds 200 --out report.html"),

@@ -3,20 +3,44 @@
 
 use crate::scenario::Problems;
 use quorate_engine::{NodeSet, Time};
-use quorate_lab::text::Override;
+use quorate_lab::text::{Override, Source};
 use quorate_lab::units::{parse_duration, parse_node_set};
 use serde_json::Value;
 
 /// The page keeps every run in memory and draws a square for each.
 const SEEDS_MAX: u64 = 10_000;
 
-pub(crate) struct Request(Value);
+pub struct Request(Value);
 
 impl Request {
-    pub(crate) fn parse(bytes: &[u8]) -> Request {
-        let request: Value = serde_json::from_slice(bytes).expect("a request is JSON");
-        assert!(request["text"].is_string(), "the request has no scenario text");
-        Request(request)
+    pub fn parse(bytes: &[u8]) -> Option<Request> {
+        serde_json::from_slice(bytes).ok().filter(|request: &Value| request["text"].is_string()).map(Request)
+    }
+
+    pub fn source(&self) -> Source<'_> {
+        let name = self.scenario().unwrap_or("scenario");
+        Source { name: format!("{name}{}", if name.contains('.') { "" } else { ".toml" }), bytes: self.text().as_bytes() }
+    }
+
+    /// What the page wants instead of the result: `svg`, `file`, `states`, or the number of an operation for its bill.
+    pub(crate) fn part(&self) -> Option<&str> {
+        self.field("part")
+    }
+
+    /// From when the trace spends its budget for states.
+    pub(crate) fn states_from(&self) -> Result<Option<Time>, Problems> {
+        self.parse_field("statesFrom", |text| parse_duration(text).map(Time))
+    }
+
+    pub(crate) fn is_steered(&self) -> bool {
+        !self.0["steer"][0].is_null()
+    }
+
+    pub(crate) fn interventions(&self) -> Result<Vec<Value>, Problems> {
+        let parse = |text: &str| {
+            serde_json::from_slice(text.as_bytes()).map_err(|error| Problems::unlocated(format!("steer={text}: {error}")))
+        };
+        self.0["steer"].as_array().into_iter().flatten().filter_map(Value::as_str).map(parse).collect()
     }
 
     /// An empty field counts as absent.
@@ -28,8 +52,8 @@ impl Request {
         self.field(name).map(parse).transpose().map_err(|message| Problems::unlocated(format!("{name}: {message}")))
     }
 
-    /// The built-in scenario that the text is or derives from, such as `raft/leader-crash`.
-    pub(crate) fn scenario(&self) -> Option<&str> {
+    /// The file or built-in scenario that the text is or derives from, such as `raft/leader-crash`.
+    pub fn scenario(&self) -> Option<&str> {
         self.field("scenario")
     }
 
@@ -43,12 +67,12 @@ impl Request {
     }
 
     /// The scenario's name, if the command knows the same text by this name.
-    pub(crate) fn built_in_name(&self) -> Option<&str> {
+    pub(crate) fn unedited_name(&self) -> Option<&str> {
         self.scenario().filter(|_| self.0["edited"] != true)
     }
 
     /// The content of a built-in data file, by its path below `scenarios/`.
-    pub(crate) fn file(&self, path: &str) -> Option<&str> {
+    pub fn file(&self, path: &str) -> Option<&str> {
         self.0["files"][path].as_str()
     }
 

@@ -2,7 +2,7 @@
 //! key, as `--set` does, except for the step that stands for the scenario's own value.
 
 use crate::ladder::ladder;
-use crate::scenario::{Scenario, parse};
+use crate::scenario::Scenario;
 use quorate_engine::time::{MILLISECOND, format_duration};
 use quorate_harness::options::{Field, OptionType, OptionValue, Value as BasicValue};
 use quorate_lab::arithmetic::{Dimension, Quantity};
@@ -77,12 +77,12 @@ impl Control {
 pub(crate) fn controls(scenario: &Scenario<'_>) -> Vec<Value> {
     // The steps derive from the scenario as written, so that they stay in place while a slider moves.
     let protocol: Vec<Override> = scenario.overrides.iter().filter(|set| set.key.trim() == "protocol").cloned().collect();
-    let written = parse(scenario.request, &protocol).filter(|plan| plan.protocol == scenario.plan.protocol);
+    let written = scenario.parse(&protocol).filter(|plan| plan.protocol == scenario.plan.protocol);
     let written = written.as_ref().unwrap_or(&scenario.plan);
     let mut controls: Vec<Control> = written.parameters.iter().filter_map(|(name, value)| parameter(name, *value)).collect();
     controls.extend(nodes(written, |count| {
         let nodes = Override { key: "nodes".to_string(), value: count.to_string() };
-        parse(scenario.request, &[&protocol[..], &[nodes]].concat()).is_some()
+        scenario.parse(&[&protocol[..], &[nodes]].concat()).is_some()
     }));
     controls.push(loss(written));
     controls.extend(latency(written));

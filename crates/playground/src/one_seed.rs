@@ -1,17 +1,20 @@
 //! Runs one seed, and then traces it for the diagram.
 
-use crate::overview_json;
+use crate::changes::changes;
+use crate::pictures::{bill_json, describe_run};
 use crate::scenario::{Problems, Scenario};
-use quorate_engine::trace::TraceSelection;
+use quorate_engine::Time;
+use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_lab::figures::{FigureKind, RunData, default_kind, draw};
-use quorate_lab::internal::run_seed_for_summary;
+use quorate_lab::internal::{BilledRun, run_seed_for_summary, trace_periods};
 use quorate_lab::metrics::{self, Unit};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::shell_quoted;
 use quorate_lab::report::section::{Part, Section};
-use quorate_lab::report::text::{KeyMetric, Style, format_value};
-use quorate_lab::run::{ReportDetail, RunReport, Verify, trace_seed};
-use quorate_trace::{RunInfo, diagram, selection_for};
+use quorate_lab::report::text::{KeyMetric, Overview, Style, format_value};
+use quorate_lab::run::{ReportDetail, RunReport, Verify, run_seed};
+use quorate_trace::diagram;
+use quorate_trace::internal::{describe_request, further_recording, selection_around, viewer_data};
 use serde_json::{Map, Value, json};
 
 /// With fewer operations, a curve of latencies or of availability shows only single steps.
@@ -26,8 +29,10 @@ pub(crate) fn run(scenario: &Scenario<'_>, seed: u64, emit: &mut dyn FnMut(Value
         let (value, summary) = (format_value(metric.value, metric.unit), metric_summary(plan, &metric.name));
         json!({ "name": metric.name, "value": value, "summary": summary })
     };
+    let changes = scenario.steering.as_ref().map(|steering| changes(steering, &report)).transpose();
     emit(json!({
         "kind": "run",
+        "changes": changes.map_err(|failure| scenario.locate(seed, &failure))?,
         "verdict": report.verdict.name(),
         "digest": report.outcome.digest.to_string(),
         "overview": overview_json(&overview),
@@ -43,6 +48,10 @@ pub(crate) fn run(scenario: &Scenario<'_>, seed: u64, emit: &mut dyn FnMut(Value
     Ok(())
 }
 
+pub(crate) fn overview_json(overview: &Overview) -> Value {
+    json!({ "reason": overview.reason, "evidence": overview.evidence, "facts": overview.facts })
+}
+
 /// What a metric measures. Filtered message counts have no summary.
 pub(crate) fn metric_summary(plan: &Plan, name: &str) -> Option<&'static str> {
     let name = name.split_once('(').map_or(name, |(metric, _)| metric);
@@ -50,7 +59,7 @@ pub(crate) fn metric_summary(plan: &Plan, name: &str) -> Option<&'static str> {
 }
 
 /// Every metric of the run, for the comparison with a run that has other key metrics.
-fn formatted_metrics(report: &RunReport<'_>) -> Map<String, Value> {
+pub(crate) fn formatted_metrics(report: &RunReport<'_>) -> Map<String, Value> {
     let metrics = report.metrics.iter().zip(metrics::for_protocol(report.plan.protocol.0));
     let entry = |(name, value): &(&str, Option<f64>), unit| Some((name.to_string(), format_value((*value)?, unit).into()));
     metrics.filter_map(|(metric, info)| entry(metric, Unit::of_metric(info))).collect()
@@ -79,28 +88,44 @@ fn section_json(section: &Section) -> Value {
     json!({ "heading": section.heading, "parts": section.parts.iter().filter_map(part).collect::<Vec<_>>() })
 }
 
-/// Draws the same picture as `quorate trace`.
-fn draw_diagram(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Value, Problems> {
+/// Records the same part of the run as `quorate trace`.
+fn record(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Trace, Problems> {
     let (request, plan, seed) = (scenario.request, report.plan, report.seed);
     let nodes = request.nodes(plan.nodes)?;
     let selection = match request.time_range()? {
         Some((from, until)) => TraceSelection { from, until, nodes, ..TraceSelection::default() },
-        None => selection_for(&report.outcome, nodes),
+        None => selection_around(&report.outcome, nodes, scenario.steering.as_ref().map(|steering| steering.at)),
     };
-    let (_, mut trace) = trace_seed(plan, seed, selection).map_err(|failure| scenario.locate(seed, &failure))?;
-    let mut command = scenario.command("trace", seed);
-    command.extend(request.diagram_flags().map(|(name, value)| format!(" --{name} {}", shell_quoted(value))));
+    let periods = Vec::from_iter(request.states_from()?.map(|from| (from, Time::NEVER)));
+    let mut trace = trace_periods(plan, seed, selection, periods).map_err(|failure| scenario.locate(seed, &failure))?;
     if request.shows_past_only() {
         let no_violation = || Problems::unlocated(format!("past: seed {seed} violates no check at a recorded event"));
         trace.retain_causal_past(trace.first_violation().ok_or_else(no_violation)?);
-        command += " --past";
     }
-    let run_info = RunInfo {
-        name: plan.name.clone(),
-        summary: plan.summary.clone(),
-        protocol: plan.protocol.name.to_string(),
-        seed,
-        failures: report.explained_failures(),
-    };
-    Ok(json!({ "kind": "diagram", "svg": diagram::svg(&trace, &run_info), "command": command + " --out diagram.svg" }))
+    Ok(trace)
+}
+
+fn draw_diagram(scenario: &Scenario<'_>, report: &RunReport<'_>) -> Result<Value, Problems> {
+    let trace = record(scenario, report)?;
+    let mut command = scenario.command("trace", report.seed);
+    command.extend(scenario.request.diagram_flags().map(|(name, value)| format!(" --{name} {}", shell_quoted(value))));
+    command.extend(scenario.request.shows_past_only().then_some(" --past"));
+    let mut message = json!({ "kind": "diagram", "command": command + " --out diagram.svg" });
+    message["run"] = viewer_data(&trace, &describe_run(report.plan, report));
+    Ok(message)
+}
+
+// Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
+#[inline(never)]
+pub(crate) fn part(scenario: &Scenario<'_>, seed: u64, part: &str) -> Result<Value, Problems> {
+    let (plan, locate) = (&*scenario.plan.for_seed(seed), |failure| scenario.locate(seed, &failure));
+    Ok(match part {
+        "file" => scenario.text_to_save().into(),
+        "svg" | "states" => {
+            let report = run_seed(plan, seed, Verify::IfExpected).map_err(locate)?;
+            let (trace, run_info) = (record(scenario, &report)?, describe_run(plan, &report));
+            if part == "svg" { diagram::svg(&trace, &run_info).into() } else { further_recording(&trace, &run_info) }
+        }
+        operation => bill_json(&BilledRun::new(plan, seed, describe_request).map_err(locate)?, operation),
+    })
 }

@@ -1,8 +1,7 @@
 //! Runs consecutive seeds, as `quorate run --seeds` does.
 
 use crate::histogram::histogram;
-use crate::one_seed::{figures, metric_summary};
-use crate::overview_json;
+use crate::one_seed::{figures, metric_summary, overview_json};
 use crate::scenario::{Problems, Scenario};
 use quorate_lab::expect::{RunResults, StoppingRule};
 use quorate_lab::figures::RunData;

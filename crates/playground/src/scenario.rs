@@ -1,0 +1,140 @@
+//! Parses the scenario of a request, and words its errors and commands as the command line does.
+
+use crate::request::Request;
+use quorate_engine::Time;
+use quorate_lab::internal::{concise_toml, entry_of, steer};
+use quorate_lab::plan::Plan;
+use quorate_lab::report::escape::shell_quoted;
+use quorate_lab::run::RunFailure;
+use quorate_lab::text::{self, Errors, Files, Origin, Override, Source, line_column};
+use serde_json::{Value, json};
+
+/// Decides which protocols and files a request may use.
+pub trait Host {
+    fn parse(&self, request: &Request, overrides: &[Override]) -> Result<Plan, Refusal>;
+
+    /// What the user types to start the command.
+    fn program(&self) -> String {
+        "quorate".to_string()
+    }
+}
+
+pub enum Refusal {
+    /// Not yet worded, because the published page loads the code for that only on demand.
+    Invalid(Errors, Box<Files>),
+    Other(String),
+}
+
+/// Errors for the page: each has its `text`, and a `line` if it lies in the scenario.
+pub(crate) struct Problems(pub(crate) Vec<Value>);
+
+impl Problems {
+    pub(crate) fn unlocated(text: String) -> Problems {
+        Problems(vec![json!({ "text": text })])
+    }
+
+    // Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
+    #[inline(never)]
+    fn of(errors: &Errors, source: &Source<'_>, files: &Files) -> Problems {
+        let problems = errors.problems.iter().enumerate().map(|(index, problem)| {
+            let unlisted = if index + 1 == errors.problems.len() { errors.unlisted } else { 0 };
+            let alone = Errors { source: errors.source.clone(), problems: vec![problem.clone()], unlisted };
+            let span = problem.span.as_ref().filter(|_| problem.origin == Origin::File);
+            let line = span.map(|span| line_column(source.bytes, span.start).0);
+            json!({ "text": alone.plain(source, files).trim_end(), "line": line })
+        });
+        Problems(problems.collect())
+    }
+}
+
+pub(crate) struct Scenario<'r> {
+    host: &'r dyn Host,
+    pub(crate) request: &'r Request,
+    pub(crate) overrides: Vec<Override>,
+    pub(crate) plan: Plan,
+    pub(crate) steering: Option<Steering>,
+}
+
+pub(crate) struct Steering {
+    pub(crate) unsteered: Plan,
+    pub(crate) notes: Vec<String>,
+    /// The time of the last intervention.
+    pub(crate) at: Time,
+}
+
+impl<'r> Scenario<'r> {
+    pub(crate) fn load(host: &'r dyn Host, request: &'r Request) -> Result<Scenario<'r>, Problems> {
+        let overrides = request.overrides()?;
+        let plan = host.parse(request, &overrides).map_err(|refusal| match refusal {
+            Refusal::Invalid(errors, files) => Problems::of(&errors, &request.source(), &files),
+            Refusal::Other(text) => Problems::unlocated(text),
+        })?;
+        Ok(Scenario { host, request, overrides, plan, steering: None })
+    }
+
+    /// The request's text with other overrides.
+    pub(crate) fn parse(&self, overrides: &[Override]) -> Option<Plan> {
+        self.host.parse(self.request, overrides).ok()
+    }
+
+    pub(crate) fn steer(&mut self, seed: u64) -> Result<(), Problems> {
+        let interventions = self.request.interventions()?;
+        if !interventions.is_empty() {
+            let steered = steer(&self.plan, seed, &interventions).map_err(Problems::unlocated)?;
+            let unsteered = std::mem::replace(&mut self.plan, steered.plan);
+            self.steering = Some(Steering { unsteered, notes: steered.notes, at: steered.at });
+        }
+        Ok(())
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        text::warnings(&self.plan, &self.request.source(), &self.overrides)
+    }
+
+    /// Points a failed run at the key that caused it, if there is one.
+    // Not inlined, like `Problems::of`.
+    #[inline(never)]
+    pub(crate) fn locate(&self, seed: u64, failure: &RunFailure) -> Problems {
+        let source = self.request.source();
+        let errors = text::locate_error(&source, &self.overrides, &failure.path, &failure.message);
+        match errors.filter(|_| !failure.path.is_empty()) {
+            _ if self.steering.is_some() => Problems::unlocated(failure.message.clone()),
+            Some(errors) => Problems::of(&errors, &source, &Files::default()),
+            None => Problems::unlocated(format!("{}, seed {seed}: {failure}", source.name)),
+        }
+    }
+
+    /// The name of the file that [`Scenario::command`] needs, unless the command has the scenario already.
+    pub(crate) fn file_to_save(&self) -> Option<String> {
+        match self.request.unedited_name() {
+            _ if self.request.is_steered() => Some(format!("{}-steered.toml", self.plan.name)),
+            Some(_) => None,
+            None => Some(format!("{}.toml", self.plan.name)),
+        }
+    }
+
+    pub(crate) fn text_to_save(&self) -> String {
+        if self.is_saved_resolved() { concise_toml(&self.plan) } else { self.request.text().to_string() }
+    }
+
+    /// The command line for the same scenario, seed and overrides.
+    pub(crate) fn command(&self, subcommand: &str, seed: u64) -> String {
+        let file = self.file_to_save().or(self.request.unedited_name().map(String::from)).unwrap_or_default();
+        let mut command = format!("{} {subcommand} {} --seed {seed}", self.host.program(), shell_quoted(&file));
+        if !self.is_saved_resolved() {
+            command.extend(
+                self.overrides.iter().map(|set| format!(" --set {}", shell_quoted(&format!("{}={}", set.key, set.value)))),
+            );
+        }
+        command.extend(entry_of(&self.plan).capabilities.has_outside_code.then_some(" --allow-programs"));
+        command
+    }
+
+    /// An edited scenario that names files would not find them in the folder of downloads. It is saved in resolved form, which
+    /// includes their contents and the overrides.
+    fn is_saved_resolved(&self) -> bool {
+        let names_files = || text::required_files(&self.request.source(), &self.overrides).is_ok_and(|files| !files.is_empty());
+        self.request.is_steered()
+            || self.file_to_save().is_some() && (entry_of(&self.plan).capabilities.has_outside_code || names_files())
+    }
+}

@@ -1,0 +1,38 @@
+// Starts the viewer in a page of `trace` or `report`, and keeps its view in the address.
+
+import { Viewer } from './viewer.js';
+
+/** @type {import('./run.js').RunData} */
+const embedded = JSON.parse(document.getElementById('data')?.textContent ?? '');
+let addressTimer = 0;
+
+const viewer = new Viewer(embedded, {
+  bill: async (id) => embedded.bills?.[id] ?? { text: `This page has no bill of operation ${id}; quorate why --operation ${id} prints it.`, path: [] },
+  moved() {
+    clearTimeout(addressTimer);
+    // A report that is reloaded untouched opens at its top again.
+    if (viewer.node.contains(document.activeElement)) addressTimer = setTimeout(writeView, 150);
+  },
+});
+
+function writeView() {
+  const { period: [from, to], cursor: { step }, filters: { hidden, nodes, shortensIdle, isSelective } } = viewer;
+  const fields = { from, to, event: step?.event ?? '', hide: [...hidden], nodes, silence: shortensIdle ? '' : 'whole', messages: isSelective ? '' : 'all' };
+  const given = Object.entries(fields).map(([name, value]) => [name, String(value)]).filter(([, value]) => value);
+  history.replaceState(null, '', `#${new URLSearchParams(given)}`);
+}
+
+function readView() {
+  const { from, to, event, hide, nodes = '', silence, messages } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  if (!location.hash.includes('=')) return;
+  viewer.filter({ nodes, hidden: new Set(hide?.split(',')), shortensIdle: silence !== 'whole', isSelective: messages !== 'all' });
+  const step = viewer.run.steps.findLast((one) => one.event <= Number(event));
+  if (step) viewer.select(step);
+  if (Number(to) > Number(from)) viewer.period = [Number(from), Number(to)];
+  viewer.node.scrollIntoView({ block: 'nearest' });
+}
+
+document.getElementById('viewer')?.append(viewer.node);
+addEventListener('hashchange', readView);
+readView();
+if (document.body.classList.contains('trace')) viewer.stage.focus({ preventScroll: true });

@@ -1,0 +1,83 @@
+// What the tests of the viewer share. Each file of them is started in the repository, as: node FILE QUORATE FOLDER
+import { strict as assert } from 'node:assert';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { pathToFileURL } from 'node:url';
+import { launch } from './common.mjs';
+
+/** @import { Page, BrowserContextOptions } from 'playwright-core' */
+
+export const [quorate, folder] = process.argv.slice(2);
+/** @type {import('playwright-core').Browser} */
+let browser;
+/** @type {import('node:child_process').ChildProcess[]} */
+const servers = [];
+/** @type {string[]} */
+const complaints = [];
+
+/** @type {(...words: string[]) => string} */
+export const command = (...words) => spawnSync(quorate, words, { cwd: folder, encoding: 'utf8', maxBuffer: 1 << 28 }).stdout;
+
+/** @type {(...words: string[]) => Promise<string>} Starts `quorate playground`, and returns its address. */
+export async function serve(...words) {
+  const server = spawn(quorate, ['playground', ...words], { cwd: folder, stdio: ['ignore', 'pipe', 'ignore'] });
+  servers.push(server);
+  const [address] = await Promise.race([once(server.stdout, 'data'), once(server, 'exit')]);
+  return String(address).trim();
+}
+
+/** @param {Page} page */
+export async function drawn(page) {
+  await page.waitForFunction(() => !document.querySelector('#current:not([data-state=done])'));
+  for (let frame = 0; frame < 3; frame++) await page.evaluate(() => new Promise(requestAnimationFrame));
+}
+
+/** @type {(address: string, options?: BrowserContextOptions) => Promise<Page>} */
+export async function open(address, options) {
+  const page = await browser.newPage({ viewport: { width: 1440, height: 1000 }, ...options });
+  page.setDefaultTimeout(120_000);
+  page.on('console', (message) => complaints.push(message.text()));
+  page.on('pageerror', (error) => complaints.push(error.stack || error.message));
+  await page.goto(address);
+  await drawn(page);
+  return page;
+}
+
+/** @type {(name: string, line: string) => string} Runs a command that writes a page, and returns the page's address. */
+export function write(name, line) {
+  command(...line.split(' '), '--out', `${name}.html`);
+  return pathToFileURL(`${folder}/${name}.html`).href;
+}
+
+/** @type {(page: Page, name: string | RegExp) => Promise<void>} */
+export async function click(page, name) {
+  await page.getByRole('button', { name, exact: true }).first().click();
+  await drawn(page);
+}
+
+/** @type {(page: Page, label: string, text: string) => Promise<void>} */
+export async function enter(page, label, text) {
+  await page.locator('.viewer').getByLabel(label, { exact: true }).fill(text);
+  await page.keyboard.press('Enter');
+}
+
+/** @type {(page: Page) => Promise<string>} */
+export const sentence = (page) => page.innerText('.sentence');
+
+/** @type {(name: string, body: () => Promise<string | void>) => Promise<void>} A test also fails on any message in the console. */
+export async function test(name, body) {
+  if (!new RegExp(process.env.ONLY ?? '').test(name)) return;
+  browser = await launch();
+  try {
+    const note = await body();
+    assert.deepEqual(complaints, []);
+    console.log(`ok    ${name}${note ? `: ${note}` : ''}`);
+  } catch (error) {
+    console.log(`FAIL  ${name}:`, error, complaints);
+    await browser.contexts().at(-1)?.pages()[0].screenshot({ path: `${folder}/failure-${name.replace(/\W+/g, '-')}.png` });
+    process.exitCode = 1;
+  }
+  await browser.close();
+  complaints.length = 0;
+  for (const server of servers.splice(0)) server.kill();
+}
