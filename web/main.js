@@ -151,7 +151,8 @@ const current = new Pane(byId('current'), library, {
   },
   restart: draw,
   steer,
-  openSeed: (seed) => navigate({ ...state, seed, view: 'overview' }),
+  undo,
+  openSeed: (seed) => navigate({ ...state, seed, steer: [], view: 'overview' }),
   caption: (result) => caption('Current', result),
   extras: (result) => ({ undo, hint: plantedHint(result), baseline: pinned.result?.run?.values }),
 });
@@ -159,7 +160,7 @@ const current = new Pane(byId('current'), library, {
 const pinned = new Pane(byId('pinned'), library, {
   changed: ({ kind }) => kind === 'run' && current.draw(),
   restart: draw,
-  openSeed: (seed) => navigate({ ...state, pin: { ...state.pin, seed }, view: 'overview' }),
+  openSeed: (seed) => navigate({ ...state, pin: { ...state.pin, seed, steer: [] }, view: 'overview' }),
   caption: (result) => caption('Pinned', result),
   extras: () => ({}),
 });

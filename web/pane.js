@@ -18,6 +18,7 @@ export class Pane {
   #library;
   #events;
   #view;
+  #omitsSteering;
   #requestKey;
   #finished = new Map();
   #frame;
@@ -40,10 +41,11 @@ export class Pane {
     const { scenario, set, steer = [], seed, from, until, nodes, past } = state;
     const builtIn = this.#library.scenarios.get(scenario);
     const text = state.text ?? builtIn.text;
-    const selection = view === 'seeds' ? { seeds: state.seeds ?? DEFAULT_SEED_COUNT } : { from, until, nodes, past };
+    const selection = view === 'seeds' ? { seeds: state.seeds ?? DEFAULT_SEED_COUNT, steer: [] } : { from, until, nodes, past };
     const request = { scenario, text, edited: state.text !== undefined, set, steer, seed, ...selection, saves: this.#library.saves };
     const key = JSON.stringify(request);
     this.#view = view;
+    this.#omitsSteering = request.steer.length < steer.length;
     if (key === this.#requestKey) return this.#showKnown();
     this.#requestKey = key;
     const known = this.#finished.get(view === 'seeds');
@@ -153,12 +155,17 @@ export class Pane {
   }
 
   #parts(result) {
-    if (result.problems) return problemsBox('The scenario cannot run', result.problems.problems);
+    const { steer } = result.request, { undo } = this.#events;
+    if (result.problems) {
+      const steering = steer.length > 0 && undo && element('p.hint', 'This run is steered, which may be the cause. ', element('button.small', { onclick: undo }, 'Undo'));
+      return [problemsBox('The scenario cannot run', result.problems.problems), steering];
+    }
+    const omission = this.#omitsSteering && element('p.hint', 'Steering belongs to one seed, so these runs are without it.');
     const crash = result.crash && problemsBox('The simulator stopped', [{ text: result.crash.message }], 'The next run starts a fresh one.');
     const report = result.run ?? result.seeds;
     const { openSeed, extras } = this.#events;
     const tools = { viewer: () => this.#viewer(result), fetchPart: (part) => this.#fetchPart(result, part) };
-    if (report) return [crash, verdictBanner(result), resultParts(result, this.#view, { openSeed, ...tools, ...extras(result) })];
+    if (report) return [crash, verdictBanner(result), omission, resultParts(result, this.#view, { openSeed, ...tools, ...extras(result) })];
     const stopped = result.isStopped
       && element('div.empty', 'Stopped. ', element('button.small', { onclick: this.#events.restart }, 'Run again'));
     const grid = result.seedVerdicts.length > 0 && seedGrid(result, openSeed);

@@ -46,7 +46,7 @@ export function resultParts(result, view, { openSeed, hint, baseline, viewer, un
   const { command, digest } = run ?? seeds;
   const warnings = scenario.warnings.map((warning) => element('p.hint', warning));
   const save = (label) => scenario.file && saveButton(label, scenario.file, () => fetchPart('file'));
-  const steering = steer.length > 0 && steeringCard(steer, run ?? seeds, [undo && element('button.small', { onclick: undo }, 'Undo'), save('Download')]);
+  const steering = steer.length > 0 && steeringCard(steer, run, [undo && element('button.small', { onclick: undo }, 'Undo'), save('Download')]);
   return [hint, warnings, steering, views[view](), commandCard((view === 'diagram' && diagram?.command) || command, digest, save(`Save ${scenario.file}`))];
 }
 

@@ -15,7 +15,10 @@ pub(crate) fn changes(steering: &Steering, steered: &RunReport<'_>) -> Result<Va
     let [before, after] = [&unsteered, steered].map(formatted_metrics);
     let key_metrics = [&unsteered, steered].map(|run| run.overview().metrics).concat();
     let changed = steered.metrics.iter().map(|(name, _)| *name).filter(|name| before.get(*name) != after.get(*name));
-    let metrics = changed.map(|name| {
+    // What the protocol is about comes before the general costs.
+    let (costs, own): (Vec<_>, Vec<_>) =
+        changed.partition(|name| ["messages.", "bytes."].iter().any(|cost| name.starts_with(cost)));
+    let metrics = own.into_iter().chain(costs).map(|name| {
         let is_main = COSTS.contains(&name) || key_metrics.iter().any(|metric| *metric.name == *name);
         json!({ "name": name, "before": before.get(name), "after": after.get(name), "isMain": is_main })
     });

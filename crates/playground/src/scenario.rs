@@ -88,7 +88,11 @@ impl<'r> Scenario<'r> {
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        text::warnings(&self.plan, &self.request.source(), &self.overrides)
+        text::warnings(
+            self.steering.as_ref().map_or(&self.plan, |steering| &steering.unsteered),
+            &self.request.source(),
+            &self.overrides,
+        )
     }
 
     /// Points a failed run at the key that caused it, if there is one.

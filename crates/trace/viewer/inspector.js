@@ -66,7 +66,7 @@ export class Inspector {
     fill(this.#items,
       messages.slice(0, LISTED_MAX).map((message) => element(message === chosen ? 'div.item.selected' : 'div.item',
         element('small', message === step?.input ? (message.loss ? 'missed' : 'got') : message.sender === step ? 'sent' : 'in flight'),
-        element('span', element('b', run.describeMessage(message)), message.content && `: ${message.content}`, message.loss && ` (lost: ${message.loss})`),
+        element('span', element('b', run.describeMessage(message)), message.content && `: ${message.content}`, message.loss && (message.loss === 'loss' ? ' (lost)' : ` (lost: ${message.loss})`)),
         this.#messageButtons(run, message))),
       operations.slice(0, LISTED_MAX).map((operation) => element('div.item', element('small', `operation ${operation.id}`), element('span', operation.text),
         button('Bill', () => this.actions.showBill(operation), `Bill of operation ${operation.id}`))),
@@ -111,7 +111,8 @@ export class Inspector {
       timers.map((timer) => action(`Fire ${timer}`, { fire: timer, node })));
     const send = () => {
       const [kind, keys] = [this.request.value, this.#key.value.split(',').map(Number)];
-      this.#key.setCustomValidity(keys.length > 1 && kind !== 'transaction' ? 'Only a transaction takes several keys.' : '');
+      this.#key.setCustomValidity(this.#key.validity.patternMismatch ? 'A key is a number, such as 0.'
+        : keys.length > 1 && kind !== 'transaction' ? 'Only a transaction takes several keys.' : '');
       if (this.#key.reportValidity()) steer(time + 1, { to: node, [kind]: kind === 'transaction' ? keys.map((update) => ({ update })) : keys[0] });
     };
     fill(this.#sending, this.request, 'key', this.#key, button(`Send to ${name}`, send));

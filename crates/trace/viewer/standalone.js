@@ -16,18 +16,19 @@ const viewer = new Viewer(embedded, {
 });
 
 function writeView() {
-  const { period: [from, to], cursor: { step }, filters: { hidden, nodes, shortensIdle, isSelective } } = viewer;
-  const fields = { from, to, event: step?.event ?? '', hide: [...hidden], nodes, silence: shortensIdle ? '' : 'whole', messages: isSelective ? '' : 'all' };
+  const { period: [from, to], cursor: { step, time }, filters: { hidden, nodes, shortensIdle, isSelective } } = viewer;
+  const fields = { from, to, event: step?.event ?? '', at: step ? '' : time, hide: [...hidden], nodes, silence: shortensIdle ? '' : 'whole', messages: isSelective ? '' : 'all' };
   const given = Object.entries(fields).map(([name, value]) => [name, String(value)]).filter(([, value]) => value);
   history.replaceState(null, '', `#${new URLSearchParams(given)}`);
 }
 
 function readView() {
-  const { from, to, event, hide, nodes = '', silence, messages } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  const { from, to, event, at, hide, nodes = '', silence, messages } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
   if (!location.hash.includes('=')) return;
   viewer.filter({ nodes, hidden: new Set(hide?.split(',')), shortensIdle: silence !== 'whole', isSelective: messages !== 'all' });
   const step = viewer.run.steps.findLast((one) => one.event <= Number(event));
   if (step) viewer.select(step);
+  else if (Number(at) >= 0) viewer.goTo(Number(at));
   if (Number(to) > Number(from)) viewer.period = [Number(from), Number(to)];
   viewer.node.scrollIntoView({ block: 'nearest' });
 }

@@ -125,6 +125,11 @@ export class Viewer {
     this.#moveTo({ index: step.index, time: step.at, step }, message);
   }
 
+  /** @param {number} time */
+  goTo(time) {
+    this.#moveTo(this.run.cursorAt(clamp(time, this.run.data.start, this.run.data.end)));
+  }
+
   #adopt() {
     this.#message = this.#diagram = undefined;
     this.#setPlaying(false);
@@ -195,7 +200,9 @@ export class Viewer {
     this.#states.classList.toggle('level', this.scene.lanes.length <= ALIGNED_LANES_MAX);
     fill(this.#picture, diagram.shapes).setAttribute('height', String(diagram.height));
     fill(this.#labels, diagram.labels.shapes);
-    const limits = [diagram.note, isPartial && `The trace covers ${formatTime(start, 4)} to ${formatTime(end, 4)}.`].filter(Boolean).join(' ');
+    const [from, until] = this.period;
+    const [all, shown] = [this.run, this.scene].map(({ steps }) => countBefore(steps, ({ at }) => at <= until) - countBefore(steps, ({ at }) => at < from));
+    const limits = [diagram.note, all > shown && `The filters hide ${all - shown} of the ${all} steps of this period.`, isPartial && `The trace covers ${formatTime(start, 4)} to ${formatTime(end, 4)}.`].filter(Boolean).join(' ');
     fill(this.#note, limits && element('b', `${limits} `), HELP);
     this.#drawSelection();
   }
@@ -269,15 +276,15 @@ export class Viewer {
   }
 
   #listen() {
-    /** @param {number} time */
-    const goTo = (time) => this.#moveTo(this.run.cursorAt(clamp(time, this.run.data.start, this.run.data.end)));
     /** @param {number} x */
     const placeAt = (x) => this.#diagram?.placeAt(x) ?? 0;
-    this.#slider.oninput = () => goTo(this.scene.scale.time((this.#slider.valueAsNumber / SLIDER_POSITIONS) * this.scene.scale.length));
+    this.#slider.oninput = () => this.goTo(this.scene.scale.time((this.#slider.valueAsNumber / SLIDER_POSITIONS) * this.scene.scale.length));
     this.#time.onchange = () => {
       const time = parseTime(this.#time.value);
       this.#time.setCustomValidity(time >= 0 ? '' : 'Write a time such as 20 ms or 1.5 s.');
-      if (this.#time.reportValidity()) goTo(time);
+      // Other outputs cut a time off after its microseconds.
+      const meant = time % 1e6 > 0 && this.run.steps.find(({ at }) => at >= time && at < time + 1000);
+      if (this.#time.reportValidity()) this.goTo(meant ? meant.at : time);
     };
     listenForGestures(this.stage, {
       pan: (pixels) => this.#setWindow(this.#window.map((place) => place + placeAt(pixels) - placeAt(0))),
@@ -290,7 +297,7 @@ export class Viewer {
         const { message, step = message?.sender, operation } = this.#diagram?.targetAt(x, y) ?? {};
         if (step) return this.select(step, message);
         if (operation) return this.#showBill(operation);
-        if (x > (this.#diagram?.left ?? 0)) goTo(this.scene.scale.time(placeAt(x)));
+        if (x > (this.#diagram?.left ?? 0)) this.goTo(this.scene.scale.time(placeAt(x)));
         this.#selectNode(this.#diagram?.nodeAt(y) ?? this.#selectedNode);
       },
     });
