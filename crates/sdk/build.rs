@@ -6,7 +6,7 @@ use std::process::Command;
 use std::{env, fs};
 
 /// Sets the variables `QUORATE_EXAMPLE`, `QUORATE_PYTHON_EXAMPLES`, `QUORATE_COMMIT`, `QUORATE_CACHE` and `QUORATE_REPOSITORY`,
-/// and writes `servers.rs`, `museum.rs` and `page.rs`.
+/// and writes `servers.rs`, `museum.rs`, `libraries.rs` and `page.rs`.
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let package_folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR"));
@@ -16,7 +16,7 @@ fn main() {
     let examples = if package_folder.join("template/python").is_dir() { "template/python" } else { "../../examples/python" };
     println!("cargo::rustc-env=QUORATE_PYTHON_EXAMPLES={}", package_folder.join(examples).display());
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    for name in ["servers", "museum"] {
+    for name in ["servers", "museum", "libraries"] {
         let parent = if package_folder.join("template").join(name).is_dir() { "template" } else { "../../examples" };
         println!("cargo::rerun-if-changed={parent}/{name}");
         let source = embed_folders(&package_folder.join(parent).join(name));
@@ -69,13 +69,13 @@ fn files(folder: &Path) -> Vec<(String, PathBuf)> {
     found
 }
 
-/// The names and paths in `folder`, in order, without hidden files and Python's cache.
+/// The names and paths in `folder`, in order, without hidden files, Python's cache and installed packages.
 fn entries(folder: &Path) -> Vec<(String, PathBuf)> {
     let listed = fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let listed = listed.unwrap_or_else(|error| panic!("cannot list {}: {error}", folder.display()));
     let mut entries: Vec<_> =
         listed.iter().map(|entry| (entry.file_name().to_string_lossy().into_owned(), entry.path())).collect();
-    entries.retain(|(name, _)| !name.starts_with('.') && name != "__pycache__");
+    entries.retain(|(name, _)| !name.starts_with('.') && name != "__pycache__" && name != "node_modules");
     entries.sort();
     entries
 }

@@ -7,6 +7,8 @@ expectation is a result; wrong input raises `Error`.
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import io
 import json
 import os
@@ -17,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ._command import Error, Source, call, call_with_status, executable
+from ._result import Result
 from .actor import Actor, Fact, Metric, duration, mistake, option
 from .context import Context
 from .operations import (
@@ -27,6 +30,7 @@ from .operations import (
     Contains,
     Insert,
     Job,
+    Operation,
     Read,
     Release,
     Remove,
@@ -52,6 +56,7 @@ __all__ = [
     "Insert",
     "Job",
     "Metric",
+    "Operation",
     "Read",
     "Release",
     "Remove",
@@ -77,6 +82,8 @@ __all__ = [
     "table",
     "trace",
 ]
+
+_DRAWN_EVENTS_MAX = 100_000
 
 #: Values by the dotted key of the scenario that they replace.
 Overrides = Mapping[str, Any]
@@ -111,7 +118,9 @@ def run(
     scenario: Source, *, seed: int | None = None, seeds: int | None = None, set: Overrides | None = None, **flags: Any
 ) -> dict[str, Any]:
     """Runs one seed or many. Returns the JSON report, whose `verdict` is "held", "failed" or "undecided"."""
-    return _document("run", scenario, {"seed": seed, "seeds": seeds, "set": set, **flags})
+    report = _document("run", scenario, {"seed": seed, "seeds": seeds, "set": set, **flags})
+    same = {"seed": seed, "set": set} | {name: flags[name] for name in ("protocol", "allow_programs", "case") if name in flags}
+    return Result._of(report, functools.cache(lambda: _diagram_of(report, scenario, same)))
 
 
 def sweep(
@@ -233,6 +242,16 @@ def assert_finds(scenario: Source, check: str, *, seeds: int | None = None, set:
     if not any(case["verdict"] == "failed" and check in (case["text"], case["expectation"]) for case in cases):
         verdicts = ", ".join(f"{case['text']}: {case['verdict']}" for case in cases)
         raise AssertionError(f"{check} did not fail; the verdicts are {verdicts}")
+
+
+def _diagram_of(report: dict[str, Any], scenario: Source, flags: dict[str, Any]) -> str:
+    """Nothing for many seeds, for a long run, or if the scenario or the class has changed since the report."""
+    if "ended" in report and report["ended"]["events"] <= _DRAWN_EVENTS_MAX:
+        with contextlib.suppress(Error), contextlib.redirect_stderr(io.StringIO()):
+            again = _document("run", scenario, flags)
+            if (again["digest"], again["verdict"]) == (report["digest"], report["verdict"]):
+                return trace(scenario, **flags).svg
+    return ""
 
 
 def _document(subcommand: str, source: Source, flags: Mapping[str, Any]) -> dict[str, Any]:

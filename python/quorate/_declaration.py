@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import difflib
-import dis
 import enum
 import functools
 import inspect
 import re
+import sys
 import types
 import typing
+from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ._values import is_record
+from ._values import is_array, is_record
 from .actor import Actor, Fact, Metric, Mistake, Offer, Option
-from .operations import Request
+from .operations import Operation, Request
 
 PLAIN_KINDS: tuple[type, ...] = (int, float, str, bytes, bool, tuple, list, set, frozenset, dict, type(None))
 HANDLERS = [name for name, value in vars(Actor).items() if inspect.isfunction(value)]
@@ -40,19 +41,40 @@ class Kinds(dict[type, int]):
         for base in kind.__mro__[1:]:
             if base in self:
                 return self[base]
-        if not (is_record(kind) or kind in PLAIN_KINDS or issubclass(kind, enum.Enum)):
+        if is_array(kind) and list in self:
+            return self[list]
+        if (plain := arrives_as(kind)) is not kind:
+            return self[plain]
+        if not (is_record(kind) or is_array(kind) or kind in PLAIN_KINDS or issubclass(kind, enum.Enum)):
             raise TypeError(
                 f"a {kind.__name__} is no plain data, and so no message; if the class is yours, write @dataclass above it"
             )
         raise TypeError(f"{kind.__name__} is not a class of this protocol's messages; {self.remedy}")
 
 
+def arrives_as(kind: type) -> type:
+    if kind.__module__ == "numpy":
+        plain = {"integer": int, "floating": float, "bool_": bool, "str_": str, "bytes_": bytes}
+        return next((one for name, one in plain.items() if issubclass(kind, getattr(sys.modules["numpy"], name))), kind)
+    return list if issubclass(kind, deque | range) else bytes if kind is bytearray else kind
+
+
 class Declaration:
-    def __init__(self, actor: Any, annotated_messages: list[type] | None) -> None:
-        """`annotated_messages` is the result of the function of that name."""
-        self.actor = actor
+    def __init__(self, actor: Any, annotations: list[list[type] | None]) -> None:
+        """`annotations` has the `annotated_messages` of each of the `classes_of_nodes`."""
+        self.actor, self.classes = actor, classes_of_nodes(actor)
+        self.roles: dict[str, Any] = getattr(actor, "role_classes", {})
         self.offers: str = actor.offers
-        self.members = {name: value for base in reversed(actor.__mro__) for name, value in vars(base).items()}
+        self.members = members_of(actor)
+        for role in self.classes[1:]:
+            self.add_role(role)
+        #: The options and mistakes that each class sees: all but those whose names it uses for something else.
+        self.settable = [
+            (one, name)
+            for one in self.classes
+            for name, value in self.members.items()
+            if isinstance(value, Option | Mistake) and members_of(one).get(name, value) == value
+        ]
         self.options: dict[str, Option] = self.members_of(Option)
         self.mistakes: dict[str, Mistake] = self.members_of(Mistake)
         facts, metrics = self.members_of(Fact), self.members_of(Metric)
@@ -62,8 +84,11 @@ class Declaration:
         self.has_state = self.defines("replicated_state")
         self.variables: list[str] = self.listed("declared_state", str) if "declared_state" in self.members else []
         self.reject_slips()
-        own_messages = annotated_messages or (list(records_beside(actor)) if self.defines("on_message") else [])
-        messages = [*own_messages, *(PLAIN_KINDS if self.defines("on_message") and not annotated_messages else ())]
+        receivers = {one: kinds for one, kinds in zip(self.classes, annotations) if defines(one, "on_message")}
+        own_messages = list(dict.fromkeys(kind for one, kinds in receivers.items() for kind in kinds or records_beside(one)))
+        # The annotation `Request` includes it, and the numbers of the other kinds are part of a run's digest.
+        own_messages = [kind for kind in own_messages if kind is not Operation or self.offers == "own"]
+        messages = list(dict.fromkeys([*own_messages, *(() if all(receivers.values()) else PLAIN_KINDS)]))
         remedy = (
             "name it in the annotation of `message` in on_message"
             if messages
@@ -102,7 +127,7 @@ class Declaration:
         return {name: value for name, value in self.members.items() if isinstance(value, kind)}
 
     def defines(self, method: str) -> bool:
-        return self.members[method] is not vars(Actor)[method]
+        return any(defines(actor, method) for actor in self.classes)
 
     def listed(self, setting: str, kind: type) -> list[Any]:
         items = self.members[setting]
@@ -120,23 +145,67 @@ class Declaration:
                 raise Invalid(f"{needless} has no effect without a method replicated_state")
         if type(self.actor.handler_limit) not in (int, float) or not 0.1 <= self.actor.handler_limit <= 1e6:
             raise Invalid(f"handler_limit must be from 0.1 to 1,000,000 seconds, not {self.actor.handler_limit!r}")
-        for name in filter(self.defines, HANDLERS):
-            require_handler(name, self.members[name])
-        try:
-            inspect.signature(self.actor).bind()
-        except TypeError:
-            raise Invalid("__init__ cannot have arguments; take the node from ctx in on_start, and declare options") from None
-        for name, value in self.members.items():
-            known = HANDLERS if inspect.isfunction(value) else SETTINGS if isinstance(value, list | tuple | str) else []
-            for meant in difflib.get_close_matches(name, [other for other in known if not self.defines(other)], 1, 0.86):
-                if name != meant:
-                    raise Invalid(f"the class has {name}, which nothing reads; did you mean {meant}?")
+        for actor in self.classes:
+            reject_slips_of(actor)
+            if self.defines("applied_requests") and defines(actor, "replicated_state") and not defines(actor, "applied_requests"):
+                raise Invalid(f"{actor.__name__} has a replicated state, and so needs applied_requests, as the other classes do")
+
+    def add_role(self, role: Any) -> None:
+        """What a role declares belongs to the whole protocol."""
+        for name, value in members_of(role).items():
+            if isinstance(value, Option | Mistake | Fact | Metric) and self.members.setdefault(name, value) != value:
+                raise Invalid(f"{role.__name__} and another class declare {name} differently; rename one, or inherit it")
+            is_setting = name == "declared_state" or (name in SETTINGS and defines(role, name))
+            if is_setting and value != self.members.get(name):
+                raise Invalid(f"{name} concerns all roles; move it from {role.__name__} to {self.actor.__name__}")
+
+
+def classes_of_nodes(actor: Any) -> list[Any]:
+    """The class of the protocol, and those of its roles."""
+    roles = getattr(actor, "role_classes", {})
+    if not isinstance(roles, dict) or not all(isinstance(one, type) and issubclass(one, Actor) for one in roles.values()):
+        raise Invalid(f"role_classes must be a dict from the names of roles to subclasses of quorate.Actor, not {roles!r}")
+    return list(dict.fromkeys([actor, *roles.values()]))
+
+
+def members_of(actor: Any) -> dict[str, Any]:
+    return {name: value for base in reversed(actor.__mro__) for name, value in vars(base).items()}
+
+
+@functools.cache
+def defines(actor: Any, member: str) -> bool:
+    return members_of(actor)[member] is not vars(Actor)[member]
+
+
+def signature(function: Any) -> inspect.Signature:
+    """Allows names in annotations that only a type checker imports."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        return inspect.signature(function, annotation_format=annotationlib.Format.FORWARDREF)
+    return inspect.signature(function)
+
+
+def reject_slips_of(actor: Any) -> None:
+    members = members_of(actor)
+    for name in HANDLERS:
+        if defines(actor, name):
+            require_handler(name, members[name])
+    try:
+        signature(actor).bind()
+    except TypeError:
+        raise Invalid("__init__ cannot have arguments; take the node from ctx in on_start, and declare options") from None
+    for name, value in members.items():
+        known = HANDLERS if inspect.isfunction(value) else SETTINGS if isinstance(value, list | tuple | str) else []
+        for meant in difflib.get_close_matches(name, [other for other in known if not defines(actor, other)], 1, 0.86):
+            if name != meant:
+                raise Invalid(f"the class has {name}, which nothing reads; did you mean {meant}?")
 
 
 def require_handler(name: str, method: Any) -> None:
-    wanted = list(inspect.signature(vars(Actor)[name]).parameters)
+    wanted = list(signature(vars(Actor)[name]).parameters)
     try:
-        inspect.signature(method).bind(*wanted)
+        signature(method).bind(*wanted)
     except TypeError:
         raise Invalid(f"{name} must be a method {name}({', '.join(wanted)})") from None
     is_suspended = (
@@ -150,7 +219,7 @@ def annotated_messages(actor: Any) -> list[type] | None:
     """The classes that the annotation of `on_message` names, with their subclasses. None if it allows anything."""
     if not inspect.isfunction(actor.on_message):
         return None
-    parameter = list(inspect.signature(actor.on_message).parameters.values())[-1]
+    parameter = list(signature(actor.on_message).parameters.values())[-1]
     holder = types.SimpleNamespace(__annotations__={"message": parameter.annotation})
     try:
         annotation = typing.get_type_hints(holder, inspect.unwrap(actor.on_message).__globals__, dict(vars(actor)))["message"]
@@ -173,6 +242,8 @@ def classes_of(annotation: Any) -> Iterator[type]:
         yield dict
     elif kind is Any or not isinstance(kind, type) or kind is object or kind.__module__ in ("typing", "collections.abc"):
         yield object
+    elif is_array(kind) or arrives_as(kind) is not kind:
+        yield arrives_as(kind)
     elif kind in PLAIN_KINDS or issubclass(kind, enum.Enum | dict) or kind is inspect.Parameter.empty:
         yield kind
     else:
@@ -226,30 +297,15 @@ def first_line(documented: Any) -> str:
 @functools.cache
 def sees_down(function: Any) -> bool:
     """Whether a property needs a second argument, for the nodes that are down."""
-    parameters = inspect.signature(function).parameters.values()
+    parameters = signature(function).parameters.values()
     return [one.default is one.empty and one.kind is one.POSITIONAL_OR_KEYWORD for one in parameters].count(True) == 2
-
-
-@functools.cache
-def is_conjunction(function: Any) -> bool:
-    """Whether a property ends in `return a and b`, and has no path that returns None on purpose. A None is then a false operand.
-
-    This reads the bytecode, because a class from a notebook has no source.
-    """
-    code = list(dis.get_instructions(inspect.unwrap(function)))
-    returns = {one.offset for one in code if one.opname == "RETURN_VALUE"}
-    returns_none = any(
-        one.argval is None and (one.opname == "RETURN_CONST" or (one.opname == "LOAD_CONST" and one.offset + 2 in returns))
-        for one in code
-    )
-    return not returns_none and any("IF_FALSE" in one.opname and one.argval in returns for one in code)
 
 
 def describe_property(function: Any) -> dict[str, Any]:
     if function.__name__ == "<lambda>":
         raise Invalid("an invariant or an eventual property needs a name for reports; write it with def")
     try:
-        inspect.signature(function).bind("nodes", *["down"] * sees_down(function))
+        signature(function).bind("nodes", *["down"] * sees_down(function))
     except TypeError:
         raise Invalid(
             f"{function.__name__} must take a dict of the nodes that are up, and may take one of those that are down"

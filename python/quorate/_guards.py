@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import enum
 import itertools
 import os
 import random
@@ -12,7 +13,7 @@ import types
 from collections.abc import Callable, Hashable, Iterator
 from typing import Any
 
-from ._values import brief, fingerprint
+from ._values import ATOMS, brief
 from .context import Refusal
 
 CLOCKS = [name + unit for name in ("time", "monotonic", "perf_counter", "process_time", "thread_time") for unit in ("", "_ns")]
@@ -67,8 +68,8 @@ def is_from_protocol(*_: object) -> bool:
 class Globals:
     """All that outlives a node: the names of the protocol's modules, and the attributes of their classes and functions."""
 
-    def __init__(self, actor: type, namespaces: list[dict[str, Any]]) -> None:
-        self.actor, self.namespaces = actor, namespaces
+    def __init__(self, actors: list[type], namespaces: list[dict[str, Any]]) -> None:
+        self.actors, self.namespaces = actors, namespaces
         self.modules = {namespace.get("__name__") for namespace in namespaces}
         self.remembered: dict[tuple[int, str], Hashable] = {}
 
@@ -82,8 +83,20 @@ class Globals:
                 return f"{key[1]} to {brief(shown)}, which all nodes and seeds share; keep it in self, and set it in __init__ or on_start"
         return None
 
+    def objects(self) -> dict[int, Any]:
+        """All that the variables hold, at any depth, by its id."""
+        found: dict[int, Any] = {}
+        pending = [value for _, value in self.variables()]
+        while pending:
+            value = pending.pop()
+            if type(value) not in ATOMS and id(value) not in found:
+                found[id(value)] = value
+                if isinstance(parts := self.parts_of(value), list):
+                    pending += parts
+        return found
+
     def variables(self) -> Iterator[tuple[tuple[int, str], Any]]:
-        classes = dict.fromkeys(self.actor.__mro__)
+        classes = dict.fromkeys(base for actor in self.actors for base in actor.__mro__)
         for index, namespace in enumerate(self.namespaces):
             for name, value in namespace.items():
                 if isinstance(value, type):
@@ -106,6 +119,9 @@ class Globals:
             return repr(value)
         if type(value) is random.Random:
             return value.getstate()
+        if type(value).__module__.startswith("numpy.random"):
+            source = getattr(value, "bit_generator", value)
+            return repr(source.get_state() if hasattr(source, "get_state") else getattr(source, "state", None))
         if isinstance(value, dict):
             return list(value.items())
         if isinstance(value, list | set | tuple | collections.deque):
@@ -113,6 +129,23 @@ class Globals:
         if type(value).__module__ in self.modules or isinstance(value, types.SimpleNamespace):
             return [getattr(value, "__dict__", None), [getattr(value, name, None) for name in getattr(value, "__slots__", ())]]
         return None
+
+
+def fingerprint(value: Any, parts_of: Callable[[Any], Any], path: tuple[int, ...] = ()) -> Any:
+    """A frozen copy, which is equal for equal states. `parts_of` takes apart what is no built-in collection."""
+    kind = type(value)
+    if kind in ATOMS:
+        return repr(value).encode() + b"#" if kind is float or kind is bool else value
+    if id(value) in path:
+        return (..., path.index(id(value)))
+    path = (*path, id(value))
+    if kind is set or kind is frozenset:
+        return frozenset([fingerprint(item, parts_of, path) for item in value])
+    items = value if kind is tuple or kind is list else value.items() if kind is dict else None
+    if items is not None:
+        return (kind, *[fingerprint(item, parts_of, path) for item in items])
+    parts = None if isinstance(value, type | enum.Enum | types.ModuleType) else parts_of(value)
+    return (kind, id(value) if parts is None else fingerprint(parts, parts_of, path))
 
 
 def label(name: str, value: Any, kind: str) -> str:

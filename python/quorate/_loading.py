@@ -15,9 +15,10 @@ import zlib
 from collections.abc import Iterable
 from typing import Any
 
-from ._declaration import Declaration, Invalid, annotated_messages
-from ._guards import content
-from ._values import without_addresses
+from ._declaration import Declaration, Invalid, annotated_messages, classes_of_nodes
+from ._guards import content, fingerprint
+from ._source import is_users, misleading_patterns, never_fails
+from ._values import SHAPES, warn, without_addresses
 from .actor import Actor
 from .context import Context
 
@@ -27,22 +28,29 @@ CLASSES_VARIABLE = "QUORATE_CLASSES"
 FRAMES_MAX = 8
 
 
-def load(name: str) -> tuple[Declaration, list[dict[str, Any]]]:
+def load(name: str, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]]]:
     """`name` is `FILE:CLASS`, `FILE` or `CLASS`. Also returns the namespaces of the user's modules."""
     earlier_modules = set(sys.modules)
     if is_passed(name):
-        actor, messages = unpickle(name)
+        actor, messages = unpickle(name, warns=warns)
     else:
         file, _, class_name = name.rpartition(":")
         file, class_name = (file, class_name) if class_name.isidentifier() else (name, "")
         actor = find_class(vars(import_file(file)), file, class_name)
-        messages = annotated_messages(actor)
+        messages = list(map(annotated_messages, classes_of_nodes(actor)))
     modules = [module for name, module in sys.modules.items() if name not in earlier_modules]
     namespaces = [vars(module) for module in modules if is_users(getattr(module, "__file__", None))]
-    for base in actor.__mro__:
+    declaration, files = Declaration(actor, messages), {}
+    for base in (base for one in declaration.classes for base in one.__mro__):
         methods = [inspect.unwrap(value) for value in vars(base).values() if inspect.isfunction(value) and base is not Actor]
         namespaces += [method.__globals__ for method in methods if method.__globals__.get("__name__") == base.__module__]
-    return Declaration(actor, messages), list({id(namespace): namespace for namespace in namespaces}.values())
+        files.update({method.__code__.co_filename: method.__globals__ for method in methods})
+    if warns:
+        for text in (text for file, namespace in files.items() for text in misleading_patterns(file, namespace)):
+            warn(text)
+        for claim in filter(never_fails, [*actor.invariants, *actor.eventually]):
+            warn(f"{claim.__name__} can never fail: it returns True or None, and None holds; end it with `return False`")
+    return declaration, list({id(namespace): namespace for namespace in namespaces}.values())
 
 
 def import_file(file: str) -> Any:
@@ -64,6 +72,8 @@ def import_file(file: str) -> Any:
 
 def find_class(namespace: dict[str, Any], file: str, name: str) -> Any:
     actors = {name: value for name, value in namespace.items() if isinstance(value, type) and Actor in value.__mro__[1:]}
+    if not name and (whole := {key: one for key, one in actors.items() if hasattr(one, "role_classes")}):
+        actors = whole
     if name in actors or (not name and len(actors) == 1):
         return actors[name or next(iter(actors))]
     if name in namespace:
@@ -74,8 +84,10 @@ def find_class(namespace: dict[str, Any], file: str, name: str) -> Any:
     raise Invalid(f"{problem}; write one of: {', '.join(f'{file}:{other}' for other in actors)}")
 
 
-def unpickle(name: str) -> Any:
+def unpickle(name: str, *, warns: bool) -> Any:
     import pickle
+
+    from ._patches import missed_patches
 
     classes = {}
     if path := os.environ.get(CLASSES_VARIABLE):
@@ -85,14 +97,11 @@ def unpickle(name: str) -> Any:
         linecache.cache.update(sources)
     if name not in classes:
         raise Invalid(f'{name} names no file; write python = "FILE.py:CLASS", or pass the class to quorate.command as protocol=')
-    return pickle.loads(classes[name])
-
-
-def is_users(file: str | None) -> bool:
-    """Whether a file is neither of Python, nor of an installed package."""
-    if not file or file.startswith(("<frozen", "<quorate", "<string", os.path.dirname(os.__file__) + os.sep)):
-        return False
-    return not {"site-packages", "dist-packages", "DLLs"} & set(file.split(os.sep))
+    data, origins = classes[name]
+    content = pickle.loads(data)
+    for text in missed_patches(origins if warns else {}):
+        warn(text)
+    return content
 
 
 def files_of(namespaces: list[dict[str, Any]]) -> list[str]:
@@ -108,8 +117,23 @@ def checksum(files: list[str], variables: Iterable[tuple[str, Any]]) -> int:
     for name, value in sorted(variables, key=lambda variable: variable[0]):
         if isinstance(value, types.FunctionType):
             value = (code_of(value.__code__), value.__defaults__, list(map(content, value.__closure__ or ())))
-        total = zlib.crc32(without_addresses(f"{name} {value!r}").encode(errors="replace"), total)
+        text = without_addresses(f"{name} {value!r}").encode(errors="replace")
+        if sys.version_info < (3, 12) and b"None" in text and has_none_in_set(fingerprint(value, parts_in_text)):
+            # The order of such a set differs between processes.
+            text = bytes(sorted(text))
+        total = zlib.crc32(text, total)
     return total
+
+
+def parts_in_text(value: Any) -> Any:
+    shape = SHAPES[type(value)]
+    return [getattr(value, name, None) for name in shape.names] if shape else dict(value) if isinstance(value, dict) else None
+
+
+def has_none_in_set(frozen: Any, *, is_within: bool = False) -> bool:
+    if isinstance(frozen, tuple | frozenset):
+        return any(has_none_in_set(part, is_within=is_within or isinstance(frozen, frozenset)) for part in frozen)
+    return is_within and frozen is None
 
 
 def code_of(value: Any) -> Any:

@@ -13,8 +13,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from ._command import Error
-from ._declaration import Invalid, annotated_messages, dashed
-from ._loading import CLASSES_VARIABLE, is_users
+from ._declaration import Invalid, annotated_messages, classes_of_nodes, dashed
+from ._loading import CLASSES_VARIABLE
+from ._patches import Origins, Uses
+from ._source import is_users
 from .actor import Actor
 
 
@@ -39,16 +41,18 @@ def pass_classes(flags: Mapping[str, Any], folder: str) -> tuple[dict[str, Any],
     }
 
 
-def pickle_class(actor: type) -> bytes:
+def pickle_class(actor: type) -> tuple[bytes, Origins]:
     try:
         # Only this process has the names in the annotation.
-        content = (actor, annotated_messages(actor))
+        content = (actor, list(map(annotated_messages, classes_of_nodes(actor))))
     except Invalid as problem:
         raise Error(str(problem), 2) from None
     try:
         import cloudpickle
     except ImportError:
         raise Error("protocol= needs the package cloudpickle; pip install cloudpickle", 4) from None
+    if int(cloudpickle.__version__.partition(".")[0]) < 3:
+        print("warning: cloudpickle before version 3 drops the fields of dataclasses; upgrade it", file=sys.stderr)
     # By reference, a worker would import the files as they are now, and miss what this process has changed in their modules.
     registered = cloudpickle.list_registry_pickle_by_value()
     modules = [module for name, module in list(sys.modules.items()) if name not in registered and is_users_module(name, module)]
@@ -57,11 +61,12 @@ def pickle_class(actor: type) -> bytes:
             cloudpickle.register_pickle_by_value(module)
         # cloudpickle's own reducer drops the name of the file, which tracebacks need.
         reducers = {**cloudpickle.Pickler.dispatch_table, types.CodeType: lambda code: (marshal.loads, (marshal.dumps(code),))}
-        type("Pickler", (cloudpickle.Pickler,), {"dispatch_table": reducers})(data := io.BytesIO()).dump(content)
+        members = {"dispatch_table": reducers, "persistent_id": staticmethod((uses := Uses()).note)}
+        type("Pickler", (cloudpickle.Pickler,), members)(data := io.BytesIO()).dump(content)
     finally:
         for module in modules:
             cloudpickle.unregister_pickle_by_value(module)
-    return data.getvalue()
+    return data.getvalue(), uses.origins()
 
 
 def is_users_module(name: str, module: Any) -> bool:

@@ -5,28 +5,33 @@ The codes are those of session.rs.
 
 from __future__ import annotations
 
-import copy
 import enum
-import io
 import json
 import os
 import signal
-import struct
 import sys
 import threading
-import types
-from collections.abc import Callable, Hashable, Iterable
-from marshal import dumps, loads
-from typing import Any
+from collections import OrderedDict
+from collections.abc import Callable, Hashable, Iterable, Iterator, ValuesView
+from marshal import loads
+from typing import TYPE_CHECKING, Any
 
 from . import context as effect
 from . import operations
-from ._declaration import Declaration, Invalid, dashed, is_conjunction, sees_down
+from ._debugger import Debugger
+from ._declaration import Declaration, Invalid, dashed, defines, sees_down
+from ._equality import Agreement, Published, with_value
 from ._guards import Globals, Guards
 from ._loading import checksum, describe_error, files_of, frames_of, is_passed, load
+from ._pipes import Output, Pipes
+from ._properties import Judge
+from ._source import is_conjunction
 from ._state import convert_like, describe_fields
-from ._values import BUILDERS, FORMAT, SHAPES, brief, encode, fingerprint, flatten, rebuild, without_addresses
-from .context import FIRST_DRAW, MONOTONIC_CLOCK, Context, Refusal, SeededRandom, has_form, signed_at
+from ._values import BUILDERS, brief, encode, flatten, forget_classes, name_of, rebuild
+from .context import FIRST_DRAW, Context, Refusal, has_form
+
+if TYPE_CHECKING:
+    from ._copies import Copier
 
 if sys.platform == "win32":
     import _winapi
@@ -35,70 +40,34 @@ MESSAGE, TIMER, REQUEST, SYNCED, START, BEGIN, END, COPY, STATE, SUMMARY, CHECK,
 DROPPED, CRASHED, BYZANTINE, NEIGHBOURS = range(4)
 HANDLERS = ("on_message", "on_timer", "on_request", "on_synced", "on_start")
 
-LENGTH = struct.Struct("<I")
 #: In larger systems, following the eventual properties after each handler would take too long.
 FOLLOWED_NODES_MAX = 64
-NODES_SHOWN_MAX = 5
 #: In a search and in the first run of a class, this many nodes are compared before and after the calls of properties.
 WATCHED_NODES = 2000
 
 
-class Pipes:
-    """Takes over standard input and output, so that the protocol cannot disturb them."""
+class Origin:
+    """How a state came about: the one before it, the event, and the answers to the handler's questions."""
 
-    def __init__(self) -> None:
-        self.read_into, self.write = io.FileIO(os.dup(0), "r").readinto, io.FileIO(os.dup(1), "w").write
-        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
-        os.dup2(2, 1)
-        self.buffer = memoryview(bytearray(1 << 16))
-        self.content = self.buffer[LENGTH.size :]
+    __slots__ = ("answers", "before", "event", "original")
 
-    def exchange(self, reply: Any) -> Any:
-        """Sends a reply, and returns the next request."""
-        data = dumps(reply, FORMAT)
-        data = LENGTH.pack(len(data)) + data
-        try:
-            while (count := self.write(data)) < len(data):
-                data = data[count:]
-        except OSError:
-            os._exit(0)
-        return self.receive()
-
-    def receive(self) -> Any:
-        size = self.read_into(self.buffer) or os._exit(0)
-        while size < LENGTH.size or size < LENGTH.size + LENGTH.unpack_from(self.buffer)[0]:
-            if size == len(self.buffer):
-                self.buffer = memoryview(bytearray(self.buffer) * 2)
-                self.content = self.buffer[LENGTH.size :]
-            size += self.read_into(self.buffer[size:]) or os._exit(0)
-        return loads(self.content)
-
-
-class Output(io.TextIOBase):
-    """Writes each line that a handler prints to standard error, with its node and that node's clock."""
-
-    def __init__(self) -> None:
-        self.ctx: Context | None = None
-        self.is_quiet, self.unfinished = False, ""
-
-    def write(self, text: str) -> int:
-        *lines, self.unfinished = (self.unfinished + text).split("\n")
-        if not self.is_quiet and lines:
-            ctx, prefix = self.ctx, ""
-            if ctx is not None and isinstance(ctx._inputs, bytes) and len(ctx._inputs) > MONOTONIC_CLOCK:
-                prefix = f"n{ctx.node} at {signed_at(ctx._inputs, MONOTONIC_CLOCK)[0] / 1e9:.6f}s: "
-            os.write(2, "".join(f"{prefix}{line}\n" for line in lines).encode(errors="replace"))
-        return len(text)
+    def __init__(self, before: Origin | None, event: tuple[bytes, Any]) -> None:
+        """`event` is the engine's request, and the neighbours of the node."""
+        self.before, self.event = before, event
+        self.answers: list[tuple[int, bytes]] = []
+        #: In a search, the object in this state, if its copies are faithful.
+        self.original: Any = None
 
 
 class Instance:
     """The object of a node, and what the engine has been told about it."""
 
-    __slots__ = ("actor", "applied", "state")
+    __slots__ = ("actor", "applied", "is_excluded", "origin", "state")
 
-    def __init__(self, actor: Any) -> None:
-        self.actor = actor
-        self.state: bytes | None = b""
+    def __init__(self, actor: Any, origin: Origin | None = None) -> None:
+        self.actor, self.origin = actor, origin
+        self.state: Published | None = None
+        self.is_excluded = False
         self.applied: set[int] = set()
 
 
@@ -107,16 +76,24 @@ class Worker:
         self.pipes, self.output, self.guards, self.declaration, self.globals = pipes, output, guards, declaration, shared
         self.actor = declaration.actor
         self.tracks_updates = declaration.description["tracks_updates"]
-        self.may_keep_no_state = declaration.defines("keeps_state")
-        self.ctx = output.ctx = Context(declaration, lambda: pipes.exchange(self.ctx._effects))
+        self.lists_applied = declaration.defines("applied_requests")
+        self.may_keep_no_state = declaration.defines("keeps_state") or bool(declaration.roles)
+        self.ctx = output.ctx = Context(declaration, self.ask)
+        self.debugger = Debugger(lambda: pipes.exchange([(effect.ASK_TERMINAL,)]), guards)
+        self.judge = Judge(self.ctx, shared, self.debugger)
         #: What runs now, for the words of an exception.
         self.culprit = ""
-        self.is_search = self.watches_globals = False
-        self.watched_count = 0
+        self.is_search = self.watches_globals = self.keeps_inputs = False
         self.forget_run()
 
     def forget_run(self) -> None:
         self.instances: dict[int, Instance] = {}
+        forget_classes()
+        self.agreement = Agreement()
+        self.known_copier: Copier | None = None
+        #: That of the state which the running handler makes, if inputs are kept.
+        self.origin: Origin | None = None
+        self.gaps: set[str] = set()
         #: In a search, the id of each distinct state.
         self.ids: dict[Hashable, int] = {}
         #: The objects of the nodes that are up and honest.
@@ -153,18 +130,39 @@ class Worker:
             if notices:
                 self.take_notices(notices)
             try:
+                if self.keeps_inputs and code <= START:
+                    event = (self.pipes.last_request(), ctx._neighbours.get(ctx.node))
+                    self.origin = Origin(None if code == START else self.instances[state].origin, event)
                 if depth:
                     content = BUILDERS[content[1]](content[2:]) if depth == 1 else rebuild(content)
                 if code <= START:
                     self.handle(code, state, argument, content)
                 else:
                     commands[code](state, content)
-            except Refusal as refusal:
-                reply.append((effect.REFUSED, " ".join([str(refusal), *(f"({frame})" for frame in frames_of(refusal)[-1:])])))
             except BaseException as error:  # noqa: BLE001
-                reply.append((effect.RAISED, describe_error(self.culprit, error)))
+                reply.append(self.failure(error))
             if self.watches_globals and code <= START and (change := self.globals.describe_change()):
                 reply.append((effect.REFUSED, f"{HANDLERS[code]} changed {change}"))
+
+    def failure(self, error: BaseException) -> tuple[int, str]:
+        if isinstance(error, Refusal):
+            return effect.REFUSED, " ".join([str(error), *(f"({frame})" for frame in frames_of(error)[-1:])])
+        if type(error).__name__ == "BdbQuit":
+            return effect.REFUSED, "the debugger has quit" + "; only breakpoint() gets the terminal" * (
+                not self.debugger.has_opened
+            )
+        evidence = describe_error(self.culprit, error)
+        try:
+            self.debugger.show_exception(error)
+        except Refusal as refusal:
+            return self.failure(refusal)
+        return effect.RAISED, evidence
+
+    def ask(self) -> tuple[int, bytes]:
+        answer: tuple[int, bytes] = self.pipes.exchange(self.ctx._effects)
+        if self.origin is not None:
+            self.origin.answers.append(answer)
+        return answer
 
     def take_notices(self, notices: list[Any]) -> None:
         for code, subject, content in notices:
@@ -188,27 +186,13 @@ class Worker:
             self.check_invariants(self.live, self.down)
         if code == START:
             self.unstarted_count = max(0, self.unstarted_count - (ctx.restarts == 0))
-            self.culprit = "__init__"
-            instance = Instance(self.actor())
+            instance = self.create(state)
         elif self.is_search:
-            instance, ctx._question_count = Instance(copy_of(self.instances[state].actor)), 0
+            instance = Instance(self.restore(self.instances[state].origin))
         else:
             instance = self.instances[state]
-        actor, self.culprit = instance.actor, HANDLERS[code]
-        if code == MESSAGE:
-            actor.on_message(ctx, argument, content)
-        elif code == TIMER:
-            actor.on_timer(ctx, argument)
-        elif code == REQUEST:
-            self.note_request(content, is_update=argument)
-            if (result := actor.on_request(ctx, content)) is not None:
-                raise TypeError(f"on_request returned {brief(result)}, which no client sees; use ctx.reply(request, answer)")
-        elif code == SYNCED:
-            actor.on_synced(ctx, argument)
-        else:
-            self.start(instance, state, content)
-            if argument is not None:
-                self.take_initial_state(actor, argument)
+        instance.origin = self.origin
+        self.call_handler(instance.actor, code, argument, content)
         if self.is_search:
             self.store(instance)
             return
@@ -218,6 +202,73 @@ class Worker:
             self.check_invariants(self.live, self.down)
         if self.holding and not self.unstarted_count:
             self.follow_eventual_properties()
+
+    def call_handler(self, actor: Any, code: int, argument: Any, content: Any) -> None:
+        ctx, self.culprit = self.ctx, HANDLERS[code]
+        ctx._question_count = 0
+        if self.declaration.roles and code <= REQUEST and not defines(actor.__class__, self.culprit):
+            remedy = "; name the nodes that clients ask in workload.contacts" * (code == REQUEST)
+            raise TypeError(f"{type(actor).__name__} has no {self.culprit} for {brief(content)}{remedy}")
+        if code == MESSAGE:
+            actor.on_message(ctx, argument, content)
+        elif code == TIMER:
+            actor.on_timer(ctx, content)
+        elif code == REQUEST:
+            self.note_request(content, is_update=argument)
+            if (result := actor.on_request(ctx, content)) is not None:
+                raise TypeError(f"on_request returned {brief(result)}, which no client sees; use ctx.reply(request, answer)")
+        elif code == SYNCED:
+            actor.on_synced(ctx, argument)
+        else:
+            actor.on_start(ctx)
+            if ctx.restarts > 0 or content:
+                self.culprit = "on_recover"
+                if content and not defines(actor.__class__, "on_recover"):
+                    raise TypeError(f"{type(actor).__name__} writes to its log, but has no method on_recover that reads it")
+                actor.on_recover(ctx, content)
+            if argument is not None:
+                self.take_initial_state(actor, argument)
+
+    def new_actor(self) -> Any:
+        self.culprit = "__init__"
+        return self.declaration.roles.get(self.ctx.role or "", self.actor)()
+
+    def restore(self, origin: Origin | None) -> Any:
+        """A new object in this state. It repeats the handlers since the last state that can be copied, without their effects."""
+        steps = []
+        while origin is not None and origin.original is None:
+            steps.append(origin)
+            origin = origin.before
+        actor = None if origin is None else self.copier().copy(origin.original)
+        ctx, present, was_quiet = self.ctx, dict(vars(self.ctx)), self.output.is_quiet
+        self.output.is_quiet = True
+        try:
+            for step in reversed(steps):
+                code, _, ctx.node, ctx._inputs, _, argument, depth, content = loads(step.event[0])
+                ctx._effects, ctx._next_draw, ctx._ask = [], FIRST_DRAW, iter(step.answers).__next__
+                ctx._neighbours = {ctx.node: step.event[1]}
+                actor = self.new_actor() if code == START else actor
+                if depth:
+                    content = BUILDERS[content[1]](content[2:]) if depth == 1 else rebuild(content)
+                self.call_handler(actor, code, argument, content)
+        except Exception as error:  # noqa: BLE001
+            raise Refusal(f"the protocol does not repeat: with the same inputs, {describe_error(self.culprit, error)}") from None
+        finally:
+            vars(ctx).update(present)
+            self.output.is_quiet = was_quiet
+        return actor
+
+    def copier(self) -> Copier:
+        if self.known_copier is None:
+            from ._copies import Copier
+
+            self.known_copier = Copier(self.globals.objects(), self.leave_out)
+        return self.known_copier
+
+    def leave_out(self, gap: str) -> None:
+        if self.is_search and gap not in self.gaps:
+            self.gaps.add(gap)
+            self.ctx._effects.append((effect.LEFT_OUT, gap))
 
     def follow_eventual_properties(self) -> None:
         for index, claim in enumerate(self.actor.eventually):
@@ -232,9 +283,8 @@ class Worker:
                 self.holding[index] = holds
                 self.ctx._effects.append((effect.HOLDS, index, holds))
 
-    def start(self, instance: Instance, state: int, records: list[Any]) -> None:
-        ctx = self.ctx
-        ctx._question_count = 0
+    def create(self, state: int) -> Instance:
+        ctx, instance = self.ctx, Instance(self.new_actor())
         if not self.is_search:
             self.instances[state] = instance
             if ctx.node not in self.liars:
@@ -242,10 +292,7 @@ class Worker:
                 self.down.pop(ctx.node, None)
                 if ctx.restarts > 0 and (self.actor.invariants or self.actor.eventually):
                     self.live = dict(sorted(self.live.items()))
-        instance.actor.on_start(ctx)
-        if ctx.restarts > 0 or records:
-            self.culprit = "on_recover"
-            instance.actor.on_recover(ctx, records)
+        return instance
 
     def take_initial_state(self, actor: Any, given: dict[str, Any]) -> None:
         for name in self.declaration.variables:
@@ -261,42 +308,60 @@ class Worker:
     def note_request(self, request: operations.Request, *, is_update: bool) -> None:
         self.ctx._requests.add((request.id, type(request)))
         if is_update and self.tracks_updates:
-            is_by_message = isinstance(request, operations.Broadcast) and not self.declaration.defines("applied_requests")
+            is_by_message = isinstance(request, operations.Broadcast) and not self.lists_applied
             self.updates[getattr(request, "message") if is_by_message else request.id] = request.id  # noqa: B009
 
     def publish(self, instance: Instance) -> None:
         """Tells the engine the replicated state if it has changed, and the updates that are new in it."""
         self.culprit = "replicated_state"
-        if self.may_keep_no_state and not self.actor.keeps_state(instance.actor):
-            if instance.state is not None:
-                instance.state, instance.applied = None, set()
-                self.ctx._effects.append((effect.STATE, None))
+        actor, effects = instance.actor, self.ctx._effects
+        if self.may_keep_no_state and not keeps_state(actor):
+            if not instance.is_excluded:
+                instance.state, instance.applied, instance.is_excluded = None, set(), True
+                effects.append((effect.STATE, None))
             return
-        state = self.actor.replicated_state(instance.actor)
-        encoded = encode(state)
-        has_changed = encoded != instance.state
-        if has_changed:
-            instance.state = encoded
-            self.ctx._effects.append((effect.STATE, encoded))
-        if not self.tracks_updates:
-            return
-        if self.declaration.defines("applied_requests"):
+        value = type(actor).replicated_state(actor)
+        own = instance.state = instance.state or Published(value)
+        own.value, instance.is_excluded = list(value) if isinstance(value, ValuesView) else value, False
+        news: Any = ()
+        if change := self.agreement.change_of_set(own):
+            news, forms = change
+            if forms:
+                effects.append((effect.CHANGED, *forms))
+        elif self.agreement.renew_token(own, self.published_states()):
+            news = value
+            effects.append((effect.STATE, *with_value(own.token, value)))
+        if self.lists_applied:
             self.culprit = "applied_requests"
-            self.report_applied(instance, list(self.actor.applied_requests(instance.actor)), "the ids of requests")
-        elif has_changed:
-            self.report_applied(instance, flatten(state), "the delivered messages of a broadcast, as a set or a list")
+            self.report_applied(instance, list(type(actor).applied_requests(actor)), "the ids of requests")
+        elif self.tracks_updates:
+            self.report_applied(instance, flatten(news), "the delivered messages of a broadcast, as a set or a list")
+
+    def published_states(self) -> Iterator[Published]:
+        yield from (instance.state for instance in self.instances.values() if instance.state is not None)
 
     def report_applied(self, instance: Instance, numbers: Any, wanted: str) -> None:
         if not isinstance(numbers, list | tuple | set | frozenset) or not set(map(type, numbers)) <= {int}:
             raise TypeError(f"{self.culprit} must return {wanted}, not {brief(numbers)}")
-        if added := (set(numbers) - instance.applied) & self.updates.keys():
+        if added := self.updates.keys() & (set(numbers) - instance.applied):
             instance.applied |= added
             self.ctx._effects.append((effect.APPLIED, *sorted(self.updates[number] for number in added)))
 
     def store(self, instance: Instance) -> None:
-        state = self.ids.setdefault(fingerprint(instance.actor, parts_of_state), len(self.ids) + 1)
-        self.instances.setdefault(state, instance)
+        """An opaque state is the same as another only if it came about in the same way."""
+        copier, origin = self.copier(), instance.origin
+        assert origin is not None
+        fingerprint = copier.fingerprint(instance.actor)
+        state = self.ids.setdefault((self.ctx.node, fingerprint or (origin.event, *origin.answers)), len(self.ids) + 1)
+        if state not in self.instances:
+            self.instances[state] = instance
+            if fingerprint is not None and copier.fingerprint(copier.copy(instance.actor)) == fingerprint:
+                origin.original = instance.actor
         self.ctx._effects.append((effect.BECAME, state))
+
+    def evidence_against(self, claim: Callable[..., Any], live: dict[int, Any], down: dict[int, Any]) -> str | None:
+        self.culprit = claim.__name__
+        return self.judge.evidence_against(claim, live, down)
 
     def check_invariants(self, nodes: dict[int, Any], down: dict[int, Any]) -> None:
         for index, invariant in list(self.invariants.items()):
@@ -305,52 +370,21 @@ class Worker:
                 if not self.is_search:
                     del self.invariants[index]
 
-    def evidence_against(self, claim: Callable[..., Any], live: dict[int, Any], down: dict[int, Any]) -> str | None:
-        self.culprit = claim.__name__
-        arguments = (dict(live), dict(down)) if sees_down(claim) else (dict(live),)
-        nodes = {**live, **down} if len(arguments) > 1 else live
-        self.watched_count -= len(nodes)
-        before = fingerprint(nodes, self.globals.parts_of) if self.watched_count >= 0 else None
-        try:
-            result = claim(*arguments)
-        except AssertionError as error:
-            result = without_addresses(str(error)) or "".join(frames_of(error)[-1:]) or False
-        if before is not None and before != fingerprint(nodes, self.globals.parts_of):
-            raise Refusal(f"{claim.__name__} changed a node; a property may only look at the nodes")
-        result = flatten(result) if type(result).__module__ == "numpy" else result
-        if result is None and is_conjunction(claim):
-            result = f"{claim.__name__} returned `a and b` with an operand that is None, which counts as false"
-        if result is None or result is True:
-            return None
-        if result is not False and not (result and isinstance(result, str)):
-            raise TypeError(
-                f"{claim.__name__} must return True or None if it holds, and else False or a reason, not {brief(result)}"
-            )
-        # The node whose handler has just run is among those shown.
-        shown = sorted(sorted(nodes, key=lambda node: node != self.ctx.node)[:NODES_SHOWN_MAX])
-        lines = [f"  n{node}{' (down)' * (node not in live)}: {self.describe_node(nodes[node])}" for node in shown]
-        more = [f"  and {len(nodes) - len(lines)} more"] if len(nodes) > len(lines) else []
-        return "\n".join([result or f"{claim.__name__} returned False", *lines, *more])
-
-    def describe_node(self, actor: Any) -> str:
-        fields = self.actor.summary(actor) if self.declaration.defines("summary") else vars(actor)
-        text = ", ".join(f"{name} {brief(value, 60)}" for name, value in fields.items())
-        return text if len(text) <= 200 else text[:199] + "…"
-
     def begin(self, _: int, settings: Any) -> None:
-        options, variant, roles, self.ctx.nodes, self.is_search, self.watches_globals, self.output.is_quiet, is_compared = (
-            settings
-        )
-        self.watched_count = WATCHED_NODES if is_compared or self.is_search else 0
+        options, variant, roles, self.ctx.nodes, self.is_search, self.watches_globals, *rest = settings
+        self.output.is_quiet, is_compared, keeps_inputs, self.debugger.awaits_failure = rest
+        self.keeps_inputs = keeps_inputs or self.is_search
+        self.judge.watched_count = WATCHED_NODES if is_compared or self.is_search else 0
+        for role in self.declaration.roles:
+            if role not in roles:
+                raise Refusal(f"role_classes has {role!r}, but the scenario has no such role; add it under [roles]")
         self.forget_run()
         self.unstarted_count = 0 if self.is_search else self.ctx.nodes
         self.holding = [None] * len(self.actor.eventually) * (self.ctx.nodes <= FOLLOWED_NODES_MAX)
         self.ctx._is_search, self.ctx._roles = self.is_search, roles
         self.ctx._role_of = {node: role for role, nodes in roles.items() for node in nodes}
-        for name in self.declaration.options:
-            setattr(self.actor, name, options[dashed(name)])
-        for name in self.declaration.mistakes:
-            setattr(self.actor, name, dashed(name) == variant)
+        for actor, name in self.declaration.settable:
+            setattr(actor, name, options[dashed(name)] if name in self.declaration.options else dashed(name) == variant)
         self.globals.remember()
         self.guards.is_armed = True
 
@@ -362,34 +396,40 @@ class Worker:
                     (effect.EVENTUALLY, self.evidence_against(claim, self.live, self.down)) for claim in self.actor.eventually
                 ]
         except Exception as error:  # noqa: BLE001
-            self.ctx._effects.append((effect.RAISED, describe_error(self.culprit, error)))
+            self.ctx._effects.append(self.failure(error))
+        self.debugger.end_run()
         if change := self.globals.describe_change():
             self.ctx._effects.append((effect.ANSWER, encode(f"the run changed {change}")))
         self.forget_run()
 
     def copy(self, state: int, new_state: int) -> None:
-        actor = self.instances[state].actor
-        fingerprint(actor, parts_of_state)
-        self.instances[new_state] = Instance(copy_of(actor))
+        instance, copier = self.instances[state], self.copier()
+        actor = copier.copy(instance.actor) if copier.fingerprint(instance.actor) else None
+        if actor is None and not self.keeps_inputs:
+            self.ctx._effects.append((effect.ASK_INPUTS,))
+        else:
+            self.instances[new_state] = Instance(self.restore(instance.origin) if actor is None else actor, instance.origin)
 
     def show_state(self, state: int, _: None) -> None:
-        self.culprit = "replicated_state"
-        self.ctx._effects.append((effect.ANSWER, encode(self.actor.replicated_state(self.instances[state].actor))))
+        self.culprit, actor = "replicated_state", self.instances[state].actor
+        value = type(actor).replicated_state(actor)
+        self.ctx._effects.append((effect.ANSWER, encode(list(value.items()) if isinstance(value, OrderedDict) else value)))
 
     def show_variables(self, state: int, _: None) -> None:
         self.culprit, actor = "declared_state", self.instances[state].actor
-        values = [getattr(actor, name) for name in self.declaration.variables]
-        values = [value.name if isinstance(value, enum.Enum) else value for value in values]
+        # A variable may belong to some roles only.
+        values = [getattr(actor, name, *[None] * bool(self.declaration.roles)) for name in self.declaration.variables]
+        values = [name_of(value) if isinstance(value, enum.Enum) else value for value in values]
         if self.declaration.has_state:
-            values.append(self.actor.replicated_state(actor) if self.actor.keeps_state(actor) else None)
+            values.append(type(actor).replicated_state(actor) if keeps_state(actor) else None)
         self.ctx._effects.append((effect.ANSWER, encode(tuple(values))))
 
     def show_fields(self, state: int, _: None) -> None:
         self.ctx._effects.append((effect.ANSWER, encode(describe_fields(self.instances[state].actor))))
 
     def show_summary(self, state: int, _: None) -> None:
-        self.culprit = "summary"
-        summary = self.actor.summary(self.instances[state].actor)
+        self.culprit, actor = "summary", self.instances[state].actor
+        summary = type(actor).summary(actor)
         fields = {name: getattr(value, "name", value) for name, value in dict(summary).items() if value is not None}
         numbers = {name: int(value) for name, value in fields.items() if isinstance(value, int) and has_form(int(value), "n")}
         texts = {name: value for name, value in fields.items() if isinstance(value, str)}
@@ -407,28 +447,8 @@ class Worker:
         self.check_invariants(live, down)
 
 
-def copy_of(actor: Any) -> Any:
-    try:
-        return copy.deepcopy(actor)
-    except Exception as error:  # noqa: BLE001
-        raise Refusal(f"a search and twins copy the node, but that raised {type(error).__name__}: {error}") from None
-
-
-def parts_of_state(value: Any) -> Any:
-    """Takes an object apart as `copy` does."""
-    if isinstance(value, types.MethodType):
-        return [value.__func__, value.__self__]
-    if isinstance(value, types.FunctionType):
-        if value.__closure__:
-            raise Refusal(f"a search and twins copy the node, but it holds the closure {value.__name__}; keep data in its place")
-        return [id(value.__code__), value.__defaults__]
-    if isinstance(value, Context | SeededRandom | types.BuiltinFunctionType):
-        return None
-    try:
-        parts = value.__reduce_ex__(2)
-    except Exception:  # noqa: BLE001
-        raise Refusal(f"a search and twins copy the node, but it holds a {type(value).__name__}, which has no copy") from None
-    return parts if isinstance(parts, str) else [*parts[1:3], *(list(items or ()) for items in parts[3:5])]
+def keeps_state(actor: Any) -> bool:
+    return defines(actor.__class__, "replicated_state") and bool(type(actor).keeps_state(actor))
 
 
 def end_with_parent() -> None:
@@ -450,13 +470,11 @@ def main() -> None:
     pipes, output = Pipes(), Output()
     sys.stdout = sys.stderr = output
     guards = Guards()
-    for kind in operations.Request.__subclasses__():
-        _ = SHAPES[kind]
-    folder, name = pipes.receive()
+    folder, name, is_first = pipes.receive()
     try:
         os.chdir(folder)
-        declaration, namespaces = load(name)
-        shared, files = Globals(declaration.actor, namespaces), files_of(namespaces)
+        declaration, namespaces = load(name, warns=is_first)
+        shared, files = Globals(declaration.classes, namespaces), files_of(namespaces)
         variables = [(label, value) for (_, label), value in shared.variables()]
         code = checksum([], variables) if is_passed(name) else checksum(files, [])
         description = json.dumps({**declaration.description, "files": files, "checksum": code})

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from .context import Context
 
 #: The objects that a protocol can offer to clients.
-Offer = Literal["nothing", "register", "key-value", "lists", "counter", "set", "broadcast", "locks", "jobs"]
+Offer = Literal["nothing", "register", "key-value", "lists", "counter", "set", "broadcast", "locks", "jobs", "own"]
 
 #: A function of the nodes that are up, by their numbers. It fails by an assertion, or by returning False or the reason as a text.
 Property = Callable[[dict[int, Any]], bool | str | None] | Callable[[dict[int, Any], dict[int, Any]], bool | str | None]
@@ -39,6 +39,8 @@ class Actor:
     handler_limit: ClassVar[float] = 5.0
     #: The attributes that measures can read and `[initial]` can set. A method `on_initial(ctx)` is called after they are set.
     declared_state: ClassVar[Sequence[str]]
+    #: The class of the nodes of each role in the scenario's `[roles]`. Any other node is an object of this class.
+    role_classes: ClassVar[Mapping[str, type[Actor]]]
 
     def on_start(self, ctx: Context) -> None:
         """Called on a new object at the start, and after each restart."""
@@ -49,8 +51,8 @@ class Actor:
     def on_message(self, ctx: Context, sender: int, message: Any) -> None:
         """Handles a copy of a message. Annotate `message` with the classes that nodes send: they are the kinds in reports."""
 
-    def on_timer(self, ctx: Context, timer: str) -> None:
-        """Handles a timer, which is then no longer armed."""
+    def on_timer(self, ctx: Context, timer: Any) -> None:
+        """Handles a timer, which is then no longer armed. `timer` is a copy of the value that armed it."""
 
     def on_request(self, ctx: Context, request: Any) -> None:
         """Handles a client's request. Answer it with `ctx.reply`, now or later."""

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import bisect
 import math
 import operator
 import random
 import struct
+import types
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from marshal import dumps
 from typing import TYPE_CHECKING, Any, NoReturn, overload
 
-from ._values import FORMAT, brief, encode, flatten
-from .operations import Acquire, CompareAndSet, Contains, Read, Release, Request, Transaction
+from ._equality import Formless, encode_form
+from ._values import FORMAT, brief, encode, flatten, is_array
+from .operations import Acquire, CompareAndSet, Contains, Operation, Read, Release, Request, Transaction
 
 if TYPE_CHECKING:
     from ._declaration import Declaration
@@ -20,7 +23,7 @@ if TYPE_CHECKING:
 # The codes of effects, as in effects.rs.
 SEND, BROADCAST, MULTICAST, REPLY, REFUSE, REDIRECT, SET_TIMER, CANCEL_TIMER, APPEND, SYNC, HALT, FACT, OBSERVE = range(13)
 STATE, APPLIED, CHOSE, ASK_CHOICE, ASK_FRACTION, ASK_CLOCKS, BECAME, VIOLATED, RAISED, REFUSED, ANSWER, EVENTUALLY = range(13, 25)
-HOLDS, RESEND = 25, 26
+HOLDS, RESEND, CHANGED, LEFT_OUT, ASK_INPUTS, ASK_TERMINAL = range(25, 31)
 
 # The inputs of an event are words: the restarts, the two clocks, and the next draws.
 WALL_CLOCK, MONOTONIC_CLOCK, FIRST_DRAW = 8, 16, 24
@@ -131,10 +134,8 @@ class Context:
         if self.node in nodes:
             self.send(self.node, message)
 
-    def set_timer(self, timer: str, delay: float, latest: float | None = None) -> None:
-        """Arms a timer, or moves its deadline. With `latest`, the delay is drawn between the two."""
-        if type(timer) is not str:
-            raise TypeError(f'a timer has a name, as in ctx.set_timer("retry", 0.1), not {brief(timer)}')
+    def set_timer(self, timer: Any, delay: float, latest: float | None = None) -> None:
+        """Arms a timer, which is any plain data, or moves an equal one. With `latest`, the delay is drawn between the two."""
         if not self._declaration.has_timers:
             raise TypeError("the class sets a timer, but has no method on_timer(self, ctx, timer)")
         high = delay if latest is None else latest
@@ -145,20 +146,27 @@ class Context:
         if not is_valid:
             wanted = "a number of seconds from 0" if latest is None else f"a number of seconds from 0 to the latest, {latest}"
             raise ValueError(f"the delay of a timer must be {wanted}, not {delay!r}")
-        self._effects.append((SET_TIMER, timer, round(delay * 1e9), round(high * 1e9)))
+        low, high = round(delay * 1e9) or int(delay > 0), round(high * 1e9) or int(high > 0)
+        self._effects.append((SET_TIMER, timer if type(timer) is str else encode_timer(timer), low, high))
 
-    def cancel_timer(self, timer: str) -> None:
-        """Disarms a timer, if it is armed."""
-        if type(timer) is not str:
-            raise TypeError(f'a timer has a name, as in ctx.cancel_timer("retry"), not {brief(timer)}')
-        self._effects.append((CANCEL_TIMER, timer))
+    def cancel_timer(self, timer: Any) -> None:
+        """Disarms the timer that is equal to this one, if it is armed."""
+        self._effects.append((CANCEL_TIMER, timer if type(timer) is str else encode_timer(timer)))
 
     def wall_clock(self) -> float:
         """The node's wall clock, which is 0 at the start if it is right. It may have an offset, drift, and jump back."""
-        return self._clock(WALL_CLOCK)
+        return self._clock(WALL_CLOCK) / 1e9
 
     def monotonic_clock(self) -> float:
         """The node's monotonic clock. It may drift, but never jumps."""
+        return self._clock(MONOTONIC_CLOCK) / 1e9
+
+    def wall_clock_ns(self) -> int:
+        """The wall clock in whole nanoseconds, whose differences are exact."""
+        return self._clock(WALL_CLOCK)
+
+    def monotonic_clock_ns(self) -> int:
+        """The monotonic clock in whole nanoseconds, whose differences are exact."""
         return self._clock(MONOTONIC_CLOCK)
 
     def choose(self, count: int) -> int:
@@ -180,7 +188,8 @@ class Context:
         """True with this probability. A search tries each possible answer."""
         if not 0 <= probability <= 1:
             raise ValueError(f"a probability is between 0 and 1, not {probability}")
-        return self.random.random() < probability
+        drawn = self._question(ASK_FRACTION, 0, FRACTIONS - 1) if self._is_search else self.choose(FRACTIONS)
+        return drawn / FRACTIONS < probability
 
     def save(self, record: Any) -> None:
         """Appends a record to the log, and forces it to disk. All that the node sends and answers from now on waits for that."""
@@ -197,8 +206,8 @@ class Context:
     def reply(self, request: Request, answer: Any = None) -> None:
         """Answers a client. The class of the request says which answer it needs, if any."""
         wanted, form = ANSWERS.get((self._declaration.offers, type(request)), ("no answer", "?"))
-        number, plain = self._operation(request), flatten(answer)
-        is_right = has_form(plain, form)
+        number, plain = self._operation(request), flatten(answer.tolist() if is_array(type(answer)) else answer)
+        is_right = type(request) is Operation or has_form(plain, form)
         if is_right and isinstance(request, Transaction):
             is_right = len(plain) == sum(isinstance(step, Read) for step in request.steps)
         if not is_right:
@@ -253,11 +262,11 @@ class Context:
             raise TypeError(f"no client has sent {brief(request)}; pass the request that on_request got")
         return request.id
 
-    def _clock(self, position: int) -> float:
+    def _clock(self, position: int) -> int:
         if len(self._inputs) <= position:
             self._question(ASK_CLOCKS)
         nanos: int = signed_at(self._inputs, position)[0]
-        return nanos / 1e9
+        return nanos
 
     def _question(self, *question: int) -> int:
         self._question_count += 1
@@ -270,6 +279,14 @@ class Context:
         self._effects.clear()
         self._next_draw = FIRST_DRAW
         return answer
+
+
+def encode_timer(timer: Any) -> tuple[bytes, bytes]:
+    """What is the same for equal timers, and the value."""
+    try:
+        return encode_form(timer), encode(timer)
+    except Formless:
+        raise TypeError(f"a timer must be equal to another exactly if its parts are, unlike {brief(timer)}") from None
 
 
 def has_form(value: Any, form: str) -> bool:
@@ -332,6 +349,21 @@ class SeededRandom(random.Random):
 
     def random(self) -> float:
         return (self._ctx._question(ASK_FRACTION) if self._ctx._is_search else self._choose(FRACTIONS)) / FRACTIONS
+
+    def choices(self, population: Any, weights: Any = None, *, cum_weights: Any = None, k: int = 1) -> list[Any]:
+        """A search tries the first fraction that leads to each element."""
+        if not self._ctx._is_search or k <= 0:
+            return super().choices(population, weights, cum_weights=cum_weights, k=k)
+        weights = None if weights is None else list(weights)
+
+        def index_at(numerator: int) -> int:
+            fixed: Any = types.SimpleNamespace(random=lambda: numerator / FRACTIONS)
+            return random.Random.choices(fixed, range(len(population)), weights, cum_weights=cum_weights)[0]
+
+        tried = [0]
+        while (first := bisect.bisect(range(FRACTIONS), index_at(tried[-1]), tried[-1], key=index_at)) < FRACTIONS:
+            tried.append(first)
+        return [population[index_at(self._ctx._question(ASK_FRACTION, *tried))] for _ in range(k)]
 
     def getrandbits(self, k: int, /) -> int:
         return sum(self._choose(1 << min(62, k - shift)) << shift for shift in range(0, k, 62))

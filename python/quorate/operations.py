@@ -5,7 +5,8 @@ A request is plain data, so messages, records and the node's state may hold it.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Any
 
 
 @dataclass(frozen=True)
@@ -104,3 +105,11 @@ class Job(Request):
 
     key: int
     size: int
+
+
+@dataclass(frozen=True)
+class Operation(Request):
+    """One of the scenario's own operations. Answer with any plain data."""
+
+    type: str
+    body: dict[str, Any] = field(hash=False)

@@ -9,8 +9,8 @@ use std::process::{Child, Stdio};
 const START: &str = "schema = 2\nname = 'mine'\nduration = '2s'\nnodes = 3\n";
 const GOSSIP: &str = "protocol = 'gossip'\nnetwork.topology.edge-list.file = 'named.edges'\n";
 const CLASS: &str = "import os, quorate\nclass Mine(quorate.Actor):\n    handler_limit = 600\n    path = quorate.option('a', 'A file.')\n    \
-    def on_start(self, ctx):\n        if len(ctx.nodes) == 4: os._exit(1)\n        \
-    if len(ctx.nodes) == 5:\n            while True: pass\n";
+    def on_start(self, ctx):\n        if ctx.nodes == 4: os._exit(1)\n        \
+    if ctx.nodes == 5:\n            while True: pass\n";
 
 struct Server {
     process: Child,

@@ -174,7 +174,7 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     }
 
     #[doc(hidden)]
-    fn timer_name(_options: &Self::Options, index: usize) -> String {
+    fn timer_name(_options: &Self::Options, _node: NodeId, index: usize) -> String {
         format!("{:?}", Self::Timer::from_index(index))
     }
 

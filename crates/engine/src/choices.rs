@@ -25,6 +25,8 @@ pub(crate) struct ChoiceScript {
     bounds: Vec<u64>,
     /// The outcome of each draw so far, as a [`crate::script::Script`] lists it.
     pub(crate) outcomes: Vec<(NodeId, u64)>,
+    /// Whether a draw had more values than are tried.
+    pub(crate) is_coarse: bool,
 }
 
 impl ChoiceScript {
@@ -98,6 +100,10 @@ impl ChoiceSource<'_> {
         let script = self.exploration_script.as_mut()?;
         let outcome = to_outcome(script.next_answer(bound));
         Some(script.record(node, outcome))
+    }
+
+    pub(crate) fn mark_coarse(&mut self) {
+        self.exploration_script.iter_mut().for_each(|script| script.is_coarse = true);
     }
 
     pub(crate) fn is_exploring(&self) -> bool {

@@ -20,6 +20,9 @@ impl<A: Actor> Context<'_, A> {
     /// Draws a duration, in ns. Exploration tries only the median or, for a mixture, the median of one component.
     pub fn draw(&mut self, duration: &RandomDuration) -> Nanos {
         if let Some(median) = self.choices.explore(self.node, 1, |_| duration.sample(MIDDLE_DRAW)) {
+            if duration.sample(0) != duration.sample(u64::MAX) {
+                self.choices.mark_coarse();
+            }
             return median;
         }
         self.choices.draw(self.node, 0..=Nanos::MAX, |bits| duration.sample(bits))
@@ -27,9 +30,15 @@ impl<A: Actor> Context<'_, A> {
 
     /// Draws a uniform number that is at least 0 and below 1. Exploration tries only the smallest and the largest.
     pub fn draw_fraction(&mut self) -> f64 {
-        let extreme = self.choices.explore(self.node, 2, |answer| answer * (FRACTIONS - 1));
-        let numerator = extreme.unwrap_or_else(|| self.choose(FRACTIONS));
-        numerator as f64 / FRACTIONS as f64
+        self.choices.mark_coarse();
+        self.draw_numerator(&[0, FRACTIONS - 1]) as f64 / FRACTIONS as f64
+    }
+
+    /// Draws the numerator of [`Context::draw_fraction`]. Exploration tries these, which must stand for all others.
+    #[doc(hidden)]
+    pub fn draw_numerator(&mut self, tried: &[u64]) -> u64 {
+        let explored = self.choices.explore(self.node, tried.len() as u64, |answer| tried[answer as usize]);
+        explored.unwrap_or_else(|| self.choose(FRACTIONS))
     }
 
     /// Returns `true` with this probability. Exploration tries each possible answer.

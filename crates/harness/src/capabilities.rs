@@ -20,9 +20,12 @@ pub struct Capabilities {
     /// The states of nodes are seen only through reads, and their forced writes are not declared. Checks judge only the reads
     /// that came late enough.
     pub is_opaque: bool,
-    /// The options say what is tested, so neither draws nor shrinking change them. They declare operations and checks, and the
-    /// workload may spell out requests.
+    /// The options say what is tested, so neither draws nor shrinking change them. They declare checks and a workload.
     pub options_define_test: bool,
+    /// The options declare operations, and the workload may spell out requests.
+    pub has_own_operations: bool,
+    /// Only the node that accepts an update is known to hold it, and only until it crashes.
+    pub hides_updates: bool,
 }
 
 impl Capabilities {
@@ -35,6 +38,8 @@ impl Capabilities {
         has_open_names: true,
         is_opaque: true,
         options_define_test: true,
+        has_own_operations: true,
+        hides_updates: false,
     };
 
     /// Those of a protocol in Python.
@@ -46,6 +51,8 @@ impl Capabilities {
         has_open_names: false,
         is_opaque: false,
         options_define_test: false,
+        has_own_operations: false,
+        hides_updates: false,
     };
 
     /// Whether an option says where the code is, and not what it does.

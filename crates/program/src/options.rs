@@ -14,6 +14,7 @@ use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
 use quorate_harness::internal::improve_default;
+use quorate_harness::internal::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off};
 use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules, OptionValue, Value};
 use quorate_harness::registry::Job;
@@ -113,10 +114,9 @@ pub(crate) const FIELDS: &[Field] = &[
     Field::integer("fault.NAME.times", 1, 10_000, 1, "How often it runs."),
     Field::distribution("fault.NAME.every", "constant 1000000000", "The time from one start to the next."),
     Field::text("fault.NAME.on", "", "\"leader\", or a role among whose running nodes the seed chooses. Default: those with a server."),
-    Field::data("operation.NAME.body",
-        "The fields of the request. Its type is NAME, unless it has another. { range = [1, 4] }, { any = [\"a\", \"b\"] } and { unique = true } are drawn for each request."),
-    Field::integer("operation.NAME.weight", 0, 10_000, 1, "How often clients send the operation, relative to the others."),
-    Field::flag("operation.NAME.read-only", false, "Whether the operation changes nothing, and so counts as a read."),
+    OPERATION_BODY,
+    OPERATION_WEIGHT,
+    OPERATION_READ_ONLY,
     Field::text("operation.NAME.converges", "", "A field of the reply, or an expression of its fields, on which all nodes must come to agree. Makes the operation a read."),
     Field::text("check.NAME.expression", "", "A condition on the requests and replies of the run, such as sum(reserve.request.seats) <= 30."),
     Field::words("check.NAME.command", "", "A program that reads the history as JSON lines. Exit status 0 means held, 3 undecided, and any other violated."),
@@ -183,6 +183,16 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     );
     operator::declare_rules(rules);
     rules.require("restart-after", custom("a server", |scope| has_node(scope, Duties::has_server)));
+    rules.add_caution(unexpanded_variable);
+}
+
+fn unexpanded_variable(job: &Job<'_>) -> Option<OptionError> {
+    Options::of_job(job).ok().filter(|options| !options.has_machines)?;
+    [COMMAND, "environment"].into_iter().find_map(|option| {
+        let words = job.options.words(option);
+        let variable = ["{address}", "{node}", "{name}"].into_iter().find(|name| words.iter().any(|word| word.contains(name)))?;
+        Some(invalid(option, format!("the program gets {variable} as it stands; variables and sockets need machines = true")))
+    })
 }
 
 /// Also true for invalid options, which get an error.

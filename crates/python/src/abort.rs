@@ -10,6 +10,8 @@ pub(crate) enum Abort {
     Machine(String),
     /// A search that ignores the clocks has met a handler that reads one.
     ReadsClocks,
+    /// A twin needs a node that has no copy, and so must be rebuilt from its inputs.
+    NeedsInputs,
     /// Some handler of the run has changed a global.
     ChangedGlobal(String),
 }

@@ -76,7 +76,7 @@ pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'stat
     {
         return Ok((&known.protocol, &known.description.files));
     }
-    let (worker, reply) = source.import(false)?;
+    let (worker, reply) = source.import(false, true)?;
     let class = Box::leak(Box::new(Class::new(name, source, reply).map_err(LoadError::Class)?));
     class.release(worker);
     classes.push(class);
@@ -84,14 +84,15 @@ pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'stat
 }
 
 impl Source {
-    /// Returns a new worker that has the class, and its description.
-    fn import(&self, is_silent: bool) -> Result<(Worker, String), LoadError> {
+    /// Returns a new worker that has the class, and its description. Only the first warns of slips in the class.
+    fn import(&self, is_silent: bool, is_first: bool) -> Result<(Worker, String), LoadError> {
         let python = interpreter().to_string_lossy().into_owned();
         let remedy = "install Python 3.10 or later, or set QUORATE_PYTHON to its path";
         let mut worker =
             Worker::start(is_silent).map_err(|error| LoadError::Machine(format!("cannot start {python}: {error}; {remedy}")))?;
         worker.set_limit(IMPORT_LIMIT);
-        let request = frame_of(&[&Value::text(&self.folder.to_string_lossy()), &Value::text(&self.class)]);
+        let request =
+            frame_of(&[&Value::text(&self.folder.to_string_lossy()), &Value::text(&self.class), &Value::Bool(is_first)]);
         let reply = worker.exchange(&request).map_err(|silence| match silence {
             Silence::TimedOut => LoadError::Class(format!("importing the file takes more than {}s", IMPORT_LIMIT.as_secs())),
             Silence::Ended(status) => {
@@ -161,7 +162,7 @@ impl Class {
     }
 
     pub(crate) fn start_worker(&self, is_silent: bool) -> Result<Worker, LoadError> {
-        let (worker, reply) = self.source.import(is_silent)?;
+        let (worker, reply) = self.source.import(is_silent, false)?;
         if reply != self.first_reply {
             let problem = "the class has changed since this command first imported it; run the command again";
             return Err(LoadError::Class(problem.to_string()));

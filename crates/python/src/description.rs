@@ -6,6 +6,7 @@ use quorate_engine::nemesis::{FaultClass, FaultModel};
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_engine::{FactKind, MessageKind};
 use quorate_harness::hosted::{FOLDER, PYTHON, PYTHON_CONDUCT, intern};
+use quorate_harness::internal::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::options::{Choice, Default, Field, FieldKind};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Nature, ObservedMetrics, Variant};
 use quorate_harness::run::{CONVERGES, DIGESTS_MATCH_STATES};
@@ -131,7 +132,9 @@ impl Description {
             }
             OptionValues::Text { default } => Field::text(name, default, help),
         };
-        self.options.iter().map(field).chain(LOCATION).collect()
+        let operations =
+            [OPERATION_BODY, OPERATION_WEIGHT, OPERATION_READ_ONLY].into_iter().filter(|_| self.offers == Offer::Own);
+        self.options.iter().map(field).chain(LOCATION).chain(operations).collect()
     }
 
     /// The checks of histories.

@@ -1,8 +1,10 @@
 //! What a handler asks for, as the worker lists it. The codes are those of `context.py`.
 
+use crate::agreement::Compared;
 use crate::marshal;
 use crate::message::{Content, NodeMessage};
 use crate::objects::{Offer, Response};
+use crate::timers::Payload;
 use crate::value::Value;
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, OpId};
@@ -10,8 +12,8 @@ use quorate_engine::{NodeId, OpId};
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Effect {
     Out(Outgoing),
-    SetTimer(String, Nanos, Nanos),
-    CancelTimer(String),
+    SetTimer(Payload, Nanos, Nanos),
+    CancelTimer(Payload),
     /// Appends a record. With the flag, it is forced to disk, and all that the node sends later waits for that.
     Append(Content, bool),
     Sync,
@@ -20,8 +22,12 @@ pub(crate) enum Effect {
     Fact(usize, Content, u64),
     Observe(usize, f64),
     /// The replicated state is new. `None` if the node keeps none.
-    State(Option<Value>),
+    State(Option<Compared>),
+    /// The replicated state is a set, which has gained the first of these sets and lost the second.
+    Changed(Compared, Compared),
     Applied(Vec<OpId>),
+    /// A search does not cover this.
+    LeftOut(String),
     /// The handler has taken a choice with this bound from the draws that came with the event.
     Chose(u64),
     /// The handler waits for an answer, so this is the last effect of its frame.
@@ -53,11 +59,16 @@ pub(crate) enum Outgoing {
     Redirect(OpId, NodeId),
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Question {
     Choose(u64),
     Fraction,
+    /// A fraction, of which a search needs to try only these numerators.
+    Among(Vec<u64>),
     Clocks,
+    Inputs,
+    /// Whether the debugger may open.
+    Terminal,
 }
 
 /// `None` if the worker has sent a value that is no data.
@@ -72,6 +83,20 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
     let unpack = |value: &Value| if let Value::Bytes(bytes) = value { marshal::read(bytes) } else { None };
     let content = |value: &Value| unpack(value).map(Content::new);
     let message = |kind: &Value, value: &Value| Some(NodeMessage { kind: index(kind)?, content: content(value)? });
+    let normalised = |packed: &Value| {
+        unpack(packed).map(|mut value| {
+            value.normalise();
+            value
+        })
+    };
+    let compared = |form: &Value, packed: &Value| {
+        let value = normalised(packed)?;
+        Some(Compared { form: if *form == Value::None { value.form_digest() } else { normalised(form)?.form_digest() }, value })
+    };
+    let timer = |timer: &Value| match timer.as_items() {
+        Some([key, value]) => Some(Payload { key: normalised(key)?.digest(), value: unpack(value)? }),
+        _ => Some(Payload { key: timer.digest(), value: timer.clone() }),
+    };
     let (code, fields) = fields.split_first()?;
     Some(match (code.as_number()?, fields) {
         (0, [to, kind, value]) => Effect::Out(Outgoing::Send(node(to)?, message(kind, value)?)),
@@ -82,19 +107,20 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (3, [id, request, answer]) => Effect::Out(Outgoing::Reply(operation(id)?, offer.response(&request.as_text()?, answer)?)),
         (4, [id]) => Effect::Out(Outgoing::Refuse(operation(id)?)),
         (5, [id, to]) => Effect::Out(Outgoing::Redirect(operation(id)?, node(to)?)),
-        (6, [name, low, high]) => Effect::SetTimer(name.as_text()?, low.as_number()?, high.as_number()?),
-        (7, [name]) => Effect::CancelTimer(name.as_text()?),
+        (6, [value, low, high]) => Effect::SetTimer(timer(value)?, low.as_number()?, high.as_number()?),
+        (7, [value]) => Effect::CancelTimer(timer(value)?),
         (8, [record, Value::Bool(is_saved)]) => Effect::Append(content(record)?, *is_saved),
         (9, []) => Effect::Sync,
         (10, []) => Effect::Halt,
         (11, [fact, fields, term]) => Effect::Fact(index(fact)?, content(fields)?, term.as_number()?),
         (12, [metric, Value::Float(bits)]) => Effect::Observe(index(metric)?, f64::from_bits(*bits)),
         (13, [Value::None]) => Effect::State(None),
-        (13, [state]) => Effect::State(Some(unpack(state)?)),
+        (13, [form, state]) => Effect::State(Some(compared(form, state)?)),
         (14, ids) => Effect::Applied(ids.iter().map(operation).collect::<Option<_>>()?),
         (15, [bound]) => Effect::Chose(bound.as_number()?),
         (16, [bound]) => Effect::Ask(Question::Choose(bound.as_number()?)),
         (17, []) => Effect::Ask(Question::Fraction),
+        (17, tried) => Effect::Ask(Question::Among(tried.iter().map(Value::as_number).collect::<Option<_>>()?)),
         (18, []) => Effect::Ask(Question::Clocks),
         (19, [state]) => Effect::Became(small(state)?),
         (20, [property, evidence]) => Effect::Violated(index(property)?, evidence.as_text()?),
@@ -104,6 +130,12 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (24, [evidence]) => Effect::Eventually(evidence.as_text()),
         (25, [property, Value::Bool(holds)]) => Effect::Holds(index(property)?, *holds),
         (26, [to, kind, value]) => Effect::Out(Outgoing::Resend(node(to)?, message(kind, value)?)),
+        (27, [gained_form, gained, lost_form, lost]) => {
+            Effect::Changed(compared(gained_form, gained)?, compared(lost_form, lost)?)
+        }
+        (28, [gap]) => Effect::LeftOut(gap.as_text()?),
+        (29, []) => Effect::Ask(Question::Inputs),
+        (30, []) => Effect::Ask(Question::Terminal),
         _ => return None,
     })
 }
@@ -116,11 +148,12 @@ impl Effect {
             Effect::Out(Outgoing::Broadcast(message)) => format!("broadcasts {message:?}"),
             Effect::Out(Outgoing::Multicast(to, message)) => format!("sends {message:?} to {to:?}"),
             Effect::Out(Outgoing::Reply(operation, response)) => format!("answers {response:?} to operation {}", operation.0),
-            Effect::SetTimer(name, low, high) if low == high => format!("sets the timer {name} to {low} ns"),
+            Effect::SetTimer(timer, low, high) if low == high => format!("sets the timer {:?} to {low} ns", timer.value),
+            Effect::Changed(gained, lost) => format!("adds {:?} to the state, and removes {:?}", gained.value, lost.value),
             Effect::Append(record, _) => format!("appends {record:?}"),
             Effect::Fact(_, fact, _) => format!("states {fact:?}"),
             Effect::Observe(_, value) => format!("observes {value}"),
-            Effect::State(Some(state)) => format!("leaves the state {state:?}"),
+            Effect::State(Some(state)) => format!("leaves the state {:?}", state.value),
             Effect::Chose(bound) | Effect::Ask(Question::Choose(bound)) => format!("chooses among {bound}"),
             Effect::Violated(_, evidence) | Effect::Raised(evidence) => {
                 format!("fails ({})", evidence.lines().next().unwrap_or(""))

@@ -6,8 +6,10 @@
 //! Not a stable interface.
 
 mod abort;
+mod agreement;
 mod class;
 mod compat;
+mod debugger;
 mod description;
 mod effects;
 mod facts;
@@ -16,12 +18,16 @@ mod marshal;
 mod message;
 mod node;
 mod objects;
+mod own;
 mod run;
 mod session;
 mod state;
+mod timers;
 mod value;
 mod worker;
 
 #[doc(hidden)]
 pub use class::load_as;
 pub use class::{LoadError, load};
+pub use debugger::debug_failures;
+pub use worker::worker_ids;

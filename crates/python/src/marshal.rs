@@ -55,7 +55,7 @@ fn read_items(collection: Collection, bytes: &mut &[u8]) -> Option<Value> {
         items.compact_sort();
     }
     match shape {
-        Some(shape) => (shape.fields.len() == count).then_some(Value::Record(shape, items)),
+        Some(shape) => matches!(count.checked_sub(shape.fields.len()), Some(0 | 1)).then_some(Value::Record(shape, items)),
         None => Some(Value::Items(collection, items)),
     }
 }
@@ -102,17 +102,21 @@ fn write(value: &Value, out: &mut Vec<u8>) {
         }
         Value::Text(text) => write_bytes(b'u', text, out),
         Value::Bytes(bytes) => write_bytes(b's', bytes, out),
-        Value::Items(collection, items) => write_head(COLLECTIONS[*collection as usize], items.len() as i32, out),
-        Value::Dict(_) => out.push(b'{'),
+        Value::Items(collection, items) => {
+            write_head(COLLECTIONS[*collection as usize], items.len() as i32, out);
+            items.iter().for_each(|item| write(item, out));
+        }
+        Value::Dict(_) => {
+            out.push(b'{');
+            value.parts().for_each(|part| write(part, out));
+            out.push(END_OF_DICT);
+        }
         Value::Record(shape, fields) => {
             write_head(b'(', fields.len() as i32 + 2, out);
             out.push(ELLIPSIS);
             write_bytes(b'u', shape.tag.as_bytes(), out);
+            fields.iter().for_each(|field| write(field, out));
         }
-    }
-    value.parts().for_each(|part| write(part, out));
-    if matches!(value, Value::Dict(_)) {
-        out.push(END_OF_DICT);
     }
 }
 

@@ -18,7 +18,7 @@ pub(crate) struct Content {
 impl Content {
     pub(crate) fn new(value: Value) -> Content {
         // The class of a record without fields is the kind of its message, which is counted once.
-        let is_bare = matches!(&value, Value::Record(_, fields) if fields.is_empty());
+        let is_bare = matches!(&value, Value::Record(shape, _) if shape.fields.is_empty());
         Content { digest: value.digest(), size: if is_bare { 0 } else { value.size() }, value: Rc::new(value) }
     }
 }
@@ -134,7 +134,7 @@ impl Wire for Value {
             }
             Value::Record(shape, fields) => {
                 visitor.name(shape.name);
-                visit_fields(&shape.fields, fields, visitor);
+                visit_fields(&shape.fields, &mut fields[..shape.fields.len()], visitor);
             }
             Value::Items(Collection::Tuple, items) if items.len() <= POSITIONS.len() => {
                 visit_fields(&POSITIONS[..items.len()], items, visitor);

@@ -7,21 +7,19 @@ use crate::facts::{Invariants, NodeFact};
 use crate::log::Log;
 use crate::message::{Content, NodeMessage};
 use crate::objects::{Request, Response};
-use crate::session::{Command, Notice, Session, Shared};
+use crate::session::{Command, Notice, Shared};
+use crate::timers::{SLOTS, Slot, Timers};
 use crate::value::{Collection, Value};
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::internal::initial_state;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::time::SECOND;
-use quorate_engine::timers::TimerSlot;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
-use quorate_engine::{Actor, Context, FactKind, MessageKind, Metric, NodeId, OpId, StateSummary, Timer};
+use quorate_engine::{Actor, Context, FactKind, MessageKind, Metric, NodeId, OpId, StateSummary};
 use quorate_harness::hosted::intern;
 use std::hash::{Hash, Hasher};
 
 pub(crate) type Ctx<'a> = Context<'a, Node>;
-
-pub(crate) const TIMERS_MAX: usize = 64;
 
 /// The engine would find a loop of events without delay only after minutes.
 const OWN_EVENTS_MAX: u64 = 50_000;
@@ -39,6 +37,7 @@ pub(crate) struct Node {
     /// The digest of the replicated state.
     digest: Option<u64>,
     log: Log,
+    timers: Timers,
 }
 
 /// The id of an object in the worker. In a run, a handler changes the object. In a search, it makes another, and equal objects
@@ -73,7 +72,10 @@ impl Clone for Instance {
         }
         let copy = Instance::new(&self.session);
         if !self.session.has_failed() {
-            self.session.command(Command::Copy, self.id, &Value::Int(copy.id.into()));
+            let effects = self.session.command(Command::Copy, self.id, &Value::Int(copy.id.into()));
+            if effects.last() == Some(&Effect::Ask(Question::Inputs)) {
+                Abort::NeedsInputs.raise();
+            }
         }
         copy
     }
@@ -101,36 +103,6 @@ impl Hash for Instance {
     }
 }
 
-/// An index into [`Session::timers`].
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct NamedTimer(usize);
-
-impl Timer for NamedTimer {
-    type Slots = [TimerSlot; TIMERS_MAX];
-
-    fn index(self) -> usize {
-        self.0
-    }
-
-    fn from_index(index: usize) -> NamedTimer {
-        NamedTimer(index)
-    }
-}
-
-impl NamedTimer {
-    fn of(session: &Session, name: String) -> NamedTimer {
-        let mut names = session.timers.borrow_mut();
-        let index = names.iter().position(|known| *known == name).unwrap_or(names.len());
-        if index == TIMERS_MAX {
-            session.refuse(&format!("a class has at most {TIMERS_MAX} names of timers, and {name:?} is one more; keep the deadlines in a dict, and use one timer for them"));
-        }
-        if index == names.len() {
-            names.push(name);
-        }
-        NamedTimer(index)
-    }
-}
-
 #[derive(Clone, Copy)]
 struct MetricName(&'static str);
 
@@ -148,7 +120,7 @@ impl Node {
         let is_own = event == Command::Timer || (event == Command::Message && *argument == Value::Int(ctx.node().0.into()));
         let own_count = if previous_time == ctx.true_time() { session.own_event_count.get() + u64::from(is_own) } else { 0 };
         session.own_event_count.set(own_count);
-        if own_count > OWN_EVENTS_MAX + TIMERS_MAX as u64 * u64::from(ctx.nodes()) && !session.is_search() {
+        if own_count > OWN_EVENTS_MAX + SLOTS as u64 * u64::from(ctx.nodes()) && !session.is_search() {
             session
                 .refuse("time stands still: timers of 0 seconds, or messages of a node to itself, follow each other without end");
         }
@@ -165,6 +137,7 @@ impl Node {
             let answer = match effects.last() {
                 Some(Effect::Ask(Question::Choose(bound))) => ctx.choose(*bound),
                 Some(Effect::Ask(Question::Fraction)) => (ctx.draw_fraction() * FRACTIONS) as u64,
+                Some(Effect::Ask(Question::Among(tried))) => ctx.draw_numerator(tried),
                 Some(Effect::Ask(Question::Clocks)) => Abort::ReadsClocks.raise(),
                 _ => break,
             };
@@ -177,7 +150,10 @@ impl Node {
         }
         // The state comes first: a reply acknowledges only the updates that are known by then.
         let first_of_state = effects.iter().position(|effect| {
-            matches!(effect, Effect::State(_) | Effect::Applied(_) | Effect::Became(_) | Effect::Violated(..))
+            matches!(
+                effect,
+                Effect::State(_) | Effect::Changed(..) | Effect::Applied(_) | Effect::Became(_) | Effect::Violated(..)
+            )
         });
         let count = effects.len();
         effects.rotate_left(first_of_state.unwrap_or(count));
@@ -186,13 +162,19 @@ impl Node {
         self.log.commit(ctx);
     }
 
+    fn publish(&mut self, ctx: &mut Ctx<'_>, digest: u64) {
+        if self.digest.replace(digest) != Some(digest) {
+            ctx.report_digest(digest);
+        }
+    }
+
     fn apply(&mut self, ctx: &mut Ctx<'_>, effect: Effect, is_first_start: bool) {
         let session = ctx.options();
         let class = session.class;
         match effect {
             Effect::Out(outgoing) => self.log.send(ctx, outgoing),
-            Effect::SetTimer(name, low, high) => ctx.set_timer_within(NamedTimer::of(session, name), low, high),
-            Effect::CancelTimer(name) => ctx.cancel_timer(NamedTimer::of(session, name)),
+            Effect::SetTimer(timer, low, high) => self.timers.set(ctx, timer, low, high),
+            Effect::CancelTimer(timer) => self.timers.cancel(ctx, &timer),
             Effect::Append(record, is_saved) => self.log.append(ctx, record, is_saved),
             Effect::Sync => self.log.sync(ctx),
             Effect::Halt => ctx.halt(),
@@ -211,13 +193,9 @@ impl Node {
                 let metric = &class.observed[index][0];
                 ctx.observe(MetricName(metric.name), if metric.unit == "s" { value * SECOND as f64 } else { value });
             }
-            Effect::State(Some(mut state)) => {
-                state.normalise();
-                let digest = state.digest();
-                if self.digest.replace(digest) != Some(digest) {
-                    ctx.report_digest(digest);
-                }
-            }
+            Effect::State(Some(state)) => self.publish(ctx, session.agreement.borrow_mut().replace(ctx.node(), state)),
+            Effect::Changed(gained, lost) => self.publish(ctx, session.agreement.borrow_mut().change(ctx.node(), &gained, &lost)),
+            Effect::LeftOut(gap) => session.supervisor.iter().for_each(|supervisor| supervisor.0.leave_out(&gap)),
             Effect::State(None) => {
                 self.digest = None;
                 ctx.exclude_from_convergence();
@@ -274,7 +252,7 @@ fn update_neighbours(ctx: &Ctx<'_>) {
 impl Actor for Node {
     type Options = Shared;
     type Message = NodeMessage;
-    type Timer = NamedTimer;
+    type Timer = Slot;
     type Record = Content;
     type Fact = NodeFact;
     type Request = Request;
@@ -282,11 +260,12 @@ impl Actor for Node {
     type Monitor = Invariants;
 
     fn new(_: NodeId, _: u32, _: &Shared) -> Node {
-        Node { instance: None, digest: None, log: Log::default() }
+        Node { instance: None, digest: None, log: Log::default(), timers: Timers::default() }
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Content]) {
         (self.instance, self.log) = (Some(Instance::new(ctx.options())), Log::recovered(records.len() as u64));
+        self.timers = Timers::default();
         let records = Value::Items(Collection::List, records.iter().map(|record| Value::clone(&record.value)).collect());
         let handler =
             if ctx.restarts() > 0 && ctx.options().class.description.has_log { "on_start or on_recover" } else { "on_start" };
@@ -298,9 +277,10 @@ impl Actor for Node {
         self.handle(ctx, Command::Message, "on_message", &Value::Int(from.0.into()), &message.content.value);
     }
 
-    fn timer(&mut self, ctx: &mut Ctx<'_>, timer: NamedTimer) {
-        let name = Value::text(&ctx.options().timers.borrow()[timer.0]);
-        self.handle(ctx, Command::Timer, "on_timer", &name, &Value::None);
+    fn timer(&mut self, ctx: &mut Ctx<'_>, slot: Slot) {
+        if let Some(timer) = self.timers.fire(ctx, slot) {
+            self.handle(ctx, Command::Timer, "on_timer", &Value::None, &timer);
+        }
     }
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
@@ -367,8 +347,8 @@ impl Actor for Node {
         self.instance.as_ref()?.inspect(Command::Fields)?.as_text()
     }
 
-    fn timer_name(session: &Shared, index: usize) -> String {
-        session.timers.borrow().get(index).cloned().unwrap_or_default()
+    fn timer_name(session: &Shared, node: NodeId, index: usize) -> String {
+        session.timers.borrow().armed(node, index)
     }
 
     fn reads_clocks(session: &Shared) -> bool {

@@ -1,5 +1,7 @@
 //! The built-in objects as one type of request and one of response, and their forms in Python (`operations.py`).
 
+use crate::message::Content;
+use crate::own::Own;
 use crate::value::{Shape, Value};
 use quorate_check::history::{self, Answer, Call, Model, ValueTable};
 use quorate_engine::workload::ClientOperation;
@@ -101,13 +103,13 @@ macro_rules! objects {
     };
 }
 
-objects!(Register, KeyValue, Lists, Counter, Set, Broadcast, Locks, Jobs);
+objects!(Register, KeyValue, Lists, Counter, Set, Broadcast, Locks, Jobs, Own);
 
 const NO_CLIENTS: &str = "the class has no clients; give it an object, such as offers = \"register\", or remove the operations";
 
 impl Offer {
     pub(crate) fn has_history(self) -> bool {
-        !matches!(self, Offer::Nothing | Offer::Jobs)
+        !matches!(self, Offer::Nothing | Offer::Jobs | Offer::Own)
     }
 
     /// Converts the answer to a request of the class `request`. The worker has checked its type.
@@ -143,6 +145,7 @@ impl Offer {
             (Offer::Locks, "Acquire") => Response::Locks(optional(answer).map_or(Machine::Busy, Machine::Granted)),
             (Offer::Locks, _) => Response::Locks(if is_true { Machine::Done } else { Machine::NotHeld }),
             (Offer::Jobs, _) => Response::Jobs(job::Response::Done),
+            (Offer::Own, _) => Response::Own(Content::new(answer.clone())),
             (Offer::Nothing, _) => return None,
         })
     }
@@ -163,6 +166,7 @@ impl Request {
             Request::Register(request) => matches!(request, register::Request::Write(..)),
             Request::Set(request) => !matches!(request, set::Request::Contains(_)),
             Request::Broadcast(request) => matches!(request, broadcast::Request::Broadcast(_)),
+            Request::Own(request) => !request.is_read,
             _ => self.of_machine().is_some_and(machine::Request::may_change_state),
         }
     }
@@ -197,6 +201,7 @@ impl Request {
             (Request::Broadcast(broadcast::Request::Broadcast(message)), _) => {
                 record("quorate.operations.Broadcast id message", &[large(message)])
             }
+            (Request::Own(request), _) => request.to_python(operation),
             (Request::Jobs(job), _) => record("quorate.operations.Job id key size", &[small(&job.key), large(&job.size)]),
             (_, Some(Machine::Cas { key, expected, value })) => {
                 let expected = expected.as_ref().map_or(Value::None, large);

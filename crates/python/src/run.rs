@@ -4,7 +4,7 @@ use crate::abort::Abort;
 use crate::class::lock;
 use crate::compat::CLASSES;
 use crate::effects::Effect;
-use crate::node::{Node, TIMERS_MAX};
+use crate::node::Node;
 use crate::objects::{Offer, Request, Response};
 use crate::session::{Mode, Shared};
 use quorate_engine::erased::ErasedJob;
@@ -13,9 +13,10 @@ use quorate_engine::nemesis::FaultModel;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
 use quorate_engine::{FactKind, MessageKind, OpId, Time};
+use quorate_harness::capabilities::Capabilities;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::history::{HistoryAdapter, describe_operations, history};
-use quorate_harness::hosted::{PYTHON, PYTHON_CONDUCT};
+use quorate_harness::hosted::{BODIES, PYTHON, PYTHON_CONDUCT};
 use quorate_harness::internal::answer_for_class;
 use quorate_harness::internal::machine_error;
 use quorate_harness::judge::{Cases, Finding, Status, judge_history, monitored};
@@ -23,7 +24,6 @@ use quorate_harness::observed;
 use quorate_harness::options::{OptionError, OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Replayed, Report, Traced};
 use quorate_harness::run::{self, CONVERGES, Prepared, RunView};
-use std::fmt::{self, Debug, Formatter};
 
 /// The declaration that all classes share. Its hooks ask the session for what others have as constants.
 struct Python;
@@ -58,7 +58,10 @@ impl Declaration for Python {
     }
 
     fn request(session: &Shared, number: u64, operation: &ClientOperation) -> Result<Request, String> {
-        session.class.description.offers.request(number, operation)
+        match session.class.description.offers {
+            Offer::Own => session.operations.request(number, operation).map(Request::Own),
+            offer => offer.request(number, operation),
+        }
     }
 
     fn history(session: &Shared) -> HistoryAdapter<Node> {
@@ -70,6 +73,11 @@ impl Declaration for Python {
         if !matches!(run.job.options.get("interval"), Some(OptionValue::Basic(Value::Duration(_)))) {
             report.outcome.convergence.rounds = None;
         }
+        if run.job.setup.records && run.options.class.description.offers == Offer::Own {
+            let body =
+                |(request, _): &(Request, _)| if let Request::Own(own) = request { Some((*own.body).clone()) } else { None };
+            report.evidence = serde_json::json!({ BODIES: Vec::from_iter(run.client_calls.iter().map(body)) });
+        }
         judge_updates(run, report);
         judge_guarantees(run, report);
         judge_properties(run, report);
@@ -80,7 +88,14 @@ impl Declaration for Python {
 
 /// The engine tracks an update from when a node applies it, so it misses one that none has.
 fn judge_updates(run: &RunView<'_, Node>, report: &mut Report) {
-    if !run.options.class.description.tracks_updates || report.finding(CONVERGES).is_none_or(|finding| finding.is_refuted()) {
+    if !run.options.class.description.tracks_updates {
+        // Once the node that accepted an update has crashed, nothing tells who holds it.
+        let convergence = &mut report.outcome.convergence;
+        let unknown = convergence.updates.iter().filter(|update| update.acknowledged && update.holders == 0).count();
+        convergence.missing = convergence.missing.saturating_sub(unknown as u32);
+        return;
+    }
+    if report.finding(CONVERGES).is_none_or(|finding| finding.is_refuted()) {
         return;
     }
     let updates = run.options.updates.borrow();
@@ -189,20 +204,23 @@ pub(crate) fn run(job: &Job<'_>) -> Result<Report, JobError> {
 pub(crate) fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<Traced, JobError> {
     drive(job, Mode::default(), &|engine, job, session| {
         let describe = |calls: &[_]| describe_operations(&Python::history(session), calls);
+        session.timers.borrow_mut().begin_trace();
         let (run, mut trace) = engine.trace::<Node>(selection.clone(), &describe).map_err(JobError::Run)?;
-        let names = session.timers.take().into_iter().chain(std::iter::repeat(String::new()));
-        trace.set_timer_names(names.take(TIMERS_MAX).map(TimerName).collect());
+        session.timers.take().write_into(&mut trace);
         Ok((run::report::<Python>(job, session, run), trace))
     })
 }
 
 pub(crate) fn explore(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    drive(job, Mode { is_search: true, has_clocks: false, watches_globals: true }, &|engine, _, _| Ok(engine.explore(bounds)))
+    drive(job, Mode { is_search: true, watches_globals: true, ..Mode::default() }, &|engine, _, _| Ok(engine.explore(bounds)))
 }
 
 pub(crate) fn replay(job: &Job<'_>) -> Result<Replayed, JobError> {
     if let Some(class) = crate::compat::find_class(job) {
-        answer_for_class(job, class.description.offers == Offer::Set, class.variables);
+        let (description, mut capabilities) = (class.description, Capabilities::OF_PYTHON);
+        capabilities.has_own_operations = description.offers == Offer::Own;
+        capabilities.hides_updates = description.has_state && !description.tracks_updates;
+        answer_for_class(job, description.offers == Offer::Set, class.variables, capabilities);
     }
     Err(JobError::Unexplorable("only the worker can compare the states of nodes in Python"))
 }
@@ -220,18 +238,10 @@ fn drive<T>(job: &Job<'_>, mode: Mode, driver: Driver<'_, T>) -> Result<T, JobEr
     match Abort::catch(attempt) {
         Ok(result) => result,
         Err(Abort::ReadsClocks) => drive(job, Mode { has_clocks: true, ..mode }, driver),
+        Err(Abort::NeedsInputs) => drive(job, Mode { keeps_inputs: true, ..mode }, driver),
         // The second run names the handler.
         Err(Abort::ChangedGlobal(_)) if !mode.watches_globals => drive(job, Mode { watches_globals: true, ..mode }, driver),
         Err(Abort::Input(message) | Abort::ChangedGlobal(message)) => error(message),
         Err(Abort::Machine(message)) => Err(machine_error(message)),
-    }
-}
-
-/// Traces show the `Debug` text of a timer.
-struct TimerName(String);
-
-impl Debug for TimerName {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }

@@ -1,11 +1,16 @@
 //! One run's or one search's conversation with a worker. The codes are those of `_worker.py`.
 
 use crate::abort::Abort;
+use crate::agreement::Agreement;
 use crate::class::{Class, LoadError};
-use crate::effects::{self, Effect};
+use crate::debugger;
+use crate::effects::{self, Effect, Question};
+use crate::own::Operations;
+use crate::timers::TimerNames;
 use crate::value::{Collection, Value};
 use crate::worker::{Silence, Worker, frame_of};
 use quorate_engine::collections::{ChunkMap, HashMap};
+use quorate_engine::explore::SupervisorRef;
 use quorate_engine::time::{SECOND, format_duration};
 use quorate_engine::{NodeId, OpId, PropertyViolation, Time, UpdateId};
 use quorate_harness::hosted::PYTHON_CONDUCT;
@@ -14,7 +19,9 @@ use quorate_harness::registry::Job;
 use std::cell::{Cell, RefCell};
 use std::ops::Deref;
 use std::rc::Rc;
+use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 /// A second worker repeats this many requests of a class's first run, besides the starts of the nodes.
 const COMPARED_REQUESTS: u64 = 2_000;
@@ -58,6 +65,8 @@ pub(crate) struct Mode {
     pub(crate) has_clocks: bool,
     /// Whether the worker looks at the globals after each handler, and not only after the run.
     pub(crate) watches_globals: bool,
+    /// Whether the worker keeps the inputs of the nodes in a run, as it does in a search.
+    pub(crate) keeps_inputs: bool,
 }
 
 /// The options of the actor.
@@ -70,8 +79,12 @@ pub(crate) struct Session {
     pub(crate) mode: Cell<Mode>,
     /// The latest event, for error messages.
     pub(crate) event: Cell<(Time, NodeId, &'static str)>,
-    /// The names of the timers, in the order of their first use.
-    pub(crate) timers: RefCell<Vec<String>>,
+    pub(crate) agreement: RefCell<Agreement>,
+    pub(crate) timers: RefCell<TimerNames>,
+    pub(crate) operations: Operations,
+    pub(crate) supervisor: Option<SupervisorRef>,
+    /// Held from the first prompt of the debugger to the end of the run.
+    terminal: RefCell<Option<MutexGuard<'static, ()>>>,
     pub(crate) updates: RefCell<Updates>,
     /// For each node, the neighbours that the worker knows. Empty while all nodes have all others.
     pub(crate) neighbours: RefCell<ChunkMap<NodeId, Vec<NodeId>>>,
@@ -135,7 +148,8 @@ impl Options for Shared {
             OptionValue::Text(text) => Value::text(&text),
             other => unreachable!("a class cannot declare {other:?}"),
         };
-        let options = class.protocol.options.iter().map(|field| (Value::text(field.name), option(field)));
+        let options = class.protocol.options.iter().filter(|field| !field.name.contains('.'));
+        let options = options.map(|field| (Value::text(field.name), option(field)));
         let roles = job.setup.settings().roles.iter();
         let roles =
             roles.map(|(role, nodes)| (Value::text(role), Value::tuple(nodes.iter().map(|node| Value::Int(node.0.into())))));
@@ -144,7 +158,11 @@ impl Options for Shared {
             nodes: job.setup.nodes,
             mode: Cell::default(),
             event: Cell::new((Time::ZERO, NodeId(0), "on_start")),
+            agreement: RefCell::default(),
             timers: RefCell::default(),
+            operations: Operations::of_job(job, class.protocol.options)?,
+            supervisor: job.setup.settings().exploration.as_ref().and_then(|exploration| exploration.supervisor.clone()),
+            terminal: RefCell::default(),
             updates: RefCell::default(),
             neighbours: RefCell::default(),
             state_count: Cell::new(0),
@@ -232,7 +250,7 @@ impl Session {
             Err(LoadError::Class(problem)) => Abort::Input(problem).raise(),
             Err(LoadError::Machine(problem)) => Abort::Machine(problem).raise(),
         };
-        let Mode { is_search, watches_globals, .. } = self.mode.get();
+        let Mode { is_search, watches_globals, keeps_inputs, .. } = self.mode.get();
         let is_quiet = is_search || self.is_trial;
         let is_compared = !is_quiet && !self.class.is_compared.swap(true, Ordering::Relaxed);
         let worker = Some(started(self.class.take_worker()));
@@ -240,7 +258,9 @@ impl Session {
         self.link.replace(Link { has_begun: true, has_failed: false, worker, shadow });
         let mut settings = self.settings.to_vec();
         settings.push(Value::Int(self.nodes.into()));
-        settings.extend([is_search, watches_globals, is_quiet, is_compared].map(Value::Bool));
+        settings.extend(
+            [is_search, watches_globals, is_quiet, is_compared, keeps_inputs, debugger::debugs_failures()].map(Value::Bool),
+        );
         // The notices so far concern this run, and so must follow.
         let notices = self.notices.take();
         self.command(Command::Begin, 0, &Value::tuple(settings));
@@ -250,15 +270,16 @@ impl Session {
     fn exchange(&self, frame: &[u8], must_repeat: bool) -> Vec<Effect> {
         let link = &mut *self.link.borrow_mut();
         let Some(worker) = &mut link.worker else { self.refuse("Python has ended, and with it the states of the nodes") };
-        let effects = self.effects_of(worker, frame).unwrap_or_else(|failure| {
+        let effects = self.effects_of(worker, frame, !self.is_trial).unwrap_or_else(|failure| {
             (link.worker, link.shadow) = (None, None);
             vec![failure]
         });
         if let Some(Effect::Refused(reason)) = effects.last() {
             self.refuse(reason);
         }
-        if let Some((mut shadow, count @ 1..)) = link.shadow.take() {
-            let repeated = self.effects_of(&mut shadow, frame).unwrap_or_else(|failure| vec![failure]);
+        // At a prompt, the user may change a node.
+        if let Some((mut shadow, count @ 1..)) = link.shadow.take().filter(|_| self.terminal.borrow().is_none()) {
+            let repeated = self.effects_of(&mut shadow, frame, false).unwrap_or_else(|failure| vec![failure]);
             if must_repeat && repeated != effects {
                 self.refuse(&self.describe_difference(&effects, &repeated));
             }
@@ -269,7 +290,20 @@ impl Session {
     }
 
     /// The error is the failure of a worker that has ended.
-    fn effects_of(&self, worker: &mut Worker, frame: &[u8]) -> Result<Vec<Effect>, Effect> {
+    fn effects_of(&self, worker: &mut Worker, frame: &[u8], may_debug: bool) -> Result<Vec<Effect>, Effect> {
+        let mut effects = self.reply_of(worker, frame)?;
+        while matches!(effects[..], [Effect::Ask(Question::Terminal)]) {
+            let terminal = &mut *self.terminal.borrow_mut();
+            if may_debug && terminal.is_none() {
+                *terminal = debugger::take_terminal(self.seed);
+            }
+            terminal.iter().for_each(|_| worker.set_limit(Duration::from_secs(u32::MAX.into())));
+            effects = self.reply_of(worker, &frame_of(&[&Value::Bool(terminal.is_some()), &Value::text(&self.place())]))?;
+        }
+        Ok(effects)
+    }
+
+    fn reply_of(&self, worker: &mut Worker, frame: &[u8]) -> Result<Vec<Effect>, Effect> {
         let handler = self.event.get().2;
         match worker.exchange(frame) {
             Ok(reply) => Ok(effects::read(reply, self.class.description.offers).unwrap_or_else(|| {
@@ -302,9 +336,12 @@ impl Session {
 
     /// Ends the run without a result, because of the latest event.
     pub(crate) fn refuse(&self, reason: &str) -> ! {
+        Abort::Input(format!("{}: {reason}", self.place())).raise()
+    }
+
+    fn place(&self) -> String {
         let (at, node, _) = self.event.get();
-        let place = if self.is_search() { format!("on {node}") } else { format!("with seed {}, at {at} on {node}", self.seed) };
-        Abort::Input(format!("{place}: {reason}")).raise()
+        if self.is_search() { format!("on {node}") } else { format!("with seed {}, at {at} on {node}", self.seed) }
     }
 
     /// The violation that an effect of a handler reports.

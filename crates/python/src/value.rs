@@ -24,7 +24,8 @@ pub(crate) enum Value {
     Items(Collection, Vec<Value>),
     /// In the order of insertion.
     Dict(Vec<(Value, Value)>),
-    /// A dataclass, a named tuple or a member of an enum.
+    /// A dataclass, a named tuple, an array or a member of an enum. Bytes may follow the fields, with which the worker restores
+    /// further attributes. They count for no size or digest.
     Record(&'static Shape, Vec<Value>),
 }
 
@@ -100,7 +101,8 @@ impl Value {
     /// The values directly within this one.
     pub(crate) fn parts(&self) -> impl Iterator<Item = &Value> {
         let (items, entries) = match self {
-            Value::Items(_, items) | Value::Record(_, items) => (&items[..], &[][..]),
+            Value::Items(_, items) => (&items[..], &[][..]),
+            Value::Record(shape, items) => (&items[..shape.fields.len()], &[][..]),
             Value::Dict(entries) => (&[][..], &entries[..]),
             _ => (&[][..], &[][..]),
         };
@@ -121,7 +123,7 @@ impl Value {
                 (15 * (digits.len() as u64 - 1) + u64::from(highest_bits)).div_ceil(8)
             }
             Value::Text(bytes) | Value::Bytes(bytes) => 4 + bytes.len() as u64,
-            Value::Record(_, fields) => u64::from(fields.is_empty()),
+            Value::Record(shape, _) => u64::from(shape.fields.is_empty()),
             Value::Items(Collection::Tuple, _) => 0,
             Value::Items(..) | Value::Dict(_) => 4,
         };
@@ -134,6 +136,15 @@ impl Value {
         hasher.finish64()
     }
 
+    /// Of a normalised value. That of a set is a sum over its items, so that a change can be added to it.
+    pub(crate) fn form_digest(&self) -> u64 {
+        const OF_EMPTY_SET: u64 = 0x9e37_79b9_7f4a_7c15;
+        match self {
+            Value::Items(Collection::Set, items) => items.iter().map(Value::digest).fold(OF_EMPTY_SET, u64::wrapping_add),
+            other => other.digest(),
+        }
+    }
+
     fn add_to(&self, hasher: &mut Hasher64) {
         let (tag, word) = match self {
             Value::None => (0, 0),
@@ -144,7 +155,7 @@ impl Value {
             Value::Text(_) => (6, 0),
             Value::Bytes(_) => (7, 0),
             Value::Dict(entries) => (8, entries.len() as u64),
-            Value::Record(_, fields) => (9, fields.len() as u64),
+            Value::Record(shape, _) => (9, shape.fields.len() as u64),
             Value::Items(collection, items) => (10 + *collection as u64, items.len() as u64),
         };
         hasher.write_u64(tag);
@@ -164,8 +175,15 @@ impl Value {
             Value::Bool(flag) => *self = Value::Int((*flag).into()),
             Value::Float(bits) => {
                 let number = f64::from_bits(*bits);
-                if number.abs() < i64::MAX as f64 && number as i64 as f64 == number {
+                let is_small = (i64::MIN as f64..i64::MAX as f64).contains(&number);
+                if is_small && number as i64 as f64 == number {
                     *self = Value::Int(number as i64);
+                } else if !is_small && number.is_finite() {
+                    let rests = std::iter::successors(Some(number.abs()), |rest| Some((rest / 32768.0).floor()));
+                    *self = Value::BigInt(
+                        number < 0.0,
+                        rests.take_while(|rest| *rest > 0.0).map(|rest| (rest % 32768.0) as u16).collect(),
+                    );
                 }
             }
             Value::Items(collection, items) => {
@@ -202,6 +220,7 @@ impl From<&Value> for Datum {
             Value::Bytes(bytes) => Datum::Text(bytes.escape_ascii().to_string()),
             Value::Items(_, items) => Datum::List(items.iter().map(Datum::from).collect()),
             Value::Dict(entries) => Datum::Map(entries.iter().map(|(key, value)| (key.into(), value.into())).collect()),
+            Value::Record(shape, values) if shape.tag == "numpy.ndarray values" => Datum::from(&values[0]),
             Value::Record(shape, values) => {
                 Datum::variant(shape.name, shape.fields.iter().copied().zip(values.iter().map(Datum::from)).collect())
             }

@@ -1,5 +1,6 @@
 //! A Python process with the command's copy of the package, and the pipes to it. A frame is a length of four bytes and a value.
 
+use crate::class::lock;
 use crate::marshal;
 use crate::value::Value;
 use std::ffi::OsString;
@@ -14,12 +15,20 @@ macro_rules! modules {
     ($($name:literal),*) => { [$(($name, include_str!(concat!(env!("QUORATE_PACKAGE"), "/", $name, ".py")))),*] };
 }
 
-const MODULES: [(&str, &str); 12] = modules!(
+const MODULES: [(&str, &str); 20] = modules!(
     "__init__",
     "_command",
+    "_copies",
+    "_debugger",
     "_declaration",
+    "_equality",
     "_guards",
     "_loading",
+    "_patches",
+    "_pipes",
+    "_properties",
+    "_result",
+    "_source",
     "_passing",
     "_state",
     "_values",
@@ -34,6 +43,14 @@ const BOOTSTRAP: &str = include_str!("bootstrap.py");
 
 /// The watchdog counts these, and not the time itself, so that suspending the command ends no handler.
 const TICK: Duration = Duration::from_millis(50);
+
+static IDS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
+
+/// The ids of the processes that host classes now.
+#[doc(hidden)]
+pub fn worker_ids() -> Vec<u32> {
+    lock(&IDS).clone()
+}
 
 pub(crate) struct Worker {
     input: ChildStdin,
@@ -84,6 +101,7 @@ impl Worker {
             command.env("QUORATE_PARENT", std::process::id().to_string());
         }
         let mut process = command.spawn()?;
+        lock(&IDS).push(process.id());
         let (input, output) = process.stdin.take().zip(process.stdout.take()).expect("both are pipes");
         let (steps, ticks_max, has_timed_out) = (AtomicU64::new(0), AtomicU64::new(u64::MAX), AtomicBool::new(false));
         let watched = Arc::new(Watched { process: Mutex::new(process), steps, ticks_max, has_timed_out });
@@ -144,6 +162,7 @@ impl Watched {
 impl Drop for Watched {
     fn drop(&mut self) {
         let mut process = self.process();
+        lock(&IDS).retain(|id| *id != process.id());
         _ = process.kill();
         _ = process.wait();
     }

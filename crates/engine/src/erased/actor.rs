@@ -193,8 +193,8 @@ impl Actor for ErasedActor {
         protocol.functions.initial_disks(states)
     }
 
-    fn timer_name(protocol: &ErasedProtocol, index: usize) -> String {
-        protocol.functions.timer_name(index)
+    fn timer_name(protocol: &ErasedProtocol, node: NodeId, index: usize) -> String {
+        protocol.functions.timer_name(node, index)
     }
 
     fn is_obsolete(&self, protocol: &ErasedProtocol, from: NodeId, message: &ErasedMessage) -> bool {

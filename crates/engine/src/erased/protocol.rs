@@ -75,7 +75,7 @@ pub(super) trait ProtocolFunctions: Any {
     fn observed_value(&self, request: &ErasedValue, response: &ErasedValue) -> Option<(u32, u64)>;
     fn retention(&self, record: &ErasedValue) -> Retention;
     fn initial_disks(&self, states: &[State]) -> Result<Vec<Vec<ErasedValue>>, InitialError>;
-    fn timer_name(&self, index: usize) -> String;
+    fn timer_name(&self, node: NodeId, index: usize) -> String;
 }
 
 impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
@@ -138,7 +138,7 @@ impl<A: Actor> ProtocolFunctions for TypedProtocol<A> {
         Ok(disks)
     }
 
-    fn timer_name(&self, index: usize) -> String {
-        A::timer_name(&self.options, index)
+    fn timer_name(&self, node: NodeId, index: usize) -> String {
+        A::timer_name(&self.options, node, index)
     }
 }

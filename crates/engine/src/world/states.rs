@@ -113,6 +113,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// The index, the name and the deadline of each.
     pub(super) fn armed_timers(&self, id: NodeId) -> Vec<(u8, String, Time)> {
         let armed = self.nodes[id.index()].timers.slots().iter().enumerate().filter(|(_, slot)| slot.is_armed());
-        armed.map(|(index, slot)| (index as u8, A::timer_name(&self.options, index), Time(slot.deadline))).collect()
+        armed.map(|(index, slot)| (index as u8, A::timer_name(&self.options, id, index), Time(slot.deadline))).collect()
     }
 }

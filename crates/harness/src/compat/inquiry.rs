@@ -36,9 +36,9 @@ pub fn answer(
 }
 
 /// Like [`answer`], for a class in Python.
-pub fn answer_for_class(job: &Job<'_>, is_set: bool, state: &'static [StateVariable]) {
+pub fn answer_for_class(job: &Job<'_>, is_set: bool, state: &'static [StateVariable], capabilities: Capabilities) {
     if let Some(slot) = &job.options.carried.inquiry {
-        _ = slot.set((Extension { is_set, state, ..Extension::default() }, Capabilities::OF_PYTHON));
+        _ = slot.set((Extension { is_set, state, ..Extension::default() }, capabilities));
     }
 }
 

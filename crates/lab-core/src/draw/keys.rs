@@ -60,7 +60,7 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     for (path, field, value) in rules
         .effective_options(plan.protocol.options, &plan.options)
         .into_iter()
-        .filter(|_| !plan.entry().capabilities.options_define_test)
+        .filter(|_| !plan.entry().capabilities.has_own_operations)
     {
         if !matches!(field.option_type(), OptionType::Text | OptionType::Words | OptionType::Data) {
             // Named tables repeat their options many times.

@@ -33,6 +33,7 @@ pub(super) struct Findings {
     pub(super) excused_checks: ChunkSet<&'static str>,
     pub(super) outcomes: ChunkMap<String, Plan>,
     pub(super) doubt: Option<String>,
+    pub(super) left_out: ChunkSet<String>,
     pub(super) panic: Option<RunFailure>,
 }
 
@@ -41,6 +42,10 @@ impl Supervisor for Judge {
         let mut findings = self.findings();
         findings.coverage.clone_from(coverage);
         findings.panic.is_none() && (self.proceed)(coverage)
+    }
+
+    fn leave_out(&self, gap: &str) {
+        self.findings().left_out.insert(gap.to_string());
     }
 
     fn judge(&self, timetable: &Timetable, violation: Option<&Violation>) -> Judgement {

@@ -69,6 +69,8 @@ pub struct Explored {
     missed: Vec<(&'static str, String)>,
     /// Why the run of some path had no verdict.
     doubt: Option<String>,
+    /// What the protocol says that the search does not cover.
+    left_out: ChunkSet<String>,
     /// Each value of the question, with a schedule that has it.
     outcomes: Vec<(String, Plan)>,
 }
@@ -195,6 +197,7 @@ impl Search {
             excused_checks: findings.excused_checks,
             missed: Vec::new(),
             doubt: findings.doubt,
+            left_out: findings.left_out,
             outcomes,
         }
     }

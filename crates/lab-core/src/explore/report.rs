@@ -104,6 +104,7 @@ impl Explored {
             planned_count.saturating_sub(exploration.operations)
         );
         let assumptions = [
+            (self.coverage.has_coarse_draws, "Random draws other than the extremes of a fraction, and the median of a duration."),
             (!timed.is_empty(), timed_text.as_str()),
             (!excused.is_empty(), excused_text.as_str()),
             (
@@ -130,7 +131,8 @@ impl Explored {
             (are_generated, "Other operations than those that the clients generate with this seed."),
             (exploration.lies > 0, "Lies other than four unsigned forgeries of each message."),
         ];
-        assumptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_string()).collect()
+        let applying = assumptions.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_string());
+        self.left_out.iter().cloned().chain(applying).collect()
     }
 
     /// The details of a search without a counterexample, as (label, text). A row with an empty label continues the last.

@@ -64,7 +64,10 @@ impl<'r> SharedInputs<'r> {
             writes: service_of(Access::Write),
             window_latencies: window.latencies().map(seconds).collect(),
             is_overloaded: window.overload().is_some(),
-            measures_updates: !plan.entry().capabilities.is_opaque || outcome.convergence.replicated && !plan.has_probes(),
+            measures_updates: match plan.entry().capabilities.hides_updates {
+                true => outcome.convergence.updates.iter().all(|update| !update.acknowledged || update.holders > 0),
+                false => !plan.entry().capabilities.is_opaque || outcome.convergence.replicated && !plan.has_probes(),
+            },
             window,
         }
     }

@@ -61,6 +61,7 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
             expectation
                 .never_fails()
                 .or_else(|| unmeasured_convergence(plan, expectation))
+                .or_else(|| unseen_losses(plan, expectation))
                 .or_else(|| extreme_of_means(plan, expectation))?,
         ))
     });
@@ -77,6 +78,12 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
         .chain(risky)
         .chain(unused_settings(plan, source, overrides, &[]))
         .collect()
+}
+
+fn unseen_losses(plan: &Plan, expectation: &Expectation) -> Option<String> {
+    let counts_losses = expectation.claim.inputs().iter().any(|metric| *metric.name == *"updates.lost");
+    (counts_losses && plan.entry().capabilities.hides_updates)
+        .then(|| "the class does not say which updates a node holds; give it a method applied_requests".to_string())
 }
 
 /// Warns of `max(own.wait)` or `p99(own.wait)` in a user's protocol, which bound the runs' means and not single values.

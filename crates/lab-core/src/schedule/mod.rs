@@ -114,7 +114,12 @@ pub(crate) fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, opera
 
 /// Parses a JSON scenario that was derived from `plan`, using a registry that contains only this plan's protocol.
 pub(crate) fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
-    let registry = Registry::new().and(std::slice::from_ref(plan.protocol.0));
+    parse_for_protocol(plan.protocol, plan, scenario)
+}
+
+/// Like [`parse_json_scenario`], for a scenario that may have another protocol than the plan.
+pub(crate) fn parse_for_protocol(protocol: crate::plan::ProtocolRef, plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
+    let registry = Registry::new().and(std::slice::from_ref(protocol.0));
     let text = scenario.to_string();
     parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::of_plan(plan))
 }

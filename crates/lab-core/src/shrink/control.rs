@@ -2,11 +2,12 @@
 //! cause only if it holds under the control too. Controls apply to the scenario as it will be written, just as `--set` would.
 
 use crate::document::{self, Step};
-use crate::plan::{FaultAction, FaultEntry, Plan};
+use crate::plan::{FaultAction, FaultEntry, Plan, ProtocolRef};
 use crate::report::fault_text::describe_fault;
-use crate::schedule::{parse_json_scenario, rebuild};
+use crate::schedule::{parse_for_protocol, rebuild};
 use crate::text::{Override, RIGHT_VARIANT};
 use quorate_engine::fault::Trigger;
+use quorate_harness::hosted::FOLDER;
 use serde_json::Value;
 use std::mem::discriminant;
 
@@ -16,6 +17,8 @@ const NO_CAUSES: [&str; 8] = ["measures", "expect", "ci", "seed", "branches", "n
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Control {
     Settings(Vec<Change>),
+    /// Settings that choose this protocol, and give it its table.
+    Protocol(ProtocolRef, Vec<Change>),
     /// Removes a fault, which a smaller run must therefore have, with the same start.
     WithoutFault(Box<FaultEntry>),
 }
@@ -45,6 +48,21 @@ impl Control {
         Control::Settings(overrides.into_iter().map(change).collect())
     }
 
+    /// Also changes to the protocol of `other`, with the options that `scenario` has for it.
+    pub(super) fn with_protocol_of(self, other: &Plan, scenario: &Value) -> Control {
+        let name = other.protocol.name;
+        let mut options = scenario["protocol"][name].as_object().cloned().unwrap_or_default();
+        if other.entry().capabilities.has_outside_code {
+            let folder = Some(other.options.text(FOLDER)).filter(|folder| folder != ".");
+            options.extend(folder.map(|folder| (FOLDER.to_string(), folder.into())));
+        }
+        let change =
+            |key: &str, value: Value| Change { path: document::parse_path(&format!("protocol.{key}")), value: Some(value) };
+        let table = options.into_iter().map(|(option, value)| change(&format!("{name}.{option}"), value));
+        let rest = self.changes().iter().filter(|change| change.path[0] != Step::Key("protocol".to_string())).cloned();
+        Control::Protocol(other.protocol, table.chain([change("use", name.into())]).chain(rest).collect())
+    }
+
     /// The controls that undo each override, all but one, and all, in this order. `file` is the scenario without overrides.
     pub(super) fn undoing(overrides: &[Override], file: &Value) -> Vec<Control> {
         let is_cause = |set: &&Override| !NO_CAUSES.contains(&set.key.trim().split('.').next().unwrap_or_default());
@@ -61,7 +79,7 @@ impl Control {
 
     fn changes(&self) -> &[Change] {
         match self {
-            Control::Settings(changes) => changes,
+            Control::Settings(changes) | Control::Protocol(_, changes) => changes,
             Control::WithoutFault(_) => &[],
         }
     }
@@ -84,7 +102,10 @@ impl Control {
             let faults = plan.faults.iter().filter(|entry| !is_same_fault(entry, fault)).cloned().collect();
             return rebuild(&Plan { faults, ..plan.clone() }).ok();
         }
-        let mut scenario = scenario.clone();
+        let (mut scenario, mut protocol) = (scenario.clone(), plan.protocol);
+        if let Control::Protocol(other, _) = self {
+            (scenario["protocol"], protocol) = (serde_json::json!({}), *other);
+        }
         for Change { path, value } in self.changes() {
             let path = document::adapt_path(&scenario, path);
             match value {
@@ -92,7 +113,7 @@ impl Control {
                 None => document::remove(&mut scenario, &path),
             }
         }
-        parse_json_scenario(plan, &scenario).ok()
+        parse_for_protocol(protocol, plan, &scenario).ok()
     }
 
     /// Replaces each removal by the default that takes effect in `changed`, because `--set` cannot remove a key.
@@ -107,7 +128,7 @@ impl Control {
 
     /// The values of the `--set` flags that apply the control to `scenario`. Returns `None` if it removes a key or a fault.
     pub(super) fn to_overrides(&self, scenario: &Value) -> Option<Vec<String>> {
-        let Control::Settings(changes) = self else { return None };
+        let (Control::Settings(changes) | Control::Protocol(_, changes)) = self else { return None };
         let is_unused_parameter = |change: &&Change| {
             change.path[0] == Step::Key("parameters".to_string()) && document::get(scenario, &change.path).is_none()
         };

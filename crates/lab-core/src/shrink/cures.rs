@@ -94,7 +94,11 @@ impl Cause {
         };
         if !request.holds_with.is_empty() {
             let scenario = scenario_as_written(source, &request.overrides_that_hold()).unwrap_or_default();
-            return vec![Control::restoring(&in_full(request.holds_with), &scenario)];
+            let control = Control::restoring(&in_full(request.holds_with), &scenario);
+            return vec![match request.other_protocol {
+                Some(other) => control.with_protocol_of(other, &scenario),
+                None => control,
+            }];
         }
         let (of_cases, others) = crate::text::cases::split_overrides(&in_full(request.overrides));
         let mut controls = Control::undoing(&others, &scenario_as_written(source, &of_cases).unwrap_or_default());

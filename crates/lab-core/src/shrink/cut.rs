@@ -1,12 +1,15 @@
 //! Shrinking passes that trim the start and the end of a failing run. A change is kept only if the same property still fails.
 
-use super::failure::run;
+use super::failure::{Recurrence, check_of, run};
 use super::{Shrinker, is_listed, remove_idle_clients};
 use crate::expect::VerdictStatus;
 use crate::plan::Plan;
+use crate::run::trace_seed;
 use crate::schedule::rebuild;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
+use quorate_engine::trace::{TraceEventKind, TraceSelection};
 use quorate_engine::workload::LoadModel;
+use quorate_harness::run::CONVERGES;
 
 /// Time kept before the first remaining fault or operation, so that the protocol can elect a leader.
 const WARM_UP: Nanos = SECOND;
@@ -46,6 +49,26 @@ impl Shrinker<'_> {
         let lengthen = |time: Nanos| rebuild(&Plan { duration: plan.duration.saturating_add(time), ..plan.clone() }).ok();
         let mut longer_plans = extra_times.chain([cause.failure.extra_time]).filter_map(lengthen);
         if let Some(longer) = longer_plans.find(|longer| cause.compare(longer, plan.seed, true) == VerdictStatus::Held) {
+            self.plan = longer;
+        }
+    }
+
+    /// Any replicas differ while their updates are in flight. Without a control, nothing else shows that they stay so.
+    pub(super) fn lengthen_for_deliveries(&mut self) {
+        let (failure, plan) = (&self.cause.failure, &self.plan);
+        let is_divergence = check_of(plan, &failure.property) == CONVERGES.name && !failure.is_cut_off;
+        if !is_divergence || !self.cause.cures.is_empty() || plan.entry().capabilities.is_opaque {
+            return;
+        }
+        let Ok((_, trace)) = trace_seed(plan, plan.seed, TraceSelection::default()) else { return };
+        let arrivals = trace.events.iter().filter_map(|event| match event.kind {
+            TraceEventKind::Send { fate, .. } => fate.ok(),
+            _ => None,
+        });
+        if let Some(last) = arrivals.max().filter(|last| last.0 >= plan.duration)
+            && let Ok(longer) = rebuild(&Plan { duration: round_up(last.0 + 1), ..plan.clone() })
+            && failure.recurrence(&longer, plan.seed) == Recurrence::Fails
+        {
             self.plan = longer;
         }
     }

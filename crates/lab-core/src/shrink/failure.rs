@@ -200,7 +200,7 @@ pub(super) fn run(plan: &Plan, seed: u64) -> Result<RunReport<'_>, RunFailure> {
 }
 
 /// The check that an expectation names, or else the property itself.
-fn check_of<'a>(plan: &'a Plan, property: &'a str) -> &'a str {
+pub(super) fn check_of<'a>(plan: &'a Plan, property: &'a str) -> &'a str {
     let expectation = plan.expectations.iter().find(|expectation| expectation.name == property);
     expectation.and_then(|expectation| expectation.claim.check()).unwrap_or(property)
 }

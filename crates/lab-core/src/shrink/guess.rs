@@ -99,7 +99,7 @@ impl ActiveOption {
 /// The options of a real program say what is tested, so they do not count.
 fn active_options(plan: &Plan) -> Vec<ActiveOption> {
     let capabilities = plan.entry().capabilities;
-    if capabilities.options_define_test {
+    if capabilities.has_own_operations {
         return Vec::new();
     }
     let (fields, rules) = (plan.protocol.0.options, plan.entry().rules());

@@ -67,13 +67,23 @@ pub struct Request<'a> {
     pub overrides: &'a [Override],
     /// Further overrides with which the run holds, and with which the result must hold too.
     pub holds_with: &'a [Override],
+    /// The plan with those overrides, if they choose another protocol or class.
+    pub other_protocol: Option<&'a Plan>,
     /// For a real program: its option `folder` as the text of the result must have it, if that text is stored elsewhere.
     pub program_folder: Option<&'a str>,
 }
 
 impl Default for Request<'_> {
     fn default() -> Self {
-        Request { property: None, runs_max: RUNS_MAX, source: None, overrides: &[], holds_with: &[], program_folder: None }
+        Request {
+            property: None,
+            runs_max: RUNS_MAX,
+            source: None,
+            overrides: &[],
+            holds_with: &[],
+            other_protocol: None,
+            program_folder: None,
+        }
     }
 }
 

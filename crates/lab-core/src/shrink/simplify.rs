@@ -130,7 +130,7 @@ impl Shrinker<'_> {
         let (cause, mut has_changed) = (self.cause, false);
         let capabilities = self.plan.entry().capabilities;
         // Any option could be the cause of a missed bound, unless the cause is known. Those of a program say what is tested.
-        let keeps_options = cause.is_guessed && cause.failure.is_bound || capabilities.options_define_test;
+        let keeps_options = cause.is_guessed && cause.failure.is_bound || capabilities.has_own_operations;
         let is_free = |field: &&Field| field.table_key().is_none() && !capabilities.locates_code(field.name);
         for field in self.plan.protocol.0.options.iter().filter(|field| !keeps_options && is_free(field)) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, plan.option_default(field)));

@@ -58,6 +58,7 @@ impl<'a> Shrinker<'a> {
 
     pub(super) fn finish(mut self) -> Shrunk {
         self.lengthen_for_controls();
+        self.lengthen_for_deliveries();
         self.to_shrunk()
     }
 

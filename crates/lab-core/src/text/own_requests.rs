@@ -31,8 +31,10 @@ pub(super) fn collect_bodies(
     let listed = sends.filter_map(|send| send.get("read").or_else(|| send.get("update")).filter(SpannedValue::is_table));
     let mut bodies = ChunkSet::new();
     for body in planned.filter_map(|entry| entry.get("body")).chain(listed) {
-        if !choice.protocol.capabilities.options_define_test {
-            problems.add(body.problem("only the protocol program takes the body of a request; name a key instead"));
+        if !choice.protocol.capabilities.has_own_operations {
+            problems.add(body.problem(
+                "only the protocol program takes the body of a request, or a class with offers = \"own\"; name a key instead",
+            ));
         }
         bodies.extend(parse_data(&body).ok().map(|body| body.to_string()));
     }
@@ -60,14 +62,15 @@ pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolC
 
 /// Gives the clients without a `mix` the one that follows from the weights of the program's operations.
 pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice, populations: &mut [PopulationEntry]) {
-    if !choice.protocol.capabilities.options_define_test {
+    if !choice.protocol.capabilities.has_own_operations {
         return;
     }
-    let built_in = u32::from(choice.options.choice(WORKLOAD) != OWN_WORKLOAD);
+    let is_program = choice.protocol.capabilities.options_define_test;
+    let built_in = u32::from(is_program && choice.options.choice(WORKLOAD) != OWN_WORKLOAD);
     let (mut reads, mut updates) = (built_in, built_in);
     for name in choice.options.table_names(OPERATION) {
         let values = choice.options.of_table(choice.protocol.options, OPERATION, name);
-        let is_read = values.flag("read-only") || !values.text("converges").is_empty();
+        let is_read = values.flag("read-only") || is_program && !values.text("converges").is_empty();
         *(if is_read { &mut reads } else { &mut updates }) += values.integer("weight") as u32;
     }
     let written = root.get("workload").map(|workload| workload.list_at("clients")).unwrap_or_default();

@@ -193,7 +193,7 @@ const NAME_LENGTH_MAX: usize = 100;
 /// Parses the name of a scenario or table. `kind` is "a scenario" or "a table".
 pub(crate) fn parse_name(root: &SpannedValue<'_>, kind: &str) -> ParseResult<String> {
     let value = root.require("name")?;
-    let name = value.text()?;
+    let name = value.text_as_typed()?;
     if name.len() > NAME_LENGTH_MAX || !is_plain_name(name) {
         let sanitize = |c| if is_plain_name_character(c) { c } else { '-' };
         let suggestion: String = name.to_lowercase().chars().map(sanitize).take(NAME_LENGTH_MAX).collect();

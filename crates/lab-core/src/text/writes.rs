@@ -55,7 +55,7 @@ impl WriteParser {
         let updates = section.get("updates").map_or_else(Vec::new, |updates| updates.items());
         let is_fresh = |entry: &SpannedValue<'_>| entry.get("key").map_or(is_set && wants_fresh, |key| is_word(&key, "fresh"));
         WriteParser {
-            is_program: cluster.protocol.is_some_and(|protocol| protocol.capabilities.options_define_test),
+            is_program: cluster.protocol.is_some_and(|protocol| protocol.capabilities.has_own_operations),
             is_fresh_by_default: is_set && wants_fresh,
             repeats_by_default: is_set && !wants_fresh && flag.is_none(),
             has_fresh_updates: updates.iter().any(is_fresh),

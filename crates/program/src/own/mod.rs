@@ -6,7 +6,6 @@ mod convergence;
 mod expression;
 mod history;
 mod operations;
-mod template;
 
 use crate::abort::Abort;
 use crate::cluster::Shared;

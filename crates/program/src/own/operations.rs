@@ -1,12 +1,12 @@
 //! The operations that a scenario declares or spells out, and how clients draw them.
 
 use super::expression::Expression;
-use super::template::{Source, Template};
 use crate::options::{FIELDS, invalid};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::random::{Purpose, RandomStreams, StreamKey};
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
 use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
+use quorate_harness::internal::{Source, Template};
 use quorate_harness::options::{OptionError, OptionValue};
 use quorate_harness::registry::Job;
 use serde_json::Value;

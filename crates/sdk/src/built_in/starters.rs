@@ -10,6 +10,9 @@ pub(crate) const PYTHON_NODE: &str = include_str!("../../template/programs/node.
 
 const STARTERS: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/servers.rs"));
 
+/// Those of `quorate new --library`, from `examples/libraries`.
+pub(crate) const LIBRARIES: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/libraries.rs"));
+
 pub(crate) fn servers() -> impl Iterator<Item = &'static str> {
     STARTERS.iter().map(|(server, _)| *server)
 }

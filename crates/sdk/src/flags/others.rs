@@ -56,7 +56,7 @@ pub(crate) struct NewFlags {
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
     /// Protocol to simulate (see quorate list protocols).
-    #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present_any = ["crate", "language", "protocol_in", "exercise", "server"], conflicts_with = "crate")]
+    #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present_any = ["crate", "language", "protocol_in", "exercise", "server", "library"], conflicts_with = "crate")]
     pub(crate) protocol: Option<String>,
     /// Create a Rust crate for your own protocol instead: a folder NAME with an example protocol, a scenario and tests.
     #[arg(long = "crate", id = "crate", conflicts_with = "out")]
@@ -73,6 +73,9 @@ pub(crate) struct NewFlags {
     /// Create a test of this server instead: a folder NAME with a scenario, a client in Python and the server's configuration. Also takes an entry of the museum (see quorate list servers).
     #[arg(long, value_parser = server_names(), conflicts_with_all = ["protocol", "crate", "language", "protocol_in", "exercise", "out"])]
     pub(crate) server: Option<String>,
+    /// Create a test of this library instead, to adapt to your own: pycrdt runs inside a class, and pysyncobj opens its own sockets.
+    #[arg(long, value_parser = PossibleValuesParser::new(starters::LIBRARIES.iter().map(|(name, _)| *name)), conflicts_with_all = ["protocol", "crate", "language", "protocol_in", "exercise", "server", "out"])]
+    pub(crate) library: Option<String>,
     /// New file to write to. Existing files are not overwritten. Default: standard output.
     #[arg(short, long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,

@@ -55,6 +55,9 @@ pub(crate) struct RunFlags {
     /// Number of threads for --seeds. Does not affect results. Default: one per core.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=4096))]
     pub(crate) threads: Option<u16>,
+    /// Open Python's debugger at the first exception or violated property of a class. Needs a terminal.
+    #[arg(long, conflicts_with_all = ["seeds", "vary", "columns", "outcomes"])]
+    pub(crate) debug: bool,
     /// Verify the state digests that replicas report, by recomputing them at sampled events and at the end. Slower.
     #[arg(long)]
     pub(crate) verify: bool,

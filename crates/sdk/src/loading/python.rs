@@ -59,7 +59,15 @@ fn import_table(
     overrides: &[Override],
     bases: Bases<'_>,
 ) -> Result<&'static Protocol, CliError> {
-    import(Some(&table.name), &bases.of(table).join(&table.folder), &table.class).map_err(|error| match error {
+    let folder = bases.of(table).join(&table.folder);
+    let file = table.class.rsplit_once(".py").map(|(stem, _)| format!("{stem}.py"));
+    let imported = match file
+        .filter(|file| matches!(table.base, PathBase::Working) && table.folder == "." && !folder.join(file).exists())
+    {
+        Some(file) => Err(CliError::Input(format!("there is no file {file}; a path in --set starts at the working directory"))),
+        None => import(Some(&table.name), &folder, &table.class),
+    };
+    imported.map_err(|error| match error {
         CliError::Input(problem) if !problem.contains('\n') => {
             match locate_error(&texts.source(), overrides, &format!("protocol.{}.{PYTHON}", table.name), &problem) {
                 Some(errors) => CliError::InvalidFile(errors, Box::new(texts.clone())),

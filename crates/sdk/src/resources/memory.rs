@@ -6,7 +6,7 @@ use quorate_lab::plan::Plan;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, Once};
 use std::time::Duration;
-use sysinfo::{ProcessRefreshKind, ProcessesToUpdate, System};
+use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
 
 /// A process cannot touch more than about 100 MB of new memory between two measurements.
 const MEASUREMENT_INTERVAL: Duration = Duration::from_millis(25);
@@ -26,7 +26,7 @@ fn limit() -> u64 {
     Some(CHOSEN_LIMIT.load(Ordering::Relaxed)).filter(|bytes| *bytes > 0).unwrap_or_else(|| *DEFAULT_LIMIT)
 }
 
-/// Measures the resident memory of this process.
+/// Measures the resident memory of this process and of its workers in Python.
 #[derive(Default)]
 pub(crate) struct Gauge(System);
 
@@ -35,8 +35,13 @@ impl Gauge {
     fn resident_bytes(&mut self) -> u64 {
         let Ok(pid) = sysinfo::get_current_pid() else { return 0 };
         let memory_only = ProcessRefreshKind::nothing().without_tasks().with_memory();
-        self.0.refresh_processes_specifics(ProcessesToUpdate::Some(&[pid]), false, memory_only);
-        self.0.process(pid).map_or(0, |process| process.memory())
+        let ids: Vec<Pid> = quorate_python::worker_ids().into_iter().map(Pid::from_u32).chain([pid]).collect();
+        // The system keeps a file open for each process that it has seen.
+        if self.0.processes().keys().any(|known| !ids.contains(known)) {
+            self.0 = System::new();
+        }
+        self.0.refresh_processes_specifics(ProcessesToUpdate::Some(&ids), true, memory_only);
+        self.0.processes().values().map(|process| process.memory()).sum()
     }
 
     /// Whether so much memory is in use that the growth of one large table could exceed the limit.

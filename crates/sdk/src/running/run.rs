@@ -36,6 +36,15 @@ use std::path::Path;
 pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Result<Status, CliError> {
     let plan = scenario.load()?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
+    if flags.debug {
+        let capabilities = entry_of(&plan).capabilities;
+        if !capabilities.has_outside_code || capabilities.starts_programs {
+            return Err(CliError::Input(
+                "--debug needs a protocol in Python; step through others with quorate playground".to_string(),
+            ));
+        }
+        quorate_python::debug_failures();
+    }
     let repeating = [("--twice", flags.twice), ("--record", flags.record.is_some()), ("--guided", flags.guided)];
     for (flag, _) in repeating.iter().filter(|(_, is_set)| *is_set) {
         programs::require_repetition(&plan, flag)?;

@@ -67,6 +67,10 @@ pub trait Supervisor: Send + Sync + RefUnwindSafe {
 
     /// Judges a path that ends with the `violation` of a monitor, or else with a new history or in a final state.
     fn judge(&self, timetable: &Timetable, violation: Option<&Violation>) -> Judgement;
+
+    /// Takes a sentence about what the protocol keeps the search from covering.
+    #[doc(hidden)]
+    fn leave_out(&self, _gap: &str) {}
 }
 
 /// Two references are equal if they point to the same supervisor.
@@ -114,6 +118,8 @@ pub struct Coverage {
     pub unconfirmed: u64,
     /// Whether a handler had random choices that were not all tried.
     pub has_untried_choices: bool,
+    /// Whether a handler drew a fraction or a duration, of which only the extremes or the median were tried.
+    pub has_coarse_draws: bool,
     pub reads_clocks: bool,
     /// The checks that see every step.
     pub monitored_checks: Vec<&'static str>,

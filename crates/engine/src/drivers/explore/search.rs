@@ -340,6 +340,7 @@ impl Search<'_> {
         let pairs: f64 = counts.iter().map(|count| *count as f64 * *count as f64 / 2.0).sum();
         self.coverage.collision_chance = (pairs / u64::MAX as f64).min(1.0);
         self.coverage.states = self.origins.len() as u64;
+        self.coverage.has_coarse_draws = self.space.has_coarse_draws;
         self.coverage.has_untried_choices = self.space.has_untried_choices;
         let proceeds = self.supervisor.as_ref().is_none_or(|supervisor| supervisor.0.proceed(&self.coverage));
         if proceeds { Ok(()) } else { Err(SearchStop::Interrupted) }

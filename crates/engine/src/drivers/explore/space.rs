@@ -69,6 +69,7 @@ pub(super) struct Space {
     pub(super) memos: HashMap<u64, Memo>,
     pub(super) outcomes: Vec<Outcome>,
     pub(super) has_untried_choices: bool,
+    pub(super) has_coarse_draws: bool,
     /// Whether a message on an ordered link has been sent.
     pub(super) has_ordered_messages: bool,
 }
@@ -92,6 +93,7 @@ impl Space {
             memos: HashMap::default(),
             outcomes: Vec::new(),
             has_untried_choices: false,
+            has_coarse_draws: false,
             has_ordered_messages: false,
         }
     }

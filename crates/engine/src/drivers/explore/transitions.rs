@@ -66,6 +66,7 @@ impl Space {
         let mut state = vec![0; TIME];
         state.extend((TIME..self.first_message).map(|slot| self.store(slot, None)));
         state.extend(self.store_sends());
+        self.has_coarse_draws |= script.is_coarse;
         (Start { state, choices: script.answers_given(), is_violation: !self.world.violations.is_empty() }, script.successor())
     }
 
@@ -120,6 +121,7 @@ impl Space {
             is_idle &= outcome.sends.is_empty() && !outcome.is_violation && outcome.changes.iter().all(is_same);
             self.outcomes.push(outcome);
             used.extend(slots);
+            self.has_coarse_draws |= script.is_coarse;
             next_script = script.successor();
         }
         self.has_untried_choices |= next_script.is_some();

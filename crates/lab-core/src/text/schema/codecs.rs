@@ -34,7 +34,8 @@ impl<V> Codec<V> {
 }
 
 pub(super) const FLAG: Codec<bool> = codec(types::FLAG, |value| value.boolean(), |flag| (*flag).into());
-pub(super) const TEXT: Codec<String> = codec(types::TEXT, |value| value.text().map(String::from), |text| text.as_str().into());
+pub(super) const TEXT: Codec<String> =
+    codec(types::TEXT, |value| value.text_as_typed().map(String::from), |text| text.as_str().into());
 pub(super) const DURATION: Codec<Nanos> = codec(types::DURATION, |value| value.duration(), |ns| format_duration(*ns).into());
 pub(super) const POSITIVE_DURATION: Codec<Nanos> = Codec { read: |value| value.positive_duration(), ..DURATION };
 pub(super) const PROBABILITY: Codec<Probability> = codec(types::PROBABILITY, |value| value.probability(), |p| p.to_f64().into());

@@ -12,7 +12,7 @@ use crate::terminal::{CliError, Status, print, print_to_stderr, program, shell_q
 use new_crate::new_crate;
 use new_program::new_program;
 use new_python::new_python;
-use new_server::new_server;
+use new_server::{new_library, new_server};
 use quorate_harness::internal::registered_entry;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Template, template_from};
@@ -28,6 +28,9 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
     }
     if let Some(language) = flags.language {
         return new_program(&flags.name, language).map(|()| Status::Held);
+    }
+    if let Some(library) = &flags.library {
+        return new_library(&flags.name, library).map(|()| Status::Held);
     }
     if let Some(server) = &flags.server {
         return new_server(&flags.name, server).map(|()| Status::Held);

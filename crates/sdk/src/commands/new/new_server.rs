@@ -1,5 +1,4 @@
-//! `quorate new --server`: creates a folder with a scenario, a client and the configuration of a real server, from a starter or
-//! an entry of the museum.
+//! `quorate new --server` and `--library`: copy a starter, or an entry of a museum, into a new folder.
 
 use super::new_crate::check_name;
 use crate::built_in::museum;
@@ -10,9 +9,6 @@ use std::fs;
 use std::path::Path;
 
 pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
-    check_name(name, "project")?;
-    let folder = Path::new(name);
-    fs::create_dir(folder).map_err(|error| CliError::io("create", folder, &error))?;
     let (files, old_name, seed) = match (starters::files(server), museum::files(server)) {
         (Some(files), _) => (files, format!("my-{server}"), String::new()),
         (None, files) => {
@@ -21,6 +17,30 @@ pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
             (files.expect("clap accepts only starters and entries"), server.to_string(), format!(" --seed {seed}\n{fallback}"))
         }
     };
+    copy_starter(files, &old_name, name)?;
+    let (install, program) = (starters::install(files).join("\n  "), program());
+    let commands = command_sequence(&[&format!("cd {name}"), &format!("{program} run {SCENARIO_FILE} --allow-programs{seed}")]);
+    print_to_stderr(&format!(
+        "wrote {name}/; install the server from one source, and what the client needs:\n  {install}\n\
+         then test it with:\n  {commands}\n"
+    ));
+    Ok(())
+}
+
+pub(crate) fn new_library(name: &str, library: &str) -> Result<(), CliError> {
+    let (_, files) = starters::LIBRARIES.iter().find(|(known, _)| *known == library).expect("clap accepts only these");
+    copy_starter(files, library, name)?;
+    let install = starters::text_of(files, "package.json").map_or("pip install -r requirements.txt", |_| "npm install");
+    let commands =
+        command_sequence(&[&format!("cd {name}"), install, &format!("{} check {SCENARIO_FILE} --allow-programs", program())]);
+    print_to_stderr(&format!("wrote {name}/; test the library with:\n  {commands}\n"));
+    Ok(())
+}
+
+fn copy_starter(files: starters::Files, old_name: &str, name: &str) -> Result<(), CliError> {
+    check_name(name, "project")?;
+    let folder = Path::new(name);
+    fs::create_dir(folder).map_err(|error| CliError::io("create", folder, &error))?;
     // Commands that take a folder would read an entry's description as a scenario.
     for &(file, text) in files.iter().filter(|(file, _)| *file != museum::ENTRY_FILE) {
         let path = folder.join(file);
@@ -32,11 +52,5 @@ pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
             _ => write_embedded_file(&path, text)?,
         }
     }
-    let (install, program) = (starters::install(files).join("\n  "), program());
-    let commands = command_sequence(&[&format!("cd {name}"), &format!("{program} run {SCENARIO_FILE} --allow-programs{seed}")]);
-    print_to_stderr(&format!(
-        "wrote {name}/; install the server from one source, and what the client needs:\n  {install}\n\
-         then test it with:\n  {commands}\n"
-    ));
     Ok(())
 }

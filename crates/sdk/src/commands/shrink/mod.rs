@@ -47,9 +47,9 @@ pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status,
     let mut request = Request::default();
     (request.property, request.runs_max, request.source) = (flags.property.as_deref(), runs_max, Some(texts.source()));
     (request.overrides, request.holds_with, request.program_folder) = (&overrides, &holds_with, program_folder.as_deref());
-    if !holds_with.is_empty() {
-        Parser::new(loader, &flags.file, &request.overrides_that_hold()).parse_and_check(texts.clone())?;
-    }
+    let parse_holding = || Parser::new(loader, &flags.file, &request.overrides_that_hold()).parse_and_check(texts.clone());
+    let holding = (!holds_with.is_empty()).then(parse_holding).transpose()?;
+    request.other_protocol = holding.as_ref().filter(|other| !std::ptr::eq(other.protocol.0, plan.protocol.0));
     let (seed, reduction) = hide_caught_panics(|| shrink_seeds(scenario, flags, &plan, &request))?;
     let shrunk = &reduction.shrunk;
     let explanation = explain(&shrunk.plan, &shrunk.property, flags.packets);

@@ -1,9 +1,19 @@
 //! The body of an operation, in which some fields are drawn anew for each request.
 
+use crate::options::Field;
 use serde_json::{Map, Value};
 
+pub const OPERATION_BODY: Field = Field::data(
+    "operation.NAME.body",
+    "The fields of the request. Its type is NAME, unless it has another. { range = [1, 4] }, { any = [\"a\", \"b\"] } and { unique = true } are drawn for each request.",
+);
+pub const OPERATION_WEIGHT: Field =
+    Field::integer("operation.NAME.weight", 0, 10_000, 1, "How often clients send the operation, relative to the others.");
+pub const OPERATION_READ_ONLY: Field =
+    Field::flag("operation.NAME.read-only", false, "Whether the operation changes nothing, and so counts as a read.");
+
 #[derive(Clone, Debug)]
-pub(super) enum Template {
+pub enum Template {
     Fixed(Value),
     /// Both bounds are inclusive.
     Integers(i64, i64),
@@ -20,7 +30,7 @@ const FOREIGN_WORDS: [&str; 7] = ["choice", "choices", "choose", "one-of", "unif
 const FORMS: &str = "{ range = [1, 4] }, { any = [\"a\", \"b\"] } or { unique = true }";
 
 /// The random numbers and the unique numbers for one request.
-pub(super) trait Source {
+pub trait Source {
     fn random(&mut self) -> u64;
     fn unique(&mut self) -> u64;
 
@@ -31,7 +41,10 @@ pub(super) trait Source {
 
 impl Template {
     /// The template of a whole body, whose own keys never stand for a draw.
-    pub(super) fn of_fields(fields: &Map<String, Value>) -> Result<Template, String> {
+    ///
+    /// # Errors
+    /// If a draw is misspelt.
+    pub fn of_fields(fields: &Map<String, Value>) -> Result<Template, String> {
         let parse = |(key, value): (&String, &Value)| {
             Template::parse(value).map(|template| (key.clone(), template)).map_err(|problem| format!("{key}: {problem}"))
         };
@@ -62,7 +75,7 @@ impl Template {
         }
     }
 
-    pub(super) fn draw(&self, source: &mut impl Source) -> Value {
+    pub fn draw(&self, source: &mut impl Source) -> Value {
         match self {
             Template::Fixed(value) => value.clone(),
             Template::Integers(low, high) => {
@@ -82,7 +95,7 @@ impl Template {
     }
 
     /// Every value that can be drawn. `None` if there are more than `count_max`.
-    pub(super) fn all(&self, count_max: usize) -> Option<Vec<Value>> {
+    pub fn all(&self, count_max: usize) -> Option<Vec<Value>> {
         let values: Vec<Value> = match self {
             Template::Fixed(value) => vec![value.clone()],
             Template::Integers(low, high) => (*low..=*high).take(count_max + 1).map(Value::from).collect(),

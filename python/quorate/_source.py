@@ -1,0 +1,121 @@
+"""What only the source of a class tells. Its bytecode differs between versions of Python."""
+
+from __future__ import annotations
+
+import ast
+import functools
+import inspect
+import linecache
+import os
+from collections.abc import Iterator
+from typing import Any
+
+from .operations import Request
+
+
+def is_users(file: str | None) -> bool:
+    """Whether a file is neither of Python, nor of an installed package."""
+    if not file or file.startswith(("<frozen", "<quorate", "<string", os.path.dirname(os.__file__) + os.sep)):
+        return False
+    return not {"site-packages", "dist-packages", "DLLs"} & set(file.split(os.sep))
+
+
+@functools.cache
+def tree_of(file: str) -> ast.Module:
+    try:
+        return ast.parse("".join(linecache.getlines(file)))
+    except SyntaxError:
+        return ast.parse("")
+
+
+@functools.cache
+def definition_of(function: Any) -> ast.FunctionDef | None:
+    """None without a source, as under `python -c`."""
+    code = inspect.unwrap(function).__code__
+    for node in ast.walk(tree_of(code.co_filename)):
+        if isinstance(node, ast.FunctionDef) and node.name == code.co_name:
+            first_line = node.decorator_list[0].lineno if node.decorator_list else node.lineno
+            if first_line == code.co_firstlineno:
+                return node
+    return None
+
+
+def parts_of(node: ast.AST) -> Iterator[ast.AST]:
+    """Without those of inner functions."""
+    for child in ast.iter_child_nodes(node):
+        if not isinstance(child, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda | ast.ClassDef):
+            yield child
+            yield from parts_of(child)
+
+
+def results_of(definition: ast.FunctionDef) -> list[ast.expr]:
+    """The expressions whose values the function may return."""
+    pending = [node.value for node in parts_of(definition) if isinstance(node, ast.Return)]
+    results: list[ast.expr] = [ast.Constant(None)] if can_finish(definition.body) else []
+    while pending:
+        match pending.pop():
+            case ast.IfExp(body=one, orelse=other):
+                pending += [one, other]
+            case ast.BoolOp(op=ast.Or(), values=[*first, last]):
+                # The first operands are returned only if they are true.
+                results.append(ast.BoolOp(ast.Or(), first))
+                pending.append(last)
+            case result:
+                results.append(result or ast.Constant(None))
+    return results
+
+
+def can_finish(block: list[ast.stmt]) -> bool:
+    """Whether some path reaches the end of the block."""
+    match block[-1] if block else None:
+        case ast.Return() | ast.Raise():
+            return False
+        case ast.If() as last:
+            return can_finish(last.body) or can_finish(last.orelse)
+        case ast.With() as last:
+            return can_finish(last.body)
+        case ast.Try() as last:
+            paths = [last.body + last.orelse, *(handler.body for handler in last.handlers)]
+            return any(map(can_finish, paths)) and can_finish(last.finalbody)
+        case ast.Match(cases=[*_, ast.match_case(pattern=ast.MatchAs(pattern=None), guard=None)] as cases):
+            return any(can_finish(case.body) for case in cases)
+        case ast.For() | ast.While() as loop:
+            is_endless = isinstance(loop, ast.While) and is_constant(loop.test, True)
+            return any(isinstance(node, ast.Break) for node in parts_of(loop)) or (not is_endless and can_finish(loop.orelse))
+    return True
+
+
+def is_constant(node: ast.expr, value: object) -> bool:
+    return isinstance(node, ast.Constant) and node.value is value
+
+
+@functools.cache
+def is_conjunction(function: Any) -> bool:
+    """Whether a property returns `a and b`, and has no path that returns None on purpose. A None is then a false operand."""
+    results = results_of(definition) if (definition := definition_of(function)) else []
+    has_and = any(isinstance(result, ast.BoolOp) and isinstance(result.op, ast.And) for result in results)
+    return has_and and not any(is_constant(result, None) for result in results)
+
+
+def never_fails(function: Any) -> bool:
+    """Whether a property returns True on some paths, and None on all others."""
+    definition = definition_of(function)
+    if definition is None or any(isinstance(node, ast.Assert | ast.Raise) for node in parts_of(definition)):
+        return False
+    return {result.value if isinstance(result, ast.Constant) else ... for result in results_of(definition)} == {True, None}
+
+
+def misleading_patterns(file: str, namespace: dict[str, Any]) -> Iterator[str]:
+    """Warns of `case Write(key, value)`, which binds the id and the key."""
+    if not any(line.lstrip().startswith("case ") for line in linecache.getlines(file)):
+        return
+    for node in ast.walk(tree_of(file)):
+        if isinstance(node, ast.MatchClass) and node.patterns:
+            head, *names = ast.unparse(node.cls).split(".")
+            kind: Any = functools.reduce(lambda outer, name: getattr(outer, name, None), names, namespace.get(head))
+            first = ast.unparse(node.patterns[0])
+            is_meant = first == "_" or first.endswith("id")
+            if kind in Request.__subclasses__() and not is_meant and len(node.patterns) < len(kind.__match_args__):
+                keywords = ", ".join(f"{name}={ast.unparse(one)}" for name, one in zip(kind.__match_args__[1:], node.patterns))
+                place = f"{os.path.basename(file)}:{node.lineno}"
+                yield f"{place}: {ast.unparse(node)} matches {first} with the request's id; write {kind.__name__}({keywords})"
