@@ -268,6 +268,12 @@ PARTS = [
         "--control-seeds 10",
     ),
     Part(
+        "libraries",
+        "Checks that each entry of the museum of libraries has its documented result.",
+        ['scripts/check-libraries "$QUORATE"'],
+        (LINUX, VENV, NODE, debian("npm", "npm"), debian("redis-server", "redis-server")),
+    ),
+    Part(
         "trace-page",
         "Tests the HTML of `report` and `trace` in Chromium.",
         ['scripts/check-trace-page "$QUORATE" "$OUT"'],
