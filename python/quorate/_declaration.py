@@ -138,6 +138,8 @@ class Declaration:
     def reject_slips(self) -> None:
         if self.offers not in typing.get_args(Offer):
             raise Invalid(f"offers is {self.offers!r}, but the objects are: {', '.join(typing.get_args(Offer)[1:])}")
+        if self.offers == "nothing" and self.defines("on_request"):
+            raise Invalid('the class has on_request, but offers nothing; write offers = "register", "own" or another object')
         if (self.offers != "nothing") != self.defines("on_request"):
             raise Invalid('a class for clients needs both an object, such as offers = "register", and a method on_request')
         for needless in ("applied_requests", "keeps_state"):

@@ -45,8 +45,10 @@ def summary_of(report: dict[str, Any]) -> Iterator[str]:
         yield f"  first failing seed: {report['first_failed_seed']}"
     if report.get("caveat"):
         yield f"  {report['caveat']}"
-    violated = {check["name"]: check["evidence"] for check in report["checks"] if check["verdict"] == "violation"}
-    yield from (f"  {name}: {evidence}" for name, evidence in violated.items())
+    violated = {check["name"]: check for check in report["checks"] if check["verdict"] == "violation"}
+    for name, check in violated.items():
+        runs = f", in {check['failed']} of {seeds}" if "seeds" in report else ""
+        yield f"  {name}{runs}: {check['evidence']}"
     for one in report["expectations"]:
         if one["verdict"] != "held" and one["text"] not in violated:
             yield f"  {one['text']}: {one['verdict']}, with {one['observed']}"

@@ -162,7 +162,7 @@ def flatten(value: Any) -> Any:
         return (..., ARRAY, flatten(value.tolist()), dumps((value.dtype.str, value.shape), FORMAT))
     name = f"an array of {value.dtype}" if is_array(kind) else f"a {kind.__name__}"
     raise TypeError(
-        f"{name} is no plain data; use numbers, texts, bytes, tuples, lists, sets, dicts, enums and dataclasses of them"
+        f"{name} is no plain data; use ints, floats, texts, bytes, tuples, lists, sets, dicts, enums and dataclasses of them"
     )
 
 

@@ -231,7 +231,10 @@ class Worker:
 
     def new_actor(self) -> Any:
         self.culprit = "__init__"
-        return self.declaration.roles.get(self.ctx.role or "", self.actor)()
+        roles, role = self.declaration.roles, self.ctx.role or ""
+        if roles and role not in roles and not any(defines(self.actor, handler) for handler in HANDLERS):
+            raise Refusal(f"role_classes lacks the role {role!r}" if role else "this node has no role; give it one under [roles]")
+        return roles.get(role, self.actor)()
 
     def restore(self, origin: Origin | None) -> Any:
         """A new object in this state. It repeats the handlers since the last state that can be copied, without their effects."""
@@ -377,7 +380,7 @@ class Worker:
         self.judge.watched_count = WATCHED_NODES if is_compared or self.is_search else 0
         for role in self.declaration.roles:
             if role not in roles:
-                raise Refusal(f"role_classes has {role!r}, but the scenario has no such role; add it under [roles]")
+                raise Refusal(f"role_classes has {role!r}, but the scenario's [roles] has {', '.join(roles) or 'none'}")
         self.forget_run()
         self.unstarted_count = 0 if self.is_search else self.ctx.nodes
         self.holding = [None] * len(self.actor.eventually) * (self.ctx.nodes <= FOLLOWED_NODES_MAX)

@@ -152,6 +152,7 @@ class LargerProtocols(InFolder):
     def test_a_role_without_its_handler_or_its_nodes_is_named(self) -> None:
         self.assertIn("Stock has no on_request", self.call("run", "--set=workload.contacts=1", status=1))
         self.assertIn("role_classes has 'stock'", self.call("run", "--set=roles={desk=0}", status=2))
+        self.assertIn("lacks the role 'idle'", self.call("run", "--set=roles={desk=0,stock=1,idle=2}", status=2))
 
 
 class Sources(InFolder):
@@ -251,6 +252,15 @@ class Results(InFolder):
             self.write(source.format(state))
             with self.subTest(state):
                 self.assertEqual(self.report()["digest"][:12], digest)
+
+    def test_a_story_quotes_a_dataclass_as_python_writes_it(self) -> None:
+        self.write("def is_odd(nodes): return repr(Write(1, 2, 3))\nclass Node(Actor): invariants = (is_odd,)")
+        self.assertIn("Write(id=1, key=2, value=3)", self.call("explore", status=1))
+
+    def test_a_new_test_of_a_library_has_its_pins_and_its_name(self) -> None:
+        self.assertIn("pip install -r requirements.txt", self.call("new", "--library=pysyncobj", file="mine"))
+        self.assertIn("pysyncobj==", (self.folder / "mine" / "requirements.txt").read_text())
+        self.assertIn('name = "mine"', self.call("show", file="mine/scenario.toml"))
 
     def test_a_restart_is_no_lost_update(self) -> None:
         self.write_ordered(workload={"updates": {"at": "0s", "from": 0}}, faults=[{"at": "500ms", "for": "1ms", "crash": 0}])

@@ -71,6 +71,15 @@ await test('the same bytes as the command', async () => {
   return 'a report, a diagram, and the report of 200 seeds';
 });
 
+await test('steering', async () => {
+  const page = await open('#scenario=raft/by-hand&view=diagram');
+  await act(page, page.getByRole('button', { name: 'Crash', exact: true }).click());
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download' }).click()]);
+  await download.saveAs(`${scratch}/steered.toml`);
+  assert.notEqual(await digestOf(page), golden.get('raft/by-hand'));
+  assert.equal(await digestOf(page), nativeDigest('quorate run steered.toml'));
+});
+
 await test('errors', async () => {
   const page = await open('#scenario=gossip/push-pull-100&panel=text');
   const text = (await page.inputValue('#source')).replace('\nfanout', '\nfanuot');

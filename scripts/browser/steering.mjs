@@ -135,3 +135,15 @@ await test('steering: bills, lessons and late states', async () => {
   const log = JSON.parse(command('run', 'raft/steady', '--set', 'duration=20s', '--outcomes', 'state(log, node = 0, at = 9s) + 0', '--format', 'json'));
   assert.match(await row(long, 'n0').locator('.cells span').last().getAttribute('title') ?? '', new RegExp(`entry ${log.outcomes.values[0].value}:`));
 });
+
+await test('steering: many seeds run without it, and an impossible one can be undone', async () => {
+  const steered = `${await serve()}#scenario=raft/by-hand&steer={"at":"1s","crash":2}`;
+  const page = await open(`${steered}&seeds=3`);
+  await page.getByRole('tab', { name: 'Many seeds' }).click();
+  await page.locator('.distributions').waitFor();
+  assert.equal(await digestOf(page), JSON.parse(command('run', 'raft/by-hand', '--seeds', '3', '--format', 'json')).digest);
+  assert.match(await page.innerText('body'), /these runs are without it/);
+  await page.goto(`${steered}&set=nodes=2`);
+  await page.getByText('This run is steered').getByRole('button').click();
+  await page.locator('.verdict').waitFor();
+});

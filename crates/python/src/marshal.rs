@@ -49,7 +49,13 @@ fn read_items(collection: Collection, bytes: &mut &[u8]) -> Option<Value> {
     }
     let mut items = Vec::with_capacity(count.min(bytes.len()));
     for _ in 0..count {
-        items.push(read_value(bytes)?);
+        // Most items are small integers, which are spared a call.
+        if let Some(([b'i', number @ ..], rest)) = bytes.split_first_chunk::<5>() {
+            items.push(Value::Int(i32::from_le_bytes(*number).into()));
+            *bytes = rest;
+        } else {
+            items.push(read_value(bytes)?);
+        }
     }
     if collection.is_set() {
         items.compact_sort();
@@ -104,7 +110,11 @@ fn write(value: &Value, out: &mut Vec<u8>) {
         Value::Bytes(bytes) => write_bytes(b's', bytes, out),
         Value::Items(collection, items) => {
             write_head(COLLECTIONS[*collection as usize], items.len() as i32, out);
-            items.iter().for_each(|item| write(item, out));
+            out.reserve(5 * items.len());
+            items.iter().for_each(|item| match item {
+                Value::Int(number) if i32::try_from(*number).is_ok() => write_head(b'i', *number as i32, out),
+                _ => write(item, out),
+            });
         }
         Value::Dict(_) => {
             out.push(b'{');
@@ -131,6 +141,7 @@ fn write_bytes(code: u8, bytes: &[u8], out: &mut Vec<u8>) {
 }
 
 fn write_head(code: u8, number: i32, out: &mut Vec<u8>) {
-    out.push(code);
-    out.extend_from_slice(&number.to_le_bytes());
+    let mut head = [code; 5];
+    head[1..].copy_from_slice(&number.to_le_bytes());
+    out.extend_from_slice(&head);
 }

@@ -146,7 +146,9 @@ impl Operations {
             rest = less;
         }
         let (kind, with) = if is_read { ("read", "with") } else { ("update", "without") };
-        Err(format!("the class has no {kind}; give its table one named operation.NAME, {with} read-only = true"))
+        Err(format!(
+            "the scenario declares no {kind}; add a table such as [protocol.NAME.operation.pay], {with} read-only = true"
+        ))
     }
 }
 

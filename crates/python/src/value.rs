@@ -110,7 +110,12 @@ impl Value {
     }
 
     pub(crate) fn has_record(&self) -> bool {
-        matches!(self, Value::Record(..)) || self.parts().any(Value::has_record)
+        match self {
+            Value::Record(..) => true,
+            Value::Items(_, items) => items.iter().any(|item| !matches!(item, Value::Int(_)) && item.has_record()),
+            Value::Dict(_) => self.parts().any(Value::has_record),
+            _ => false,
+        }
     }
 
     /// The bytes that the same data has as a message in Rust, where a collection begins with its length, and a tuple does not.
@@ -127,7 +132,7 @@ impl Value {
             Value::Items(Collection::Tuple, _) => 0,
             Value::Items(..) | Value::Dict(_) => 4,
         };
-        own + self.parts().map(Value::size).sum::<u64>()
+        own + self.parts().map(|part| if let Value::Int(_) = part { 8 } else { part.size() }).sum::<u64>()
     }
 
     pub(crate) fn digest(&self) -> u64 {
@@ -166,7 +171,14 @@ impl Value {
             Value::Record(shape, _) => hasher.write(shape.name.as_bytes()),
             _ => {}
         }
-        self.parts().for_each(|part| part.add_to(hasher));
+        // Most parts are integers, which are spared a call.
+        self.parts().for_each(|part| match part {
+            Value::Int(number) => {
+                hasher.write_u64(2);
+                hasher.write_u64(*number as u64);
+            }
+            _ => part.add_to(hasher),
+        });
     }
 
     /// Removes the differences that `==` ignores in Python: the order of a dict, and the types of sets and of numbers.

@@ -117,7 +117,10 @@ pub(crate) fn without_debug_text(sentence: &str) -> String {
         result += &rest[..start];
         rest = &rest[start..];
         let mut length = rest.find(|letter: char| !letter.is_alphanumeric()).unwrap_or(rest.len());
-        if parse::starts_named_group(&rest[..length], &rest[length..]) {
+        // Python writes `Write(key=0)`, which stays as it is.
+        let first_field = rest[length..].strip_prefix('(').unwrap_or_default();
+        let is_python = first_field.trim_start_matches(|letter: char| letter.is_alphanumeric() || letter == '_').starts_with('=');
+        if !is_python && parse::starts_named_group(&rest[..length], &rest[length..]) {
             let (value, after) = parse::first_term(rest);
             length = rest.len() - after.len();
             result += &name_and_fields(unwrapped(&value));
