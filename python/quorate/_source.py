@@ -7,7 +7,9 @@ import functools
 import inspect
 import linecache
 import os
+import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from .operations import Request
@@ -17,7 +19,18 @@ def is_users(file: str | None) -> bool:
     """Whether a file is neither of Python, nor of an installed package."""
     if not file or file.startswith(("<frozen", "<quorate", "<string", os.path.dirname(os.__file__) + os.sep)):
         return False
-    return not {"site-packages", "dist-packages", "DLLs"} & set(file.split(os.sep))
+    if {"site-packages", "dist-packages", "DLLs"} & set(file.split(os.sep)):
+        return False
+    folders = map(os.path.abspath, sys.path)
+    return not any(file.startswith(folder) and file in installed_in(folder) for folder in folders)
+
+
+@functools.cache
+def installed_in(folder: str) -> frozenset[str]:
+    """The files that `pip install --target` has put there."""
+    records = Path(folder).glob("*.dist-info/RECORD")
+    lines = (line for record in records for line in record.read_text(encoding="utf-8", errors="replace").splitlines())
+    return frozenset(os.path.normpath(os.path.join(folder, line.rsplit(",", 2)[0])) for line in lines)
 
 
 @functools.cache

@@ -115,7 +115,7 @@ fn a_request_gets_only_what_the_file_names() {
 #[test]
 fn a_failed_or_endless_run_does_not_outlast_its_request() {
     let mut server = Server::start("protocol.mine.python = 'mine.py:Mine'");
-    assert_contains(&server.run("mine.toml", &["nodes=4"]), &["exit status"]);
+    assert!(server.post("mine.toml", &["nodes=4"]).lines().any(|line| line.unwrap().contains("Python ended in on_start")));
     let (endless, mut log) = (server.post("mine.toml", &["nodes=5"]), BufReader::new(server.process.stderr.take().unwrap()));
     drop(endless.lines().map(Result::unwrap).filter(String::is_empty).nth(20));
     assert_eq!(server.run("mine.toml", &[]).len(), 32);

@@ -46,7 +46,7 @@ fn every_kind_of_figure_has_its_labels_and_is_reproducible() {
         ),
         ("raft/majority-partition", &["pending operations that succeed", "time since the start (s)", "partition"]),
         ("raft/steady", &["answered within this time (%)"]),
-        ("locks/no-fencing", &["from request to answer", "operation 3", "pause"]),
+        ("locks/no-fencing", &["from request to answer", "n2: +1", "pause"]),
         ("local/baseline", &["Latency of each operation", "latency (ms)", "50 succeeded"]),
         ("election/bully", &["messages between replicas (1/s)", "crash"]),
         ("raft/steady --seeds 3 --kind latency", &["answered within this time (%)", "latency"]),

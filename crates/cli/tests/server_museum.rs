@@ -106,6 +106,22 @@ done
     }
 
     #[test]
+    fn an_entry_that_does_not_fail_says_how_to_search() {
+        let folder = with_stand_in();
+        // This stand-in keeps its additions outside the node's disk, and so loses none.
+        let kept = folder.path("kept").display().to_string();
+        let script = folder.read("bin/python3").replace("[ $SYNCHRONOUS = FULL ] && ", "");
+        folder.write(
+            "bin/python3",
+            script
+                .replace("while", &format!("read all < {kept}\nwhile"))
+                .replace("    echo", &format!("    echo $all > {kept}; echo")),
+        );
+        let notes = collapse_whitespace(&run_in(&folder, &format!("run {ENTRY} --seed 4")).stderr);
+        assert_contains(&notes, &["should violate nothing-lost", "--allow-programs --seed 5 --seeds 50 --fail-fast"]);
+    }
+
+    #[test]
     fn the_table_counts_seeds_and_false_alarms() {
         let folder = with_stand_in();
         // The stand-in forgets everything in a crash, also in the control.

@@ -185,7 +185,7 @@ fn the_changes_in_a_trace_add_up_to_the_final_states() {
         assert!(lines.iter().any(|line| line["value"].is_object()));
     }
     assert_contains(&text(&folder, "trace s.toml --to text --until 900ms"), &["(Idle until", "State at 900ms", "commit-index 4"]);
-    assert_contains(&text(&folder, "trace s.toml --to html"), &["[1, 1, 3]", "armed timers"]);
+    assert_contains(&text(&folder, "trace s.toml --to html"), &[r#"[3,[\"1\",\"1\",\"3\"]]"#, "armed timers"]);
     assert_contains(&text(&folder, "trace s.toml"), &["with the logs from entry 1"]);
     assert_contains(&text(&folder, "trace crdt/book-cart --from 12s --to html"), &["{1: 4, 2: -1}"]);
 }
@@ -233,7 +233,9 @@ fn mistaken_counters_and_outcomes_are_refused() {
     }
     let folder = folder("gossip", "expect.even = 'stddev(messages.total) >= 1000'");
     check(&folder.run(&words("run s.toml --outcomes max(messages.total)")), 2, &["statistic over many runs"]);
-    check(&folder.run(&words("run s.toml --outcomes messages.total --seeds 5")), 1, &["FAILED"]);
+    let judged = folder.run(&words("run s.toml --outcomes messages.total --seeds 5"));
+    check(&judged, 1, &[]);
+    assert_contains(&judged.stdout, &["FAILED"]);
 }
 
 #[test]

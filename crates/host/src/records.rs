@@ -12,7 +12,8 @@ pub const SDK_LIBRARY: &str = "/usr/lib/libvoidstar.so";
 pub struct Records {
     /// The id of the process and the bytes of each write to [`FILE`], in order.
     pub writes: Vec<(i32, Vec<u8>)>,
-    /// The paths that programs have looked up, as far as they show that a program may write records: [`SDK_LIBRARY`] and scripts.
+    /// The paths that programs have looked up, as far as they show that a program may write records: [`SDK_LIBRARY`], scripts,
+    /// the code of Java, and the programs that they start.
     pub sources: Vec<String>,
 }
 
@@ -26,6 +27,6 @@ impl Records {
 
 #[allow(dead_code, reason = "some systems have no supervisor")]
 pub(crate) fn is_source(path: &str) -> bool {
-    const SCRIPTS: [&str; 7] = [".py", ".js", ".mjs", ".cjs", ".ts", ".rb", ".sh"];
+    const SCRIPTS: [&str; 9] = [".py", ".js", ".mjs", ".cjs", ".ts", ".rb", ".sh", ".jar", ".class"];
     path == SDK_LIBRARY || path.starts_with('/') && SCRIPTS.iter().any(|extension| path.ends_with(extension))
 }

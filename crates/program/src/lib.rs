@@ -54,7 +54,7 @@ pub use launch::files_of_nodes;
 pub use logging::Logging;
 #[doc(hidden)]
 pub use operator::cache_folder;
-pub use options::{TOPOLOGIES, WORKLOADS};
+pub use options::{TOPOLOGIES, WORKLOADS, has_machines};
 pub use own::HISTORY;
 pub use quorate_host::check_supervisor;
 #[doc(hidden)]

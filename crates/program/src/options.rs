@@ -186,6 +186,12 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     rules.add_caution(unexpanded_variable);
 }
 
+/// Whether the nodes have sockets and disks. False for invalid options.
+#[doc(hidden)]
+pub fn has_machines(job: &Job<'_>) -> bool {
+    Options::of_job(job).is_ok_and(|options| options.has_machines)
+}
+
 fn unexpanded_variable(job: &Job<'_>) -> Option<OptionError> {
     Options::of_job(job).ok().filter(|options| !options.has_machines)?;
     [COMMAND, "environment"].into_iter().find_map(|option| {

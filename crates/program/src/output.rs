@@ -34,6 +34,20 @@ pub(crate) enum Stream {
     Errors,
 }
 
+/// Other control codes stay, and are shown escaped.
+fn without_colours(line: &str) -> String {
+    const START: &str = "\u{1b}[";
+    let mut parts = line.split(START);
+    let mut plain = parts.next().unwrap_or_default().to_string();
+    for part in parts {
+        match part.trim_start_matches(|letter| matches!(letter, '0'..='9' | ';' | ':')).strip_prefix('m') {
+            Some(text) => plain.push_str(text),
+            None => plain.extend([START, part]),
+        }
+    }
+    plain
+}
+
 impl Output {
     /// `at` is the node's monotonic clock, and `backlog` the size of its unread input.
     pub(crate) fn start_slice(&mut self, at: u64, backlog: usize) {
@@ -57,7 +71,8 @@ impl Output {
         if matches!(stream, Stream::Errors) {
             // The frames within Node.js would push out those of the program.
             let is_own = |line: &&String| !(line.trim_start().starts_with("at ") && line.contains("node:"));
-            self.recent_errors.extend(lines.iter().filter(is_own).map(|line| shorten(line, RECENT_LINE_LENGTH_MAX)));
+            self.recent_errors
+                .extend(lines.iter().filter(is_own).map(|line| shorten(&without_colours(line), RECENT_LINE_LENGTH_MAX)));
             self.recent_errors.drain(..self.recent_errors.len().saturating_sub(RECENT_LINES_MAX));
         }
         lines
@@ -94,7 +109,7 @@ impl Output {
 
     /// The last lines of standard error, to be appended to evidence. Empty if there are none.
     pub(crate) fn quote_errors(&self) -> String {
-        let unfinished = excerpt(&String::from_utf8_lossy(&self.unfinished[Stream::Errors as usize]));
+        let unfinished = excerpt(&without_colours(&self.unfinished_error().unwrap_or_default()));
         let lines = self.recent_errors.iter().chain([&unfinished]).filter(|line| !line.trim().is_empty());
         lines.map(|line| format!("\n  | {line}")).collect()
     }

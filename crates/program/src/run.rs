@@ -138,7 +138,9 @@ fn refuse_settings(job: &Job<'_>, options: &Options) -> Result<(), OptionError> 
             return Err(invalid(COMMAND, "a machine's disk has no size; remove capacity, or use the fault full-disk"));
         }
         if options.is_real_time {
-            return Err(invalid(REAL_TIME, "servers and machines need simulated time, on Linux for x86-64; remove real-time"));
+            let remedy =
+                crate::check_supervisor().map_or_else(|reason| format!("here, {reason}"), |()| "remove real-time".to_string());
+            return Err(invalid(REAL_TIME, format!("servers and machines need simulated time, on Linux for x86-64; {remedy}")));
         }
     } else if !disks.is_empty()
         || has_fault(|fault| matches!(fault, Fault::SlowDisk(..) | Fault::FullDisk(_) | Fault::Corrupt(..)))

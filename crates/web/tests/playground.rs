@@ -165,7 +165,7 @@ fn steering_keeps_the_past_and_gives_an_ordinary_scenario() {
     let planned = "[[faults]]\nat = '1s'\nfor = '8s'\npartition.isolate = 4\n[[faults]]\nat = '7s'\npause = 1\n";
     for (rest, mut intervention, note) in [
         (random, json!({ "crash": 1 }), ""),
-        (random, json!({ "update": 3, "to": 1 }), ""),
+        (random, json!({ "update": 0, "to": 1 }), ""),
         (planned, json!({ "heal": "all" }), "no longer ends by itself"),
         (planned, json!({ "crash": 1 }), "no longer possible"),
         (planned, json!({ "lose": "all", "nth": 3, "from": 0, "to": "1..4" }), "lost 1 message"),
@@ -175,7 +175,8 @@ fn steering_keeps_the_past_and_gives_an_ordinary_scenario() {
         let steer = [intervention.to_string()];
         let (before, after) = (ask_edited(&text, json!({})), ask_edited(&text, json!({ "steer": steer })));
         let past = |messages| Vec::from_iter(handlers(messages).into_iter().filter(|(at, ..)| *at < 4_000_000_000));
-        assert!(past(&before).len() > 20 && past(&before) == past(&after), "{intervention}");
+        assert!(past(&before).len() > 20);
+        assert_eq!(past(&before), past(&after), "{intervention}");
         assert_ne!(before[1]["digest"], after[1]["digest"], "{intervention}");
         assert!(after[1]["changes"]["notes"].to_string().contains(note), "{}", after[1]["changes"]);
         let file = ask_edited(&text, json!({ "steer": steer, "part": "file" }));

@@ -5,6 +5,20 @@ import sys
 
 import nats
 from client_loop import Body, serve
+from nats.js import JetStreamContext
+from nats.js.errors import NotFoundError
+
+NO_MESSAGE = 10037
+
+
+async def elements_at(stream: JetStreamContext, number: int) -> set[int]:
+    try:
+        return {int((await stream.get_msg("set", number)).data)}
+    except NotFoundError as error:
+        # The stream's leader has no such message. That is an answer, and no failure of the read.
+        if error.err_code != NO_MESSAGE:
+            raise
+        return set()
 
 
 async def answer(request: Body) -> Body:
@@ -18,8 +32,8 @@ async def answer(request: Body) -> Body:
                 await stream.publish("set", str(request["element"]).encode())
             case "read":
                 last = (await stream.stream_info("set")).state.last_seq
-                messages = await asyncio.gather(*(stream.get_msg("set", number) for number in range(1, last + 1)))
-                return {"value": sorted({int(message.data) for message in messages})}
+                found = await asyncio.gather(*(elements_at(stream, number) for number in range(1, last + 1)))
+                return {"value": sorted(set().union(*found))}
     return {}
 
 

@@ -5,6 +5,7 @@ import functools
 import pika
 from client_loop import Body, serve
 from pika.adapters.blocking_connection import BlockingChannel
+from pika.adapters.utils.connection_workflow import AMQPConnectorException
 from pika.exceptions import AMQPError
 
 QUEUE = "elements"
@@ -35,4 +36,4 @@ def answer(request: Body) -> Body:
         raise
 
 
-serve(answer, AMQPError)
+serve(answer, AMQPError, AMQPConnectorException)

@@ -95,6 +95,37 @@ pub(crate) fn only_programs_that_want_records_get_the_variable() {
     assert_says(&run(&folder, ""), 1, &["assertion(no fifth) is violated"]);
 }
 
+pub(crate) fn an_sdk_is_noticed_wherever_it_hides() {
+    let (folder, violated) =
+        (scenario("command = ['/bin/sh', '-c', 'exec PROGRAM fail']", ""), ["assertion(no fifth) is violated"]);
+    let program = folder.path("bin/seats");
+    folder.write("bin/seats", format!("#!{} -S\n{}", *PYTHON, folder.read("node.py")));
+    assert!(Command::new("chmod").arg("+x").arg(&program).status().unwrap().success());
+    folder.write("run.toml", folder.read("run.toml").replace("PROGRAM", &program.to_string_lossy()));
+    assert_says(&run(&folder, ""), 1, &violated);
+    let mut on_path = folder.command(&["run", "run.toml", "--allow-programs", "--set", "protocol.program.command=seats fail"]);
+    assert_says(&crate::common::capture(on_path.env("PATH", folder.path("bin"))), 1, &violated);
+    for sign in ["os.access('/usr/lib/libvoidstar.so', 0)", "os.stat(sys.path[0] + '/sdk.jar')"] {
+        let folder = scenario("command = 'python3 -S main.py'\nmachines = true", "");
+        folder.write("sdk.jar", "com/antithesis/sdk/Assert.class");
+        folder.write(
+            "main.py",
+            format!("import os, sys\n{sign}\nsys.exit('\\x1b[1;31mhas\\x1b[0m ' + str('_SDK_' in str(os.environ)))\n"),
+        );
+        assert_says(&run(&folder, ""), 1, &["| has True"]);
+    }
+}
+
+pub(crate) fn a_condition_of_an_sdk_counts_by_its_truth() {
+    for (condition, status) in [("[1]", 0), ("[]", 1)] {
+        let record = format!(
+            r#"{{"antithesis_assert": {{"message": "m", "assert_type": "always", "display_type": "Always", "condition": {condition}}}}}"#
+        );
+        let output = run(&scenario(&format!("command = ['python3', '-S', 'node.py', 'raw', '{record}']"), ""), "");
+        assert_says(&output, status, &[if status == 0 { "HELD" } else { "assertion(m) is violated" }]);
+    }
+}
+
 pub(crate) fn malformed_records_are_refused() {
     let cases = [
         ("{\"a\":", "is not valid JSON"),

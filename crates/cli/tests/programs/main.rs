@@ -20,9 +20,9 @@ mod pictures;
 mod servers;
 
 use assertions::{
-    a_failed_assertion_has_a_place_and_shrinks, a_program_reports_metrics, malformed_records_are_refused,
-    only_programs_that_want_records_get_the_variable, records_survive_crashes_on_machines_and_in_real_time,
-    some_seed_must_reach_an_assertion,
+    a_condition_of_an_sdk_counts_by_its_truth, a_failed_assertion_has_a_place_and_shrinks, a_program_reports_metrics,
+    an_sdk_is_noticed_wherever_it_hides, malformed_records_are_refused, only_programs_that_want_records_get_the_variable,
+    records_survive_crashes_on_machines_and_in_real_time, some_seed_must_reach_an_assertion,
 };
 use common::{Output, TestFolder, assert_contains, check, collapse_whitespace, effort, is_thorough, sample};
 use integration::{a_failed_test_repeats_and_shrinks, a_test_gets_copies_of_its_files, the_exit_status_of_a_test_is_a_check};
@@ -79,6 +79,8 @@ fn main() {
         every_challenge_and_starter_is_a_valid_scenario,
         the_benchmark_measures_a_run_or_says_why_not,
         wrong_input_is_refused,
+        an_sdk_is_noticed_wherever_it_hides,
+        a_condition_of_an_sdk_counts_by_its_truth,
         a_failed_assertion_has_a_place_and_shrinks,
         some_seed_must_reach_an_assertion,
         records_survive_crashes_on_machines_and_in_real_time,

@@ -55,7 +55,14 @@ impl Assertions {
         }
         let message = text("message").or_else(|| text("id")).ok_or("needs a text as its \"message\"")?;
         let is_hit = flag("hit", Some(true))?;
-        let condition = flag("condition", Some(false).filter(|_| !is_hit))?;
+        // Python's SDK judges any value by its truth, and writes it as it is. In a record by hand, 0 may as well mean success.
+        let is_quoted_bool = text("condition").is_some_and(|text| text.eq_ignore_ascii_case("false"));
+        let is_from_sdk = fields.contains_key("display_type") && fields.contains_key("condition") && !is_quoted_bool;
+        let condition = if is_from_sdk {
+            is_true(&field_value(&fields, "condition"))
+        } else {
+            flag("condition", Some(false).filter(|_| !is_hit))?
+        };
         let kind = text("assert_type").unwrap_or_default();
         let must_hit = flag("must_hit", Some(kind != "reachability" || condition || !is_hit))?;
         let (passes, fails, lack) = match kind.as_str() {
@@ -133,4 +140,15 @@ fn describe_place(location: &Value, folder: &str) -> String {
 fn escape(message: &str) -> String {
     let escape = |letter: char| if is_hidden(letter) { letter.escape_default().to_string() } else { letter.to_string() };
     message.chars().map(escape).collect()
+}
+
+fn is_true(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::Bool(flag) => *flag,
+        Value::Number(number) => number.as_f64() != Some(0.0),
+        Value::String(text) => !text.is_empty(),
+        Value::Array(items) => !items.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+    }
 }

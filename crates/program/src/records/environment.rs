@@ -1,7 +1,7 @@
 //! Decides whether the programs of a run are told where to write records, and tells them.
 //!
 //! They are if a file of theirs names the variable, or imports the Python SDK. A program may also reveal its wish later, by loading
-//! such a script or by starting an SDK. The run then begins again. No run learns from another, so a seed has one result.
+//! or starting such a file, or by starting an SDK. The run then begins again. No run learns from another, so a seed has one result.
 
 use super::Records;
 use crate::abort::{Abort, machine_error};
@@ -24,6 +24,7 @@ const FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 /// Programs without an SDK write to `sdk.jsonl` in the folder that this variable names. It also tells some libraries that they run
 /// inside Antithesis, so only programs whose own files name it get it.
 const FOLDER_VARIABLE: &str = "ANTITHESIS_OUTPUT_DIR";
+const JAVA_PACKAGE: &str = "com/antithesis/";
 const PYTHON_IMPORTS: [&str; 2] = ["import antithesis", "from antithesis"];
 
 /// Larger files are not searched.
@@ -35,7 +36,8 @@ impl Records {
         let (options, collected) = (&shared.options, &mut *self.0.borrow_mut());
         let has_sign = || [FILE_VARIABLE, FOLDER_VARIABLE].iter().chain(&PYTHON_IMPORTS).any(|text| is_named(options, text));
         if !*collected.is_offered.get_or_insert_with(|| options.wants_records || options.is_real_time || has_sign()) {
-            return Ok(());
+            // The options do not name the file of a program on the `PATH`.
+            return if has_sdk(&launch.program) { Err(Abort::WantsRecords) } else { Ok(()) };
         }
         let real_file = || real_file(&shared.folder(node)?, restarts).map_err(|error| machine_error(node, &error));
         let mut variables = vec![(FILE_VARIABLE, if options.is_real_time { real_file()? } else { FILE.into() })];
@@ -63,13 +65,17 @@ impl Records {
         let collected = &mut *self.0.borrow_mut();
         for path in sources.into_iter().map(PathBuf::from) {
             let is_new = collected.scripts.insert(path.clone());
-            if is_new && collected.is_offered != Some(true) && (path == Path::new(SDK_LIBRARY) || contains(&path, FILE_VARIABLE))
-            {
+            if is_new && collected.is_offered != Some(true) && (path == Path::new(SDK_LIBRARY) || has_sdk(&path)) {
                 return Err(Abort::WantsRecords);
             }
         }
         Ok(())
     }
+}
+
+/// A jar is compressed, except for the names of its files.
+fn has_sdk(path: &Path) -> bool {
+    contains(path, if path.extension().is_some_and(|extension| extension == "jar") { JAVA_PACKAGE } else { FILE_VARIABLE })
 }
 
 /// Creates the file that takes the records of one life of a node in real time. It lies beside the nodes' folders, where no fault

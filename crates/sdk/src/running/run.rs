@@ -5,6 +5,8 @@ use super::guided::run_guided;
 use super::playground;
 use super::reproduction::{Reproduction, latency_step};
 use super::verdicts::{unjudged_comparisons, write_junit};
+use crate::built_in::library::entry_path;
+use crate::built_in::museum;
 use crate::built_in::planted;
 use crate::built_in::version::with_commit;
 use crate::files::result_folder::NewResult;
@@ -54,11 +56,32 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
         check_with_protocol(&plan).map_err(|failure| scenario.run_error(first_seed, &failure))?;
     }
     let out = flags.out.as_deref().map(NewResult::begin).transpose()?;
-    match flags.seeds {
+    let status = match flags.seeds {
         None => run_one(scenario, flags, &plan, first_seed, out, None),
         Some(budget) if flags.guided => run_guided(scenario, flags, &plan, budget),
         Some(seed_count) => run_many(scenario, flags, &plan, first_seed, seed_count, out),
+    }?;
+    if !matches!(status, Status::Failed) && scenario.sets.is_empty() {
+        note_missed_finding(scenario.path, first_seed.saturating_add(flags.seeds.unwrap_or(1).into()));
     }
+    Ok(status)
+}
+
+/// An entry of the museum is meant to fail, but which seeds do depends on the computer.
+fn note_missed_finding(path: &Path, next_seed: u64) {
+    let Some(entry) = museum::names().find(|name| entry_path(name).parent() == path.parent()).map(museum::Entry::named) else {
+        return;
+    };
+    let (mut text, name) = (String::new(), entry.argument());
+    let expected = format!(
+        "{name} should violate {} with {}, and has not here. Other files and variables give other runs, so search further seeds:",
+        entry.check, entry.fails_with
+    );
+    append_wrapped(&mut text, "note: ", &expected);
+    print_to_stderr(&format!(
+        "{text}  {} run {name} --allow-programs --seed {next_seed} --seeds 50 --fail-fast\n",
+        crate::terminal::program()
+    ));
 }
 
 /// Runs one seed, writes its files, and prints the report. `guide` is the search that found the run, if any.

@@ -1,12 +1,13 @@
 //! The file to which programs write records. It looks like a regular file, but stays empty: the supervisor takes the bytes at each
 //! write, so neither a crash nor a truncation loses them.
 
+use super::metadata::{HERE, link};
 use libc::*;
 use quorate_collections::ChunkSet;
 
 use super::io::{OUTPUT_BYTES_PER_NS, TRANSFER_SIZE_MAX, Transfer};
 use super::{Answer, SUCCESS, files};
-use crate::records::{FALLBACK_FILE, FILE, Records, is_source};
+use crate::records::{FALLBACK_FILE, FILE, Records, SDK_LIBRARY, is_source};
 use crate::supervisor::Errno;
 use crate::supervisor::descriptors::Kind;
 use crate::supervisor::files::FileId;
@@ -31,6 +32,17 @@ pub(super) fn dispatch(node: &mut Node, thread: usize, call: c_long) -> Option<A
         }
         SYS_stat | SYS_lstat => look_up(node, thread, first, None),
         SYS_newfstatat => look_up(node, thread, second, None),
+        SYS_access | SYS_faccessat | SYS_faccessat2 => {
+            let path = node.threads[thread].tracee.read_path(if call == SYS_access { first } else { second }).ok();
+            node.records.new.sources.extend(path.filter(|path| path == SDK_LIBRARY));
+            None
+        }
+        SYS_execve => {
+            let tracee = node.threads[thread].tracee;
+            let program = std::fs::read_link(link(tracee, HERE)).ok()?.join(tracee.read_path(first).ok()?);
+            node.records.new.sources.push(program.to_string_lossy().into_owned());
+            None
+        }
         SYS_write | SYS_pwrite64 if is_record_file(node, thread, first) => Some(write(node, thread)),
         SYS_writev | SYS_pwritev if third <= UIO_MAXIOV as u64 && is_record_file(node, thread, first) => {
             Some(write(node, thread))
