@@ -362,3 +362,21 @@ expect.kept = "writes-kept"
     assert_eq!(why["with_all"]["result_in_seed"], "fails");
     assert_eq!(why["faults"][2]["without"]["result_in_seed"], "undecided");
 }
+
+#[test]
+fn a_stopped_or_killed_search_leaves_a_failing_run() {
+    let (folder, line) = (
+        TestFolder::with("small.partial", "mine"),
+        "shrink museum/raft-fig8 --seed 1 --set variant=commit-earlier-term --out small.toml",
+    );
+    check(&folder.run(&words(&format!("{line} --time-limit 0s"))), 0, &["the time limit has passed"]);
+    check(&folder.run(&words("run small.toml")), 1, &[]);
+    assert!(!folder.path("small.partial2").exists());
+    let mut search = folder.command(&words(line)).spawn().unwrap();
+    while !folder.path("small.partial2").exists() && search.try_wait().unwrap().is_none() {
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    }
+    search.kill().and_then(|()| search.wait()).unwrap();
+    check(&folder.run(&words("run small.partial2")), 1, &[]);
+    assert_eq!(folder.read("small.partial"), "mine");
+}

@@ -19,6 +19,7 @@ mod nodes;
 mod programs;
 mod reduction;
 mod requests;
+mod robustness;
 mod sample;
 mod simplify;
 mod trials;
@@ -38,6 +39,7 @@ use quorate_engine::fault::Fault;
 use quorate_engine::workload::LoadModel;
 pub use reduction::Reduction;
 use sample::OriginalRun;
+use std::sync::atomic::AtomicBool;
 use trials::Shrinker;
 pub use trials::{FindFirst, find_in_order};
 
@@ -61,6 +63,8 @@ pub struct Request<'a> {
     pub property: Option<&'a str>,
     /// The budget of candidate runs, and also of the changes that are tried as controls. Default: [`RUNS_MAX`].
     pub runs_max: u64,
+    /// Once this is true, shrinking ends as if the budget were spent.
+    pub stop: Option<&'a AtomicBool>,
     /// The text from which the plan was parsed. Without it, the result has no expressions and the overrides are ignored.
     pub source: Option<Source<'a>>,
     /// The overrides with which the plan was parsed. If undoing some makes the run hold, the same is true of the result.
@@ -82,6 +86,7 @@ impl Default for Request<'_> {
             overrides: &[],
             holds_with: &[],
             other_protocol: None,
+            stop: None,
             program_folder: None,
         }
     }
@@ -187,8 +192,9 @@ pub fn shrink_with(
     find_first: &FindFirst<'_>,
 ) -> Result<Shrunk, RunFailure> {
     let plan = &*plan.for_seed(seed);
-    let (cause, start) = Cause::find(plan, seed, &Request { property, runs_max, ..Request::default() }, find_first)?;
-    Ok(search(plan, &start, &cause, runs_max, find_first, &|_| {}))
+    let request = &Request { property, runs_max, ..Request::default() };
+    let (cause, start) = Cause::find(plan, seed, request, find_first)?;
+    Ok(search(plan, &start, &cause, request, find_first, &|_| {}))
 }
 
 /// Like [`shrink_with`], but can take the cause of the failure from the scenario's overrides, and reports what it found out.
@@ -210,7 +216,11 @@ pub fn reduce_with_progress(
 ) -> Result<Reduction, RunFailure> {
     let plan = &*plan.for_seed(seed);
     let (cause, start) = Cause::find(plan, seed, request, find_first)?;
-    Ok(Reduction::new(search(plan, &start, &cause, request.runs_max, find_first, on_progress), &cause, request.program_folder))
+    let mut shrunk = search(plan, &start, &cause, request, find_first, on_progress);
+    let note = robustness::choose_seeds(&mut shrunk.plan, &cause.failure, request.runs_max, find_first);
+    let mut reduction = Reduction::new(shrunk, &cause, request.program_folder);
+    reduction.notes.extend(note);
+    Ok(reduction)
 }
 
 /// Runs the passes on `start`, which has the same run as `original`.
@@ -218,14 +228,15 @@ fn search(
     original: &Plan,
     start: &Plan,
     cause: &Cause,
-    runs_max: u64,
+    request: &Request<'_>,
     find_first: &FindFirst<'_>,
     on_progress: &dyn Fn(&Shrunk),
 ) -> Shrunk {
     let mut unrecorded = start.clone();
     // The recorded digest is that of the original run.
     unrecorded.schedule.digest = None;
-    let mut shrinker = Shrinker::new(unrecorded, cause, runs_max, find_first, on_progress);
+    let mut shrinker = Shrinker::new(unrecorded, cause, request.runs_max, find_first, on_progress);
+    shrinker.stop = request.stop;
     if start.entry().capabilities.is_slow {
         return shrinker.shrink_program();
     }

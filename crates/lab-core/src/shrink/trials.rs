@@ -7,6 +7,7 @@ use crate::schedule::rebuild;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::wire::Wire;
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The most parts into which delta debugging splits a list if the failure is a missed bound.
 const CHUNKS_FOR_BOUND_MAX: usize = 64;
@@ -25,6 +26,8 @@ pub(super) struct Shrinker<'a> {
     pub(super) cause: &'a Cause,
     /// If set, the planned reads must begin at most this long after the last update.
     pub(super) read_gap_max: Option<u64>,
+    /// Once this is true, the budget is spent.
+    pub(super) stop: Option<&'a AtomicBool>,
     /// Number of runs used so far.
     runs: u64,
     runs_max: u64,
@@ -46,6 +49,7 @@ impl<'a> Shrinker<'a> {
             plan,
             cause,
             read_gap_max: None,
+            stop: None,
             runs: 0,
             runs_max,
             find_first,
@@ -69,6 +73,13 @@ impl<'a> Shrinker<'a> {
     fn adopt(&mut self, plan: Plan) {
         self.plan = plan;
         (self.on_progress)(&self.to_shrunk());
+    }
+
+    fn spend(&mut self, runs: u64) {
+        self.runs += runs;
+        if self.stop.is_some_and(|stop| stop.load(Ordering::Relaxed)) {
+            self.runs_max = self.runs;
+        }
     }
 
     pub(super) fn has_budget(&self) -> bool {
@@ -99,7 +110,7 @@ impl<'a> Shrinker<'a> {
         let seed_of = |index: u64| if index == 0 { candidate.seed } else { index };
         let cause = self.cause;
         let found = (self.find_first)(seed_count, &|index| cause.explains(&candidate, seed_of(index)));
-        self.runs += found.map_or(seed_count, |index| index + 1);
+        self.spend(found.map_or(seed_count, |index| index + 1));
         let Some(index) = found else { return false };
         let seed = seed_of(index);
         self.adopt(Plan { seed, ..candidate });
@@ -117,7 +128,7 @@ impl<'a> Shrinker<'a> {
         let count = (seeds.end - seeds.start).min(self.runs_max.saturating_sub(self.runs));
         let cause = self.cause;
         let found = (self.find_first)(count, &|index| cause.explains(plan, seeds.start + index));
-        self.runs += found.map_or(count, |index| index + 1);
+        self.spend(found.map_or(count, |index| index + 1));
         found.map(|index| seeds.start + index)
     }
 
@@ -128,7 +139,7 @@ impl<'a> Shrinker<'a> {
         let predicate =
             |index: u64| rebuild(&scenario(index)).is_ok_and(|plan| cause.admits(&plan) && cause.explains(&plan, plan.seed));
         let found = (self.find_first)(count, &predicate);
-        self.runs += found.map_or(count, |index| index + 1);
+        self.spend(found.map_or(count, |index| index + 1));
         let Some(plan) = found.and_then(|index| rebuild(&scenario(index)).ok()) else { return false };
         self.adopt(plan);
         true

@@ -157,6 +157,9 @@ pub(crate) struct ShrinkFlags {
     /// Maximum number of runs to spend on shrinking each seed. Default: 20000, or 1000 for a real program.
     #[arg(long, value_name = "N")]
     pub(crate) runs: Option<u64>,
+    /// Finish with the best result after about this much real time, such as 10m. Default: no limit.
+    #[arg(long, value_name = "T", value_parser = parse_duration)]
+    pub(crate) time_limit: Option<u64>,
     /// Write the scenario to this file, and its diagram next to it. Default: print the scenario.
     #[arg(short, long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     pub(crate) out: Option<PathBuf>,

@@ -1,6 +1,7 @@
 //! `quorate shrink`: reduces a failing run to a small scenario. Also writes a diagram of the reduced run, and its story: a few
 //! sentences that describe the events that led to the failure.
 
+mod checkpoint;
 mod progress;
 
 use crate::built_in::library::{self, file_argument};
@@ -15,6 +16,7 @@ use crate::terminal::{
     CliError, Format, LABEL_WIDTH, PathText, Status, append_wrapped, hide_caught_panics, labelled_command, print, print_json,
     print_to_stderr, set_flags, shell_quoted, wrap_command,
 };
+use checkpoint::Checkpoint;
 use progress::Progress;
 use quorate_engine::trace::TraceSelection;
 use quorate_lab::internal::entry_of;
@@ -28,6 +30,9 @@ use quorate_trace::story::{Sentence, narrate, narrate_overview};
 use rayon::prelude::*;
 use serde_json::{Value, json};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 /// How many further seeds to suggest after one that shrank badly.
 const SUGGESTED_SEEDS: u32 = 20;
@@ -50,13 +55,18 @@ pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status,
     let parse_holding = || Parser::new(loader, &flags.file, &request.overrides_that_hold()).parse_and_check(texts.clone());
     let holding = (!holds_with.is_empty()).then(parse_holding).transpose()?;
     request.other_protocol = holding.as_ref().filter(|other| !std::ptr::eq(other.protocol.0, plan.protocol.0));
-    let (seed, reduction) = hide_caught_panics(|| shrink_seeds(scenario, flags, &plan, &request))?;
+    let is_late = flags.time_limit.map(true_after);
+    request.stop = is_late.as_deref();
+    let checkpoint = flags.out.as_deref().and_then(Checkpoint::beside);
+    let (seed, mut reduction) = hide_caught_panics(|| shrink_seeds(scenario, flags, &plan, &request, checkpoint.as_ref()))?;
+    reduction.notes.extend(has_stopped(&request).then(|| "the time limit has passed, so a smaller run may exist.".to_string()));
     let shrunk = &reduction.shrunk;
     let explanation = explain(&shrunk.plan, &shrunk.property, flags.packets);
     let (report, story, picture) = explanation.map_err(|failure| scenario.run_error(seed, &failure))?;
     let text = header_comment(&reduction, &story, &library::display_name(&flags.file), seed) + &reduction.scenario;
     let diagram = flags.out.as_deref().and_then(diagram_beside);
     flags.out.iter().try_for_each(|out| write_file(out, &text))?;
+    checkpoint.into_iter().for_each(Checkpoint::remove);
     diagram.iter().try_for_each(|file| write_file(file, &picture))?;
     match (flags.format, &flags.out) {
         (Format::Json, _) => print_json(&to_json(&reduction, seed, &story, &text))?,
@@ -105,6 +115,7 @@ fn shrink_seeds(
     flags: &ShrinkFlags,
     plan: &Plan,
     request: &Request<'_>,
+    checkpoint: Option<&Checkpoint>,
 ) -> Result<(u64, Reduction), CliError> {
     let pool = thread_pool(flags.threads)?;
     let progress = Progress::new();
@@ -123,11 +134,18 @@ fn shrink_seeds(
         |result: &Reduction| (result.is_cut_off, !result.is_small(), result.faults + result.operations, result.shrunk.plan.nodes);
     let (mut best, mut first_error): (Option<(u64, Reduction)>, _) = (None, None);
     for seed in first_seed..=last_seed {
+        if best.is_some() && has_stopped(request) {
+            break;
+        }
         // Further seeds must show the same failure as the first one that fails.
         let mut request = request.clone();
         request.property = request.property.or(best.as_ref().map(|(_, best)| best.shrunk.property.as_str()));
         progress.start_seed(seed);
-        match reduce_with_progress(plan, seed, &request, &find_first, &|shrunk| progress.set_smallest(shrunk)) {
+        let on_progress = |shrunk: &_| {
+            progress.set_smallest(shrunk);
+            checkpoint.iter().for_each(|checkpoint| checkpoint.offer(seed, shrunk));
+        };
+        match reduce_with_progress(plan, seed, &request, &find_first, &on_progress) {
             Ok(result) if is_good(&result) => return Ok((seed, result)),
             Ok(result) if best.as_ref().is_none_or(|(_, best)| rank(&result) < rank(best)) => best = Some((seed, result)),
             Ok(_) => {}
@@ -143,6 +161,20 @@ fn shrink_seeds(
         }
         scenario.run_error(first_seed, &failure)
     })
+}
+
+fn true_after(nanos: u64) -> Arc<AtomicBool> {
+    let flag = Arc::new(AtomicBool::new(nanos == 0));
+    let shared = flag.clone();
+    std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_nanos(nanos));
+        shared.store(true, Ordering::Relaxed);
+    });
+    flag
+}
+
+fn has_stopped(request: &Request<'_>) -> bool {
+    request.stop.is_some_and(|stop| stop.load(Ordering::Relaxed))
 }
 
 fn is_good(reduction: &Reduction) -> bool {
