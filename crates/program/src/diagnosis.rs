@@ -2,6 +2,7 @@
 //! follows the cause, a line of JSON has the message far back, or the server logs to a file.
 
 use crate::envelope::{excerpt, shorten};
+use crate::output::without_colours;
 use std::collections::VecDeque;
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
@@ -39,7 +40,7 @@ impl Alarms {
         let lower = line.to_ascii_lowercase();
         if let Some(severity) = SIGNS.iter().position(|signs| signs.iter().any(|sign| lower.contains(sign))) {
             let lines = &mut self.lines[severity];
-            lines.push_back((self.line_count, shorten(line, LINE_LENGTH_MAX)));
+            lines.push_back((self.line_count, shorten(&without_colours(line), LINE_LENGTH_MAX)));
             lines.drain(..lines.len().saturating_sub(ALARMS_MAX));
         }
     }
@@ -67,7 +68,7 @@ pub(crate) fn may_lack_a_file(errors: &str) -> bool {
 }
 
 fn quote<'l>(caption: &str, lines: impl Iterator<Item = &'l str>) -> String {
-    let lines: String = lines.map(|line| format!("\n  | {line}")).collect();
+    let lines: String = lines.map(|line| format!("\n  | {}", without_colours(line))).collect();
     if lines.is_empty() { lines } else { format!("\n{caption}:{lines}") }
 }
 

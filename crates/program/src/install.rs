@@ -9,8 +9,9 @@ use std::path::Path;
 /// The option. A run's error concerns it only if something is missing.
 pub const INSTALL: &str = "install";
 
-/// What Python, Java, the dynamic linker and bash print.
-const SIGNS: [&str; 5] = [
+/// What Python, Node.js, Java, the dynamic linker and bash print.
+const SIGNS: [&str; 6] = [
+    "MODULE_NOT_FOUND",
     "No module named ",
     "ImportError: ",
     "Could not find or load main class ",

@@ -54,7 +54,7 @@ pub use launch::files_of_nodes;
 pub use logging::Logging;
 #[doc(hidden)]
 pub use operator::cache_folder;
-pub use options::{TOPOLOGIES, WORKLOADS, has_machines};
+pub use options::{TOPOLOGIES, WORKLOADS};
 pub use own::HISTORY;
 pub use quorate_host::check_supervisor;
 #[doc(hidden)]
@@ -65,4 +65,5 @@ pub use run::PROTOCOLS;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::folders::TemporaryFolder;
+    pub use crate::options::has_machines;
 }

@@ -187,7 +187,6 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
 }
 
 /// Whether the nodes have sockets and disks. False for invalid options.
-#[doc(hidden)]
 pub fn has_machines(job: &Job<'_>) -> bool {
     Options::of_job(job).is_ok_and(|options| options.has_machines)
 }

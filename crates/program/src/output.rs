@@ -35,7 +35,7 @@ pub(crate) enum Stream {
 }
 
 /// Other control codes stay, and are shown escaped.
-fn without_colours(line: &str) -> String {
+pub(crate) fn without_colours(line: &str) -> String {
     const START: &str = "\u{1b}[";
     let mut parts = line.split(START);
     let mut plain = parts.next().unwrap_or_default().to_string();

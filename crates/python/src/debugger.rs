@@ -8,7 +8,6 @@ use std::sync::{Mutex, MutexGuard};
 static DEBUGS_FAILURES: AtomicBool = AtomicBool::new(false);
 
 /// From now on, the first exception or violated property of a run opens the debugger.
-#[doc(hidden)]
 pub fn debug_failures() {
     DEBUGS_FAILURES.store(true, Ordering::Relaxed);
 }

@@ -29,5 +29,10 @@ mod worker;
 #[doc(hidden)]
 pub use class::load_as;
 pub use class::{LoadError, load};
-pub use debugger::debug_failures;
-pub use worker::worker_ids;
+
+/// What quorate's own crates share. It is not offered, and may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use crate::debugger::debug_failures;
+    pub use crate::worker::worker_ids;
+}

@@ -47,7 +47,6 @@ const TICK: Duration = Duration::from_millis(50);
 static IDS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
 /// The ids of the processes that host classes now.
-#[doc(hidden)]
 pub fn worker_ids() -> Vec<u32> {
     lock(&IDS).clone()
 }

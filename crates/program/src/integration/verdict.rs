@@ -5,6 +5,7 @@ use crate::cluster::Shared;
 use crate::envelope::shorten;
 use crate::judge::format_time;
 use crate::node::{describe_lacking, tell_once};
+use crate::output::without_colours;
 use crate::output::{Output, Stream};
 use quorate_engine::Time;
 use quorate_engine::outcome::Outcome;
@@ -58,7 +59,7 @@ impl Progress {
             lines.extend(Some(shorten(&self.output.finish(stream), LINE_LENGTH_MAX)).filter(|line| !line.trim().is_empty()));
             if !lines.is_empty() {
                 text += &format!("\nIts standard {caption} ends with:");
-                text.extend(lines.iter().map(|line| format!("\n  | {line}")));
+                text.extend(lines.iter().map(|line| format!("\n  | {}", without_colours(line))));
             }
         }
         text.extend(self.lacking.iter().map(|sentence| format!("\n{sentence}")));

@@ -97,7 +97,7 @@ fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
     {
         plan.options.set(REAL_TIME, Value::Flag(true));
         // A scenario with machines gets an error instead.
-        if !quorate_program::has_machines(&plan.job(&plan.setup(plan.seed), &plan.options)) {
+        if !quorate_program::internal::has_machines(&plan.job(&plan.setup(plan.seed), &plan.options)) {
             warn_once(&[format!("warning: {reason}, so the program runs in real time, and the run will not repeat")]);
         }
     }

@@ -35,7 +35,7 @@ impl Gauge {
     fn resident_bytes(&mut self) -> u64 {
         let Ok(pid) = sysinfo::get_current_pid() else { return 0 };
         let memory_only = ProcessRefreshKind::nothing().without_tasks().with_memory();
-        let ids: Vec<Pid> = quorate_python::worker_ids().into_iter().map(Pid::from_u32).chain([pid]).collect();
+        let ids: Vec<Pid> = quorate_python::internal::worker_ids().into_iter().map(Pid::from_u32).chain([pid]).collect();
         // The system keeps a file open for each process that it has seen.
         if self.0.processes().keys().any(|known| !ids.contains(known)) {
             self.0 = System::new();

@@ -45,7 +45,7 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
                 "--debug needs a protocol in Python; step through others with quorate playground".to_string(),
             ));
         }
-        quorate_python::debug_failures();
+        quorate_python::internal::debug_failures();
     }
     let repeating = [("--twice", flags.twice), ("--record", flags.record.is_some()), ("--guided", flags.guided)];
     for (flag, _) in repeating.iter().filter(|(_, is_set)| *is_set) {

@@ -34,7 +34,8 @@ impl Steps {
         let mut faults = trace.faults.iter().filter(|(at, _)| period.contains(at)).peekable();
         let (mut rows, mut of_event, mut previous_time) = (Vec::new(), Vec::new(), Time::ZERO);
         let mut elapsed = |at: Time| at.since(std::mem::replace(&mut previous_time, at)).cast_signed();
-        for index in 0..=handlers.len() {
+        // A last turn without a handler takes the remaining faults.
+        for (index, is_told) in is_told.into_iter().chain([false]).enumerate() {
             let (events, position) = (handlers.get(index).map_or(&[][..], |handler| handler.events), of_event.len() as i64);
             while let Some((at, fault)) = faults.next_if(|(at, _)| events.first().is_none_or(|first| *at <= first.at)) {
                 let Some(sentence) = fault_sentence(trace, fault) else { continue };
@@ -51,7 +52,7 @@ impl Steps {
                 [event_name(&first.kind), &sentences, &log].map(|text| texts.index_of(&escape_hidden(text)));
             let operation = first.operation.map_or(ABSENT, |operation| operation.0.into());
             of_event.resize(of_event.len() + events.len(), rows.len() as i64);
-            rows.push([elapsed(first.at), first.node.0.into(), position, kind, sentences, log, operation, is_told[index].into()]);
+            rows.push([elapsed(first.at), first.node.0.into(), position, kind, sentences, log, operation, is_told.into()]);
         }
         Steps { rows: rows.into_flattened(), of_event }
     }
