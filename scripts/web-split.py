@@ -38,6 +38,20 @@ RARE_FUNCTIONS = [
     r"quorate_lab_core\d+text\d+request_trace\d+(rows|values)",
     r"quorate_lab_core\d+text\d+topology\d+edge_list\d+parse_graph",
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
+    r"quorate_lab_core\d+text\d+matrix4file\d+parse_measurements",
+    r"quorate_lab_core\d+text\d+samples\d+parse_sample_file",
+    r"^_RNC.*quorate_lab_core\d+text\d+(request_trace\d+parse_trace|outages\d+parse_outages)",
+    # Steering, bills, measures of catching up, and lies about fields.
+    r"quorate_lab_core\d+steering5steer",
+    r"^_RNvM\w{0,40}quorate_engine\d+(waits8recorder|falsify4liar)",
+    r"quorate_engine\d+convergence8arrivals.*Arrivals(3add|7advance|6finish)",
+    # Monitoring, the pictures of programs, and the last resorts of the solver for isolation.
+    r"quorate_lab_core\d+monitoring.*(SignalParser4term|Signal\d+values_in_ns)",
+    r"quorate_trace\d+program\d+(novelty8classify|content)",
+    r"quorate_check\d+isolation5solve.*(SatSearch3run|UnitPropagation9run_round|PairOrderSearch)",
+    r"quorate_check\d+sessions.*describe_reasons",
+    # Measures of events.
+    r"quorate_lab_core\d+events5calls\d+parse_(selection|arguments)",
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",

@@ -175,7 +175,8 @@ await test('lessons', async () => {
   const page = await open(`#lesson=${library.lessons[0].name}`);
   assert.equal(await page.locator('.verdict').count(), 0, 'no result gives the prediction away');
   let runs = 0;
-  for (const { name, steps } of library.lessons) {
+  const lessons = await page.evaluate(async (texts) => texts.map((await import('./course.js')).readLesson), library.lessons);
+  for (const { name, steps } of lessons) {
     for (let step = 1; step <= steps.length; step++) {
       await go(page, `lesson=${name}&step=${step}`);
       for (const run of await page.locator('#lesson .example:visible').all()) {
