@@ -191,3 +191,11 @@ pub use crate::run::logged::{LoggedRun, log_seed};
 pub fn linked_table_html(plan: &TablePlan, report: &TableReport, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
     report.comparison.as_ref().map_or_else(|| plan.label(report).to_html(), |comparison| comparison.to_html(report, link))
 }
+
+/// Makes the search collect the values of `question`.
+///
+/// # Errors
+/// Fails if the search would judge no final states.
+pub fn collect_outcomes(search: &mut crate::explore::Search, question: &OutcomeQuestion) -> Result<(), RunFailure> {
+    search.ask(question)
+}

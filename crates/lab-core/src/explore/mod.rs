@@ -131,11 +131,7 @@ impl Search {
         Ok(Search { original: plan.clone(), searched, bounds: (bounds, exploration), operations, judge })
     }
 
-    /// Makes the search collect the values of `question`.
-    ///
-    /// # Errors
-    /// Fails if the search would judge no final states.
-    pub fn ask(&mut self, question: &OutcomeQuestion) -> Result<(), RunFailure> {
+    pub(crate) fn ask(&mut self, question: &OutcomeQuestion) -> Result<(), RunFailure> {
         if !self.bounds.1.judges_final_states {
             return Err(RunFailure::new(
                 "explore.final-states",

@@ -22,7 +22,7 @@ use quorate_engine::trace::TraceSelection;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::explore::{Blocking, Counterexample, ExploreRequest, Explored, Search};
-use quorate_lab::internal::{FoundOutcomes, OutcomeQuestion, starting_at};
+use quorate_lab::internal::{FoundOutcomes, OutcomeQuestion, collect_outcomes, starting_at};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::{self, one_line};
 use quorate_lab::run::{RunFailure, trace_seed};
@@ -145,7 +145,7 @@ fn search(
         !time_left().is_zero() && !must_stop.load(Ordering::Relaxed)
     };
     let mut search = Search::new(plan, &request, Box::new(proceed))?;
-    question.iter().try_for_each(|question| search.ask(question))?;
+    question.iter().try_for_each(|question| collect_outcomes(&mut search, question))?;
     let search = Arc::new(search);
     let (running, (sender, receiver)) = (search.clone(), mpsc::channel());
     let worker = thread::Builder::new().stack_size(STACK_BYTES).spawn(move || drop(sender.send(running.run())));
