@@ -266,6 +266,7 @@ class Results(InFolder):
         self.write_ordered(workload={"updates": {"at": "0s", "from": 0}}, faults=[{"at": "500ms", "for": "1ms", "crash": 0}])
         report = self.report()
         self.assertEqual((report["metrics"]["updates.lost"], report["convergence"]["missing"]), (None, 0))
+        self.assertIn("a crash may have lost an update", self.call("run"))
         self.assertIn("applied_requests", self.call("validate", "--set=expect.kept=updates.lost == 0"))
 
     def test_the_memory_limit_covers_the_worker(self) -> None:

@@ -186,6 +186,8 @@ impl RunReport<'_> {
             text +=
                 &format!(", without {}", count_with_noun((convergence.missing + convergence.gone).into(), "acknowledged update"));
         }
+        let unseen = self.plan.entry().capabilities.hides_updates && self.metric("updates.lost").is_none();
+        text.extend(unseen.then_some("; a crash may have lost an update, which only applied_requests can tell"));
         Some(text)
     }
 
