@@ -4,12 +4,11 @@ pub use crate::describe::describe_request;
 pub use crate::diagram::emphasis::{Emphasis, Marked, Segment, emphasised_svg};
 pub use crate::diagram::operations::describe_exchange;
 pub use crate::excerpt::selection_around;
-pub use crate::html::{VIEWER_FILES, render_page};
 pub use crate::story::steps::{describe_final_states, narrate_steps};
 pub use crate::viewer::{further_recording, instants_without_states, viewer_data};
 
 use crate::story::{Sentence, narrate};
-use crate::{RunInfo, arrows, evidence, program, with_reported_violations};
+use crate::{RunInfo, arrows, evidence, html, program, with_reported_violations};
 use quorate_engine::trace::Trace;
 
 /// Like [`narrate`], but it tells only the first failure, and of a long run only what its diagram shows.
@@ -18,4 +17,12 @@ pub fn narrate_failure(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
     let trace = &*with_reported_violations(trace, run_info);
     let evidence = (!program::has_programs(trace)).then(|| evidence::select_evidence(trace, &arrows::collect_arrows(trace)));
     evidence.flatten().map_or_else(|| narrate(trace, run_info), |evidence| narrate(&evidence.trace, run_info))
+}
+
+/// The name and the text of each file of the viewer.
+pub const VIEWER_FILES: &[(&str, &str)] = &html::VIEWER_FILES;
+
+/// A page whose viewer shows the given data.
+pub fn render_page(report: Option<&html::Report>, run: Option<(&Trace, &RunInfo, &serde_json::Value)>) -> String {
+    html::render_page(report, run)
 }

@@ -17,9 +17,9 @@ pub(crate) fn note_if_slow() -> Option<Sender<()>> {
 }
 
 /// Runs `action` on another thread after the delay, unless the result was dropped before.
-fn after(delay: Duration, action: impl FnOnce() + Send + 'static) -> Sender<()> {
+pub(crate) fn after(delay: Duration, action: impl FnOnce() + Send + 'static) -> Sender<()> {
     let (guard, dropped) = mpsc::channel();
-    // Without a thread, the command only lacks the note.
+    // Without a thread, the command goes on without the action.
     let _ = thread::Builder::new().spawn(move || {
         if dropped.recv_timeout(delay) == Err(RecvTimeoutError::Timeout) {
             action();

@@ -116,7 +116,7 @@ impl Site<'_> {
             "version" => return Some(self.watch.version().to_string()),
             "" => (PAGE_FILES, "index.html"),
             "backend.js" => (PAGE_FILES, "native.js"),
-            _ => name.strip_prefix("viewer/").map_or((PAGE_FILES, name), |name| (&VIEWER_FILES, name)),
+            _ => name.strip_prefix("viewer/").map_or((PAGE_FILES, name), |name| (VIEWER_FILES, name)),
         };
         files.iter().find(|(known, _)| *known == name).map(|(_, text)| text.to_string())
     }

@@ -9,6 +9,7 @@ use crate::files::{diagram_beside, write_file};
 use crate::flags::ShrinkFlags;
 use crate::loading::{Loader, Parser, ScenarioInput, programs, scenario_file};
 use crate::resources::parallel::thread_pool;
+use crate::resources::slow_build::after;
 use crate::running::overview::{JournalledRun, run_with_journal, warn_unless_packets};
 use crate::running::reproduction::property_flag;
 use crate::running::story::{describe_run, format_story};
@@ -55,8 +56,10 @@ pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status,
     let parse_holding = || Parser::new(loader, &flags.file, &request.overrides_that_hold()).parse_and_check(texts.clone());
     let holding = (!holds_with.is_empty()).then(parse_holding).transpose()?;
     request.other_protocol = holding.as_ref().filter(|other| !std::ptr::eq(other.protocol.0, plan.protocol.0));
-    let is_late = flags.time_limit.map(true_after);
-    request.stop = is_late.as_deref();
+    let is_late = Arc::new(AtomicBool::new(flags.time_limit == Some(0)));
+    let alarm = is_late.clone();
+    let _timer = flags.time_limit.map(|limit| after(Duration::from_nanos(limit), move || alarm.store(true, Ordering::Relaxed)));
+    request.stop = Some(&is_late);
     let checkpoint = flags.out.as_deref().and_then(Checkpoint::beside);
     let (seed, mut reduction) = hide_caught_panics(|| shrink_seeds(scenario, flags, &plan, &request, checkpoint.as_ref()))?;
     reduction.notes.extend(has_stopped(&request).then(|| "the time limit has passed, so a smaller run may exist.".to_string()));
@@ -161,16 +164,6 @@ fn shrink_seeds(
         }
         scenario.run_error(first_seed, &failure)
     })
-}
-
-fn true_after(nanos: u64) -> Arc<AtomicBool> {
-    let flag = Arc::new(AtomicBool::new(nanos == 0));
-    let shared = flag.clone();
-    std::thread::spawn(move || {
-        std::thread::sleep(Duration::from_nanos(nanos));
-        shared.store(true, Ordering::Relaxed);
-    });
-    flag
 }
 
 fn has_stopped(request: &Request<'_>) -> bool {
