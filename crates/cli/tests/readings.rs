@@ -34,6 +34,46 @@ fn a_request_that_waits_for_the_heal_is_not_answered_by_the_minority() {
 }
 
 #[test]
+fn a_report_counts_the_requests_that_another_node_took() {
+    let folder = scenario(
+        r#"duration = "2s"
+nodes = 3
+protocol = "register"
+workload.updates = { at = "1s", from = 2 }"#,
+    );
+    assert_contains(&text(&folder, "run s.toml"), &["1 in total: 1 ok; 1 redirected"]);
+    assert!(!text(&folder, "run s.toml --set workload.updates.from=0").contains("redirected"));
+}
+
+#[test]
+fn an_update_that_a_cut_off_replica_lacks_is_not_simply_called_lost() {
+    let lasting = text(&scenario(CUT_OFF_LEADER), "run s.toml --set faults=[{at='1s',partition={isolate=4}}]");
+    assert_contains(&lasting, &["updates.lost 1 (or only held up by a fault"]);
+    let healed = text(&scenario(DEPOSED_PRIMARY), "run s.toml");
+    assert!(healed.contains("updates.lost") && !healed.contains("held up"), "{healed}");
+}
+
+#[test]
+fn a_report_says_that_convergence_ignores_an_update_with_a_used_id() {
+    let folder = scenario(
+        r#"duration = "10s"
+nodes = 2
+protocol = "g-counter"
+workload.updates = [{ at = "1s", from = 0, amount = 20 }, { at = "5001ms", from = 0, amount = 5 }]
+faults = [{ at = "4s", for = "1s", crash = 0 }, { at = "4500ms", wipe = 0 }]"#,
+    );
+    assert_contains(&text(&folder, "run s.toml --set variant=actor-id-reuse"), &["ids were already in use"]);
+    assert!(!text(&folder, "run s.toml").contains("already in use"));
+}
+
+#[test]
+fn a_share_of_no_runs_or_of_all_has_an_interval() {
+    // Clopper-Pearson for 5 of 5 begins at 0.025^(1/5) = 0.4782.
+    let table = text(&scenario(CUT_OFF_LEADER), "run s.toml --seeds 5 --columns rate(ops.ok>3),rate(ops.ok<=3)");
+    assert_contains(&table, &["0 [0, 0.5218]", "1 [0.4782, 1]"]);
+}
+
+#[test]
 fn a_response_in_flight_at_the_heal_is_answered_by_the_minority() {
     let folder = scenario(
         r#"duration = "4s"

@@ -149,7 +149,9 @@ impl SweepMeasure {
             Statistic::Quantile(_) => (metric.quantiles[0].0, error_bar(metric.quantiles[0].1, support)),
         };
         let is_mean = self.statistic == Statistic::Mean;
-        let is_constant = is_mean && metric.values > 1 && metric.min == metric.max;
+        // A condition that held in no run may still be rare, and the interval says how rare.
+        let is_share_of_runs = self.parsed().is_some_and(|measure| measure.aggregate == Aggregate::Share);
+        let is_constant = is_mean && !is_share_of_runs && metric.values > 1 && metric.min == metric.max;
         let interval = interval.filter(|_| !is_constant);
         Some(Estimate { value, interval, is_constant, method: metric.method().filter(|_| is_mean && interval.is_some()) })
     }

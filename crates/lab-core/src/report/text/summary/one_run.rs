@@ -13,10 +13,11 @@ use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, measures_fa
 use crate::report::text::layout::Style;
 use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
 use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
-use numbers::{count_with_noun, format_nanos};
+use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
 use quorate_engine::internal::HasAdditions;
+use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::FaultRecord;
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::judge::Status;
@@ -72,9 +73,14 @@ impl RunReport<'_> {
         facts.extend(convergence.map(|content| ("Convergence", content)));
         facts.extend(self.describe_spread().map(|content| ("Spread", content)));
         facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
+        if !shown_elsewhere.is_empty() && findings.iter().any(|finding| finding.check == Some(UNIQUE_UPDATES)) {
+            facts.push(("Note", "convergence and spread ignore the updates whose ids were already in use".to_string()));
+        }
         let counts = OperationCounts::of(&self.outcome.operations);
-        if counts.total > 1 || counts.ok < counts.total {
-            facts.push(("Operations", availability::operation_counts(&counts)));
+        let redirected = self.outcome.operations.iter().filter(|operation| operation.redirects > 0).count() as u64;
+        if counts.total > 1 || counts.ok < counts.total || redirected > 0 {
+            let redirects = if redirected > 0 { format!("; {} redirected", format_count(redirected)) } else { String::new() };
+            facts.push(("Operations", availability::operation_counts(&counts) + &redirects));
         }
         facts.extend(self.outage().map(|outage| {
             let period = outage.until.map_or_else(|| "the end".to_string(), |until| format_nanos(until.0));
@@ -84,7 +90,9 @@ impl RunReport<'_> {
         facts.extend(harm_fact(self.plan, parts, |name, unit| {
             let is_premature = premature_metric_reason(name, self).is_some() || is_still_spreading && name == "updates.lost";
             let value = self.metric(name).filter(|value| *value > 0.0 && !is_premature)?;
-            Some(numbers::format_value(value, unit))
+            let may_be_cut_off = name == "updates.lost" && self.outcome.faults().obstacle().is_some();
+            let remark = if may_be_cut_off { " (or only held up by a fault that lasts until the end)" } else { "" };
+            Some(numbers::format_value(value, unit) + remark)
         }));
         // Without any answer, the checks that held are probably not those that the user has in mind. A program has no others.
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
