@@ -129,6 +129,25 @@ fn the_example_of_the_manual_is_current() {
 }
 
 #[test]
+fn the_backoff_between_two_waits_for_a_lock_is_no_wait_for_the_lock() {
+    for protocol in ["two-phase-commit", "three-phase-commit"] {
+        // The paused coordinator's transaction holds the locks throughout the other's first attempt, and into its second.
+        let folder = folder(&format!(
+            r#"nodes = 4
+protocol.{protocol} = {{ participants = 2, concurrency = "timeout", prepare-timeout = "50ms", backoff = "500ms" }}
+network.latency = "2ms"
+faults = [{{ at = "1001ms", for = "360ms", pause = 2 }}]
+workload.transactions = [{{ at = "1s", from = 2, updates = 2 }}, {{ at = "1010ms", from = 3, updates = 2 }}]"#
+        ));
+        let document = folder.json(&words("why s.toml --operation 1"));
+        let path = items(&checked_bill(&document)["path"]["items"]);
+        assert!(path[0]["name"] == "CoordinatorTimeout" && nanos(&path[0]) == 50_000_000, "{document}");
+        assert!(path[1]["name"] == "Retry" && path[2]["name"] == "prepare", "{document}");
+        assert!(path[3]["kind"] == "lock" && nanos(&path[3]) < 50_000_000, "{document}");
+    }
+}
+
+#[test]
 fn a_transaction_waits_for_a_lock() {
     // The rival locks n1 at 2 ms. Its other prepare is refused at 6 ms, the vote arrives at 8, and the abort at 10.
     let folder = TestFolder::new();

@@ -180,6 +180,9 @@ impl Node {
 
     /// Commits or aborts a transaction locally, and resumes the transactions that waited for its locks.
     fn finish_locally(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
+        if self.participant_states.get(&tx).is_some_and(|state| state.stage == Stage::WaitingForLocks) {
+            end_wait(ctx, tx.operation);
+        }
         self.record_outcome(tx, commit);
         self.journal.append(ctx, if commit { Record::Committed(tx) } else { Record::Aborted(tx) });
         self.timers.cancel_participant_timers(ctx, tx);

@@ -239,6 +239,9 @@ impl Node {
 
     /// Discards a transaction's local state, and resumes the transactions that waited for its locks.
     fn drop_transaction(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
+        if self.participant_states.get(&tx).is_some_and(|state| state.stage == Stage::WaitingForLocks) {
+            end_wait(ctx, tx.operation);
+        }
         if self.participant_states.remove(&tx).is_some() {
             self.resource.allow_retry(tx);
         }

@@ -149,7 +149,11 @@ impl Shard {
     }
 
     pub(super) fn resolve(&mut self, ctx: &mut Ctx<'_>, log: &mut Log, attempt: Attempt, response: Option<Response>) {
+        let blocked_count = self.blocked.len();
         self.blocked.retain(|(waiting, _), _| *waiting != attempt);
+        if self.blocked.len() < blocked_count {
+            end_wait(ctx, attempt.operation);
+        }
         if self.prepared.contains_key(&attempt) {
             self.record(ctx, log, ShardRecord::Resolved(attempt, response));
             self.resume(ctx, log);
