@@ -200,7 +200,7 @@ pub(super) fn grid(metrics: &[KeyMetric]) -> String {
     let width = |column: &[String]| column.first().map_or(0, |line| line.chars().count());
     // Each line has an indent of 2 and a gap of 4 between the columns.
     if 6 + width(&left) + width(&right) > WIDTH {
-        return column(&cells).iter().map(|line| format!("  {line}\n")).collect();
+        return super::layout::table(&Vec::from_iter(cells.iter().map(|(name, value)| vec![name.to_string(), value.clone()])));
     }
     let right = right.iter().map(String::as_str).chain(std::iter::repeat(""));
     left.iter().zip(right).map(|(left, right)| format!("{}\n", format!("  {left}    {right}").trim_end())).collect()

@@ -9,6 +9,9 @@ use std::borrow::Cow;
 /// Maximum line length. Only a single long word may exceed it.
 pub(crate) const WIDTH: usize = 80;
 
+/// The first cells of a table may be this wide, however wide the other columns are.
+const NAME_WIDTH_MIN: usize = 30;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Style {
     Plain,
@@ -71,16 +74,25 @@ pub(super) fn indent_lines(indent: &str, text: &str) -> String {
 }
 
 /// Formats a table with the first column left-aligned and the others right-aligned. The column gap shrinks if the table is too
-/// wide.
+/// wide. A first cell that still does not fit is wrapped above the rest of its row.
 pub(crate) fn table(rows: &[Vec<String>]) -> String {
     let rows: Vec<Vec<Cow<'_, str>>> = rows.iter().map(|row| row.iter().map(|cell| one_line(cell)).collect()).collect();
     let column_count = rows.iter().map(Vec::len).max().unwrap_or(0);
     let width = |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..column_count).map(width).collect();
+    let mut widths: Vec<usize> = (0..column_count).map(width).collect();
+    let room = WIDTH.saturating_sub(2 + widths.iter().skip(1).map(|width| width + 1).sum::<usize>());
+    let is_wrapped = |name: &str| name.chars().count() > room.max(NAME_WIDTH_MIN);
+    if let Some(first) = widths.first_mut() {
+        let names = rows.iter().filter_map(|row| row.first()).filter(|name| !is_wrapped(name));
+        *first = names.map(|name| name.chars().count()).max().unwrap_or(0);
+    }
     let is_too_wide = widths.iter().map(|width| width + 2).sum::<usize>() > WIDTH;
     let gap = if is_too_wide { " " } else { "  " };
     let mut text = String::new();
-    for row in rows {
+    for mut row in rows {
+        if let Some(name) = row.first_mut().filter(|name| is_wrapped(name)) {
+            text += &paragraph("  ", &std::mem::take(name));
+        }
         let mut line = String::from("  ");
         for (column, cell) in row.iter().enumerate() {
             let width = widths[column];
@@ -111,6 +123,13 @@ mod tests {
         let drawn = indent_lines("      ", &text);
         assert!(drawn.ends_with("      as drawn:\n      p0  |-write 1-|\n      p1              |-read 2-|\n"), "{drawn}");
         assert!(drawn.lines().all(|line| line.len() <= WIDTH && line.starts_with("      ")), "{drawn}");
+    }
+
+    #[test]
+    fn a_long_name_stands_above_its_value() {
+        let name = "word ".repeat(20);
+        let rows = [vec!["short".to_string(), "10".to_string()], vec![name.clone(), "2".to_string()]];
+        assert_eq!(table(&rows), format!("  short  10\n{}          2\n", paragraph("  ", &name)));
     }
 
     #[test]
