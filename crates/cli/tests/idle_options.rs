@@ -103,7 +103,11 @@ fn every_option_with_a_condition_gets_a_warning_without_it() {
                     vec![[("timeout", "2s"), ("deadline", "1s")].map(|(name, value)| (path(name, field), value.into())).into()];
             }
             let variants = protocol.variants.iter().map(|variant| format!("variant = \"{}\"", variant.name));
-            let contexts: Vec<String> = variants.chain(["clocks = [{ nodes = \"all\", bound = \"1ms\" }]".to_string()]).collect();
+            let keys = [
+                r#"clocks = [{ nodes = "all", bound = "1ms" }]"#,
+                r#"workload.trace = '{"endContent":"a","txns":[{"patches":[[0,0,"a"]]}]}'"#,
+            ];
+            let contexts: Vec<String> = variants.chain(keys.map(String::from)).collect();
             let sizes = ["5", "1", "2", "3", "\"auto\""];
             let cases = candidates.iter().flat_map(|settings| sizes.map(|nodes| ((nodes, ""), settings)));
             let in_contexts = contexts.iter().map(|context| (("5", context.as_str()), &candidates[0]));

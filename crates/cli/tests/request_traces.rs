@@ -110,7 +110,7 @@ fn doubtful_traces_get_an_error_or_a_warning() {
         ("time,key\n1,a,b\n", CACHE, "", 2, "the first row has only 2 cells"),
         ("time,key\n", CACHE, "", 2, "the trace has no rows"),
         ("time,op\n1,touch\n", CACHE, "", 2, "unknown operation \"touch\"; add reads = [\"touch\"]"),
-        ("time,op\n1,delete\n", CACHE, "", 2, "workload.trace: operation in the trace: "),
+        ("time,op\n1,delete\n", SERVICE, "", 2, "workload.trace: operation in the trace: "),
         ("time,key\n1,7\n", CACHE, "key = 'kye'", 2, "key = \"kye\", but this row has no such column"),
         ("time_s,key\n1,7\n", CACHE, "time-unit = 'ms'", 2, "\"time_s\" contradicts time-unit"),
         ("time,key\n128166372003061629,7\n", CACHE, "", 2, "the unit of this time is unknown"),
