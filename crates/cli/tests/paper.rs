@@ -141,7 +141,7 @@ fn wrong_flags_are_rejected_before_anything_runs() {
         ("plot --y-label a --y-label b", "has only 1"),
         ("plot --legend raft=Raft", "the entries are \"99th percentile latency\""),
         ("sweep --out o --format latex --columns op.latenci", "did you mean \"op.latency\"?"),
-        ("sweep --out o --columns op.latency", "add --format latex"),
+        ("sweep --out o --columns op.latenci", "did you mean \"op.latency\"?"),
         ("sweep --out o --format latex --shard 1/2", "give it to quorate merge"),
     ];
     for (flags, message) in sample(4, cases) {

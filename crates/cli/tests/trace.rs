@@ -180,7 +180,8 @@ fn the_diagram_shows_only_the_causes_of_a_violation() {
     ] {
         assert!(svg.contains(label), "{label}: {svg}");
     }
-    assert!(svg.matches("<title>").count() < 10, "{svg}");
+    let tooltips = svg.split("<title>").skip(1).filter_map(|rest| rest.split('<').next());
+    assert_eq!(tooltips.filter(|tooltip| tooltip.contains(" sends ")).count(), 5, "{svg}");
 }
 
 #[test]
