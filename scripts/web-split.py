@@ -55,6 +55,11 @@ RARE_FUNCTIONS = [
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
+    # Sequential consistency, recorded editing sessions, dishonest nodes, and the debug output of a plan.
+    r"quorate_check\d+linearizable4part.*new_search_with_order.*ProgramOrder",
+    r"^_RNv\w{0,40}quorate_lab_core4text15editing_session5parse$",
+    r"^_RNvM\w{0,40}quorate_engine5world9byzantine.*(deliver_to|send|reply)_byzantine",
+    r"quorate_lab_core6compat4plan.*8Attached.*Debug3fmt",
 ]
 # The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/compat/inquiry.rs. That call returns before
 # it reaches the functions that really replay.
@@ -99,7 +104,8 @@ def read_registry(module):
 
 def functions_named(module: Module, patterns: list[str]) -> set[Span]:
     found = [{span for name, span in module.spans.items() if span and re.search(pattern, name)} for pattern in patterns]
-    assert all(found), f"one of {patterns} is not in the module"
+    missing = [pattern for pattern, spans in zip(patterns, found, strict=True) if not spans]
+    assert not missing, f"no function of the module matches {missing}"
     return {span for spans in found for span in spans if span.section == CODE_SECTION}
 
 
