@@ -97,6 +97,11 @@ fn a_node_returns_when_its_last_crash_ends() {
             "1 crash 0, 2 crash 1..3, 3 restart 0, 7 restart 1..3",
             "node 0 restarts at 3s, although another crash of it lasts until 7s",
         ),
+        (
+            "{at='1s',for='2s',crash=0}, {at='2s',crash='all'}",
+            "1 crash 0, 2 crash 1..3, 3 restart 0",
+            "node 0 restarts at 3s, although another crash of it has no end",
+        ),
     ];
     for (entries, expected, warning) in sample(2, cases) {
         let folder = folder("", &format!("faults = [{entries}]"));
@@ -106,6 +111,8 @@ fn a_node_returns_when_its_last_crash_ends() {
     }
     let endless = folder("", "faults = [{at='1s',crash=0}, {at='2s',crash=0}]");
     check(&endless.run(&["validate", "s.toml"]), 2, &["node 0 is already down at 2s"]);
+    let uncertain = folder("", "faults = [{when.sent='push',crash=1}, {at='1s',crash=0}, {at='2s',for='1s',crash=0}]");
+    check(&uncertain.run(&["validate", "s.toml"]), 0, &["node 0 restarts at 3s, although another crash of it has no end"]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use quorate_engine::time::{Nanos, format_duration};
 use quorate_harness::registry::Registry;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::check_with_protocol;
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_lab::text::{Files, Source, parse_with, parse_with_warnings};
 use quorate_lab::units::parse_duration;
 use serde_json::Value;
 
@@ -49,6 +49,10 @@ pub(super) fn source(text: &str) -> Source<'_> {
 pub(super) fn parse(registry: &Registry, text: &str) -> Result<Plan, String> {
     let (source, files) = (source(text), Files::default());
     parse_with(registry, &source, &[], &files).map_err(|errors| errors.plain(&source, &files))
+}
+
+pub(super) fn parser_warns(registry: &Registry, text: &str) -> bool {
+    parse_with_warnings(registry, &source(text), &[], &Files::default()).is_ok_and(|(_, warnings)| !warnings.is_empty())
 }
 
 /// Like [`parse`], but the protocol has to accept the scenario too. A panic does not refuse it, so that its run reports the panic.

@@ -4,6 +4,8 @@ use super::dice::{Dice, time};
 use super::document::{self, first_duration, to_toml};
 use super::generator::Scenario;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
+use quorate_engine::fault::Fault;
+use quorate_engine::{NodeId, Time};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::registry::Registry;
 use quorate_lab::draw::broken_promises;
@@ -12,7 +14,7 @@ use quorate_lab::report::text::Style;
 use quorate_lab::run::{RunReport, Verify, run_seed, simulate};
 use quorate_lab::text::{warnings, with_defaults};
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const NO_PANIC: &str = "no-panic";
 const INVARIANTS: &str = "invariants";
@@ -163,6 +165,13 @@ impl Trial<'_> {
         if plan.nemesis.is_some() && other.outcome.events != report.outcome.events && name.starts_with("untriggered") {
             return;
         }
+        // Beside a triggered crash, overlapping crashes end with the first of them. Released runs depend on that, so it gets a warning.
+        if plan.nemesis.is_none() && restarts(&plan) != restarts(report.plan) {
+            if !document::parser_warns(self.registry, &text) {
+                self.fail(IDLE_FAULT, name, "the last fault changes the restarts, without a warning".to_string(), &text);
+            }
+            return;
+        }
         self.count(IDLE_FAULT);
         // A check may abstain because a fault was applied, as one that needs a calm period does. It may not accuse or acquit.
         let is_applied = name != "untriggered-crash" && name != "untriggered-wipe";
@@ -196,6 +205,17 @@ impl Trial<'_> {
             }
         }
     }
+}
+
+/// When the listed faults restart which nodes.
+fn restarts(plan: &Plan) -> BTreeSet<(Time, NodeId)> {
+    let mut restarts = BTreeSet::new();
+    for scheduled in plan.setup(plan.seed).faults {
+        if let Fault::Restart(nodes) = scheduled.fault {
+            restarts.extend(nodes.iter().map(|node| (scheduled.at, node)));
+        }
+    }
+    restarts
 }
 
 /// The findings of two runs on each check.

@@ -11,6 +11,8 @@ pub(super) struct Overlaps {
     further_crashes: ChunkMap<u32, u32>,
     /// The nodes of crashes without a duration.
     without_end: Intervals,
+    /// The same, and the nodes that those crashes have passed over.
+    named_without_end: Intervals,
     /// The end and the written nodes of each active crash with a duration, by its entry.
     active: ChunkMap<usize, (Time, NodeSet)>,
     /// Whether a crash has met a node that was down, and does not hold it. Released runs depend on that for a crash of all nodes,
@@ -25,6 +27,9 @@ impl Overlaps {
             Some(end) => drop(self.active.insert(entry_index, (end, nodes.clone()))),
             None if holds_them => self.without_end.insert(nodes),
             None => self.without_end.insert(&nodes.without(down)),
+        }
+        if end.is_none() {
+            self.named_without_end.insert(nodes);
         }
         if holds_them {
             down.iter().for_each(|node| *self.further_crashes.entry(node.0).or_insert(0) += 1);
@@ -53,17 +58,22 @@ impl Overlaps {
     /// Forgets the crashes of nodes that restart or leave.
     pub(super) fn release(&mut self, nodes: &NodeSet) {
         self.without_end.remove(nodes);
+        self.named_without_end.remove(nodes);
         for node in self.held_among(nodes).iter() {
             self.further_crashes.remove(&node.0);
         }
     }
 
-    /// The first node that restarts at `at` although another crash names it, and the end of that crash.
-    pub(super) fn find_early_return(&mut self, restarted: &NodeSet, at: Time) -> Option<(NodeId, Time)> {
-        let mut later =
-            self.active.values().take(if self.has_unheld_nodes { usize::MAX } else { 0 }).filter(|(end, _)| *end > at);
-        let found = later.find_map(|(end, nodes)| Some((restarted.without(&restarted.without(nodes)).nth(0)?, *end)));
-        self.has_unheld_nodes &= found.is_none();
+    /// The first node that restarts at `at` although another crash names it, and the end of that crash, if it has one.
+    pub(super) fn find_early_return(&mut self, restarted: &NodeSet, at: Time) -> Option<(NodeId, Option<Time>)> {
+        if !self.has_unheld_nodes {
+            return None;
+        }
+        let mut later = self.active.values().filter(|(end, _)| *end > at);
+        let found = later
+            .find_map(|(end, nodes)| Some((restarted.without(&restarted.without(nodes)).nth(0)?, Some(*end))))
+            .or_else(|| Some((self.named_without_end.split(restarted).0.nth(0)?, None)));
+        self.has_unheld_nodes = found.is_none();
         found
     }
 

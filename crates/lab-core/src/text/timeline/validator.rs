@@ -398,8 +398,13 @@ impl<'a> TimelineValidator<'a> {
                         return Ok(Vec::new());
                     }
                     if let Some((node, end)) = self.overlaps.find_early_return(&returning, at) {
-                        let problem = format!("node {} restarts at {at}, although another crash of it lasts until {end}", node.0);
-                        parsed.duration_value.warn(&format!("{problem}; to keep it down, let both crashes end then"));
+                        let rest = match end {
+                            Some(end) => format!("lasts until {end}; to keep it down, let both crashes end then"),
+                            None => "has no end; to keep it down, remove \"for\"".to_string(),
+                        };
+                        parsed
+                            .duration_value
+                            .warn(&format!("node {} restarts at {at}, although another crash of it {rest}", node.0));
                     }
                     set = returning;
                 }
