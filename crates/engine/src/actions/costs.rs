@@ -114,7 +114,7 @@ impl Audit {
     }
 
     /// Whether the run has no faults, its links neither lose, duplicate nor corrupt messages, and no queue has overflowed so far.
-    /// Messages may still be late, and overtake each other.
+    /// A fault with a trigger counts once that has fired. Messages may still be late, and overtake each other.
     pub fn is_calm(&self) -> bool {
         self.is_calm
     }

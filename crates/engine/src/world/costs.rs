@@ -82,6 +82,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         violations.into_iter().for_each(|violation| self.record_violation(node, violation));
     }
 
+    pub(super) fn end_calm(&mut self) {
+        if let Some(auditor) = &mut self.auditor {
+            auditor.audit.is_calm = false;
+        }
+    }
+
     /// Returns each check's finding, as far as its number of cases decides that.
     pub(crate) fn finish_audit(&mut self) -> Vec<Finding> {
         audit!(self, NodeId(0), CostEvent::End);
@@ -89,12 +95,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 }
 
+/// A fault with a trigger counts only once that fires.
 fn is_calm(run: &RunDescription) -> bool {
     let is_reliable = |link: &Link| {
         [link.loss, link.duplication] == [Probability::never(); 2] && link.bursts.is_none() && link.corruption.is_none()
     };
     let is_intact = |fate: &Fate| fate.as_ref().is_ok_and(|transit| transit.copy_delay.is_none() && transit.corruption.is_none());
-    run.faults.is_empty()
+    // A node that is to join is missing from the start.
+    run.faults.iter().all(|scheduled| scheduled.trigger.is_some() && !matches!(scheduled.fault, Fault::Join(_)))
         && !run.settings.may_add_faults()
         && run.network.changes.is_empty()
         && run.network.links.iter().all(is_reliable)

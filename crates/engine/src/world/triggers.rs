@@ -159,6 +159,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     fn fire(&mut self, index: usize, node: NodeId) {
+        self.end_calm();
         let scheduled_fault = &self.run.faults[index];
         let delay = scheduled_fault.trigger.as_ref().map_or(0, |trigger| trigger.delay);
         // A recovery, such as a restart, runs a handler, which must not happen while another handler's effects are being applied.

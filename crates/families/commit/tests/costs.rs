@@ -101,6 +101,11 @@ fn waste_fails_only_a_run_that_expects_its_check() {
         ("expect.wasteful = 'not no-extra-syncs'", VerdictStatus::Held, None),
         // No message is repeated, so this check sees nothing.
         ("expect.patient = 'no-early-retries'", VerdictStatus::Undecided, None),
+        (
+            "expect.prompt = 'no-extra-delays'\nfaults = [{ when = { sent = 'begin', nth = 999 }, crash = 'there' }]",
+            VerdictStatus::Held,
+            None,
+        ),
     ];
     let digests = cases.map(|(expectation, verdict, syncs)| {
         let text = format!(
