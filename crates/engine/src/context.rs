@@ -104,7 +104,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// Adds an effect. `Vec::push` alone would have to drop the effect if growing panics, so the compiler would build the effect on
     /// the stack and copy it. This way, it writes the fields directly into the list.
     #[inline(always)]
-    fn push(&mut self, effect: Effect<A>) {
+    pub(crate) fn push(&mut self, effect: Effect<A>) {
         let effect = ManuallyDrop::new(effect);
         while self.effects.len() == self.effects.capacity() {
             grow(self.effects);

@@ -3,6 +3,7 @@
 pub use crate::actions::costs::{expected_costs, is_cost_name, set_expected_costs};
 pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
+pub use crate::compat::stand_aside::stand_aside;
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;

@@ -9,6 +9,8 @@ pub(crate) struct LeaderTracker {
     /// The most recent leader, unless it has stepped down or crashed. It may be paused or partitioned.
     leader: Option<NodeId>,
     term: u128,
+    /// See [`crate::internal::stand_aside`].
+    pub(crate) stands_aside: bool,
     /// The start of the current gap; `None` while a leader is available.
     leaderless_since: Option<Time>,
     /// The first node that announced itself, and when.
@@ -34,7 +36,7 @@ impl LeaderTracker {
     pub(crate) fn record_leader(&mut self, node: NodeId, term: u128) {
         // Terms may start again from 0 after disks are lost, so accept any term while there is no leader.
         if term >= self.term || self.leader.is_none() {
-            (self.leader, self.term) = (Some(node), term);
+            (self.leader, self.term, self.stands_aside) = (Some(node), term, false);
         }
     }
 

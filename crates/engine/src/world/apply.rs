@@ -9,6 +9,7 @@ use super::{StepEntry, World};
 use crate::actions::CostEvent;
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
 use crate::compat::repeats::nesting_step;
+use crate::compat::stand_aside::STANDS_ASIDE;
 use crate::context::Effect;
 use crate::event_log::LogEntry;
 use crate::events::Occurrence;
@@ -159,6 +160,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         match take_effect(&mut self.effects[index]) {
             Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
+            Effect::AddRecipient(STANDS_ASIDE) => self.record_standing_aside(id),
             Effect::AddRecipient(to) => match nesting_step(to) {
                 Some(step) => self.retries.nest(step),
                 None => self.multicast_recipients.push(to),

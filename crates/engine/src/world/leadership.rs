@@ -23,6 +23,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.record_leader_availability();
     }
 
+    #[cold]
+    pub(super) fn record_standing_aside(&mut self, node: NodeId) {
+        self.leaders.stands_aside |= self.leaders.leader() == Some(node);
+        self.record_leader_availability();
+    }
+
     /// Notes that `node` answers a client, in case it does so as one of several leaders.
     #[inline]
     pub(super) fn record_answer(&mut self, node: NodeId) {
@@ -55,7 +61,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     fn record_leader_availability(&mut self) {
         let is_available = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Up && !self.partitions.is_isolated(node);
-        let has_available_leader = self.leaders.leader().is_some_and(is_available);
+        let has_available_leader = self.leaders.leader().is_some_and(is_available) && !self.leaders.stands_aside;
         self.leaders.record_availability(self.now, has_available_leader);
     }
 }

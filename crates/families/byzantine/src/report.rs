@@ -154,7 +154,8 @@ fn check_termination<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome) -> 
         }
         if let Some((node, _)) = run.live().find(|(_, replica)| !has_executed(replica)) {
             let evidence = format!("n{node} never executed operation {}, which was requested at {invoked}", operation.0);
-            return Finding::stalled(format!("{evidence}; the last fault was at {settled_at}")).on(NodeId(node)).about(operation);
+            let cause = format!("the network and the honest replicas were stable from {settled_at}");
+            return Finding::stalled(format!("{evidence}; {cause}")).on(NodeId(node)).about(operation);
         }
         request_count += 1;
     }

@@ -4,7 +4,7 @@ use quorate_effort::sample;
 use quorate_engine::MessagePurpose;
 use quorate_engine::internal::{HasAdditions, retries};
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::VerdictStatus;
+use quorate_lab::expect::{RunResults, VerdictStatus};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, run_seed};
 use quorate_lab::text::{Files, Override, Source, parse_with};
@@ -103,4 +103,21 @@ fn a_sequencer_with_a_stalled_disk_may_replace_itself() {
     let run = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     assert!(run.outcome.ledger.by_kind().any(|(kind, counts)| kind.name == "seal" && counts.sent > 0));
     assert_eq!(run.expectations[0].standing, VerdictStatus::Held, "{}", run.expectations[0].observed);
+}
+
+#[test]
+fn a_sequencer_that_has_left_its_epoch_is_no_leader() {
+    let plan = plan(&[
+        "protocol=fixed-sequencer",
+        "duration=17s",
+        "network={latency={lognormal={median='5ms',p99='40ms'}},loss=0.01}",
+        "workload={updates=[{at='1s',from=[0,4],count=3,every='7s'}]}",
+        "faults=[{at='5s',for='10s',partition.groups=['0..3','3..5']}]",
+        "measures.resumed='first(facts(kind = sequences, during = 1s..))'",
+    ]);
+    let run = run_seed(&plan, 1, Verify::IfExpected).unwrap();
+    let [resumed, gap] = ["resumed", "leader.longest_gap"].map(|name| run.metric(name).expect(name));
+    // In the trace, the sequencer follows the minority's epoch from this instant, at which its first `refused` arrives.
+    let left = 15.013_662_362;
+    assert!(gap > 0.5 && (gap - (resumed - left)).abs() < 1e-9, "{resumed} {gap}");
 }

@@ -4,6 +4,7 @@
 use crate::actor::{Actor, Timer};
 use crate::collections::ChunkSet;
 use crate::compat::repeats::nesting_step;
+use crate::compat::stand_aside::STANDS_ASIDE;
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -25,6 +26,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             match effect {
                 Effect::Send(to, message) => self.send_as_twin(id, to, depth.saturating_add(1), message),
                 Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), depth, &message),
+                Effect::AddRecipient(STANDS_ASIDE) => {}
                 Effect::AddRecipient(to) => match nesting_step(to) {
                     Some(step) => self.retries.nest(step),
                     None => _ = recipients.insert(to),

@@ -8,6 +8,7 @@ use crate::monitor::Fact;
 use crate::service::Timer;
 use crate::vote::highest_view_reached_by;
 use quorate::prelude::NodeId;
+use quorate_engine::internal::stand_aside;
 
 impl Replica {
     /// Leaders rotate in node order. Views count from 1.
@@ -53,6 +54,7 @@ impl Replica {
         self.request_view_change(ctx, weak_quorum_view);
         if quorum_view > self.hard_state.view {
             ctx.fact(Fact::ViewChanged { view: quorum_view });
+            stand_aside(ctx);
             self.failed_view_count += 1;
             self.enter_view(ctx, quorum_view);
             self.send_new_view(ctx);

@@ -10,6 +10,7 @@ use crate::options::{AddedMistake, Mistake, Options};
 use crate::service::Timer;
 use crate::vote::{Batch, Phase, Vote, empty_batch, highest_view_reached_by, verify_votes};
 use quorate::prelude::{ChunkSet, NodeId, Signed};
+use quorate_engine::internal::stand_aside;
 
 impl Replica {
     /// Keeps the view timer running for one pending request until that request is executed, and then times the oldest remaining
@@ -37,6 +38,7 @@ impl Replica {
     /// Stops participating in the current view, and asks all replicas to move to `view`.
     pub(super) fn start_view_change(&mut self, ctx: &mut Ctx<'_>, view: u32) {
         ctx.fact(Fact::Suspects { view });
+        stand_aside(ctx);
         self.log_and_apply(ctx, Record::ViewChangeStarted(view));
         self.failed_view_count += 1;
         self.set_view_timer(ctx, None);

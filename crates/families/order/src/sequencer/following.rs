@@ -29,6 +29,7 @@ impl Process {
         }
         if epoch > channel_state.epoch {
             channel_state.follow_epoch(epoch);
+            self.report_leaving_epoch(ctx);
         }
         true
     }

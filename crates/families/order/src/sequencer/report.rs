@@ -116,7 +116,7 @@ fn measure(
     let assigned_by_busiest = assigned_by_node.values().copied().max().unwrap_or(0);
     let unmoved = longest_waits.iter().filter(|(channel, _)| takeovers.iter().all(|takeover| takeover.channel != **channel));
     group!(costs::METRICS, costs::measure(run, report, &MessageTimelines::collect(run), &[]));
-    /// Number of times that a new sequencer took over a channel
+    /// Number of times that a sequencer, new or the same, took over a channel in a new epoch
     count!("sequencer.takeovers", takeovers.len());
     /// Channels whose final sequencer differs from the initial one
     count!("sequencer.moved_channels", moved_channel_count);

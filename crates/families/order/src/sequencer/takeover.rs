@@ -11,6 +11,7 @@ use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
 use quorate::internal::CandidateBackoff;
 use quorate::prelude::*;
+use quorate_engine::internal::stand_aside;
 
 /// Maximum number of recovered entries in one `Sequenced` message at the start of an epoch.
 const RECOVERED_BATCH_MAX: usize = 64;
@@ -90,8 +91,16 @@ impl Process {
         let channel_state = self.channel_mut(channel);
         let epoch = Epoch { round: channel_state.epoch.round + 1, node: ctx.node() };
         channel_state.role = Role::TakingOver(Box::new(Takeover { epoch, promises: ChunkMap::new(), elapsed_intervals: 0 }));
+        self.report_leaving_epoch(ctx);
         self.send_seal(ctx, channel);
         self.start_epoch_if_sealed(ctx, channel);
+    }
+
+    /// Tells the simulator that this node does not sequence. With several channels, the sequencers of the others go on.
+    pub(super) fn report_leaving_epoch(&self, ctx: &mut Ctx<'_>) {
+        if self.channels.len() == 1 {
+            stand_aside(ctx);
+        }
     }
 
     /// Sends `Seal` to the replicas that have not promised yet.
@@ -128,6 +137,7 @@ impl Process {
             }
             if epoch > current_epoch {
                 channel_state.follow_epoch(epoch);
+                self.report_leaving_epoch(ctx);
             }
             self.log.append(ctx, Record::Promised { channel, epoch });
             ctx.fact(Fact::SealedEpoch { channel, epoch });
