@@ -85,7 +85,8 @@ fn worlds_and_seeds(seeds: std::ops::Range<u64>) -> Vec<(World, u64)> {
 pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
     for protocol in sample(1, suite.family.protocols) {
         let passed_checks = |report: Report| report.checks.into_iter().filter(|check| check.verdict == Verdict::Ok);
-        let run_in_worlds = |options| [World::Partition, World::FaultFree].map(|world| world.run(protocol, 1, &options, "right"));
+        let run_in_worlds =
+            |options| [World::Partition, World::FaultFree].map(|world| world.run_with_costs(protocol, 1, &options));
         let reports = suite.option_variations(protocol).into_iter().flat_map(run_in_worlds);
         // A statistical check needs the hundreds of operations of this world.
         let reports = reports.chain(once_with(|| World::Crashes.run(protocol, 1, &suite.default_options(protocol), "right")));

@@ -4,6 +4,7 @@
 use crate::script::{Key, ToNode, crash_at, fault_at, job, operation_at, read_at, restart_at, single_node, with_disks};
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
+use quorate_engine::internal::set_expected_costs;
 use quorate_engine::latency::Distribution;
 use quorate_engine::random::{Probability, StreamKey};
 use quorate_engine::setup::{ClockGroup, Link, Network, Setup};
@@ -61,7 +62,18 @@ impl World {
 
     /// Runs `variant` of `protocol` in this world. If the option `object` is "lock", locking clients replace the workload.
     pub fn run(self, protocol: &Protocol, seed: u64, values: &Values, variant: &str) -> Report {
-        let (mut setup, mut workload) = (self.setup(seed), self.workload(seed));
+        self.run_from(self.setup(seed), protocol, values, variant)
+    }
+
+    /// Runs the right variant, and judges the protocol's checks of cost too.
+    pub(crate) fn run_with_costs(self, protocol: &Protocol, seed: u64, values: &Values) -> Report {
+        let mut setup = self.setup(seed);
+        set_expected_costs(setup.settings_mut(), protocol.extension().cost_checks.iter().map(|check| check.name).collect());
+        self.run_from(setup, protocol, values, "right")
+    }
+
+    fn run_from(self, mut setup: Setup, protocol: &Protocol, values: &Values, variant: &str) -> Report {
+        let (seed, mut workload) = (setup.seed, self.workload(setup.seed));
         if values.iter().any(|(name, value)| name == "object" && *value == Value::Choice("lock")) {
             setup.populations.push(locking_clients());
             workload.clear();

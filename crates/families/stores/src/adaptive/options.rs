@@ -91,6 +91,6 @@ pub(crate) enum Mistake {
     WithdrawWhenDegraded,
     /// A degraded node answers reads of strong keys from its own state.
     #[variant(caught_by = "strong-keys-linearizable")]
-    #[exempt(search = "only the history shows it", worlds = "needs a read of a strong key late in a partition")]
+    #[exempt(search = "only the history shows it")]
     StrongReadWhenDegraded,
 }

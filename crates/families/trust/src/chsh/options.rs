@@ -62,10 +62,10 @@ pub(super) enum Strategy {
 pub(crate) enum Mistake {
     /// Alice can force her outcome, so Bob's answers reveal her question at once: entanglement as instant communication.
     #[variant(caught_by = NO_SIGNALLING.name)]
-    #[exempt(worlds = "needs hundreds of games", search = "needs hundreds of games")]
+    #[exempt(search = "needs hundreds of games")]
     InstantCommunication,
     /// The outcomes always win. They carry no signal, but no quantum state is so strongly correlated.
     #[variant(caught_by = WINS_BOUNDED.name)]
-    #[exempt(worlds = "needs hundreds of games", search = "needs hundreds of games")]
+    #[exempt(search = "needs hundreds of games")]
     PerfectCorrelation,
 }
