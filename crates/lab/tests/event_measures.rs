@@ -327,3 +327,9 @@ fn mistakes_are_explained() {
     ];
     check_errors("event-measures", measures.map(|measure| (measure.to_string(), parse(RAFT, &[format!("{measure} <= 1")]))));
 }
+
+#[test]
+fn a_kind_for_retries_may_have_first_transmissions() {
+    let expectation = "messages(kind = append-again, role = protocol, to = 1) <= 9";
+    assert_eq!(parse("duration = '1s'\nprotocol = 'raft'", &[expectation]).err(), None);
+}

@@ -6,7 +6,7 @@ use crate::arithmetic::{Cursor, ExpressionError, Token, TokenKind};
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use quorate_engine::actor::MessagePurpose;
-use quorate_engine::internal::{EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, Query, Selection};
+use quorate_engine::internal::{EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, Query, Selection, role_of};
 
 pub(crate) const FUNCTIONS: &[&str] = &[
     "messages",
@@ -193,7 +193,7 @@ fn check_selection(selection: &Selection, scope: &EventScope<'_>, needs_latency:
     // A message of any kind can be a retry, unless a program sends it.
     let can_occur = |role: &MessagePurpose| {
         *role == MessagePurpose::Retry && !scope.capabilities.is_opaque
-            || scope.protocol.kinds.iter().any(|kind| kind.role == *role && is_selected(kind.name))
+            || scope.protocol.kinds.iter().any(|kind| [kind.role, role_of(*kind, None)].contains(role) && is_selected(kind.name))
     };
     Err(match selection.source {
         EventSource::Messages if !selection.roles.as_ref().is_none_or(|roles| roles.iter().any(can_occur)) => {
