@@ -3,6 +3,8 @@
 use quorate::version_vector;
 use quorate_derive::Wire;
 use quorate_engine::collections::ChunkSet;
+use quorate_engine::state::Datum;
+use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{NodeId, Sink, UpdateId, Wire};
 use std::cmp::Ordering;
 use std::fmt;
@@ -252,12 +254,21 @@ impl Wire for Dot {
     fn encode(&self, sink: &mut impl Sink) {
         self.to_update_id().encode(sink);
     }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor.datum(&|| Datum::Text(format!("{self:?}")));
+    }
 }
 
 impl Wire for VersionVector {
     fn encode(&self, sink: &mut impl Sink) {
         sink.u32(self.counts.len() as u32);
         self.iter().for_each(|(origin, count)| origin.dot(count).encode(sink));
+    }
+
+    fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
+        visitor
+            .datum(&|| Datum::List(self.iter().map(|(origin, count)| Datum::Text(format!("{:?}", origin.dot(count)))).collect()));
     }
 }
 
