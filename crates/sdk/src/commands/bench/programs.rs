@@ -132,8 +132,12 @@ fn measure_subject(loader: &Loader, subject: &str) -> Result<Row, CliError> {
 
 /// A starter follows the latest defaults, but its benchmark must be comparable between versions.
 fn fixed_settings(server: &str) -> Vec<String> {
-    let spread = (server == "etcd").then_some("protocol.program.start-spread=1s");
-    ["schema=1", "protocol.program.file-system=ext4"].into_iter().chain(spread).map(String::from).collect()
+    let own: &[&str] = match server {
+        "etcd" => &["protocol.program.start-spread=1s"],
+        "nats" => &["duration=24s", "workload.reads.at=22s", "nemesis.quiet=17s"],
+        _ => &[],
+    };
+    ["schema=1", "protocol.program.file-system=ext4"].iter().chain(own).map(ToString::to_string).collect()
 }
 
 fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
