@@ -238,6 +238,21 @@ fn goodput_is_the_offered_rate_up_to_the_capacity() {
 }
 
 #[test]
+fn tables_and_figures_name_a_large_share_of_refusals() {
+    // Each transfer takes 1 from the same account, so a balance of 5 leaves 15 of the 20 refused.
+    let scenario =
+        "schema = 2\nname = 's'\nduration = '1s'\nnodes = 3\nprotocol.two-phase-commit = { object = 'bank', balance = 5 }
+        workload.transactions = [{ at = '0s', from = 0, count = 20, every = '20ms', updates = 2, amount = 1 }]";
+    let folder = TestFolder::with("s.toml", scenario);
+    for (command, phrase) in [("run --columns", "held; 75 % refused"), ("plot --width double --y", "refusals: up to 75 %")] {
+        let text = folder.run(&common::words(&format!("{command} op.latency s.toml --vary balance=5,99 --seeds 2"))).success();
+        assert!(text.contains(phrase), "{text}");
+    }
+    let changed = folder.run(&common::words("validate s.toml --set protocol=three-phase-commit --set balance=5")).stderr;
+    assert!(changed.contains("does not use these options (object)"), "{changed}");
+}
+
+#[test]
 fn a_latency_comes_with_a_large_share_of_unanswered_operations() {
     // About a tenth of the time and of the timeout leaves the same share unanswered.
     let shorter = SERVER.replace("\"3s\"", "\"1200.5ms\"").replace("100.25ms", "10.75ms");

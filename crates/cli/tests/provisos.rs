@@ -165,6 +165,8 @@ fn a_law_is_fitted_on_request_and_has_a_constant_term() {
     let plot =
         |flags: &str| run(&words(&format!("plot commit/cost --vary parameters.n=2,3,5,8 --seeds 1 --width double {flags}")));
     assert_contains(&plot("--y commit.messages --fit").success(), &["3 n − 1"]);
+    let by_short_key = run(&words("plot commit/cost --vary n=2,3,5 --seeds 1 --width double --y commit.messages --fit"));
+    assert_contains(&by_short_key.success(), &["3 n − 1"]);
     check(&plot("--y commit.latency --fit"), 2, &["--fit needs a single count or size"]);
     let push = "plot gossip/rounds --vary nodes=16,32,64 --set protocol.gossip.mode=push --seeds 3 --y convergence.rounds";
     let figure = run(&words(push)).success();

@@ -147,8 +147,8 @@ pub fn scenario_of_cell(table: &TablePlan, scenario: usize, file: &Source<'_>) -
 ///
 /// # Errors
 /// Fails unless the chart shows one count or size by the number of nodes.
-pub fn with_fitted_laws(chart: SweepChart) -> Result<SweepChart, String> {
-    chart.with_fitted_laws()
+pub fn with_fitted_laws(chart: SweepChart, source: SweepSource<'_>) -> Result<SweepChart, String> {
+    chart.with_fitted_laws(source)
 }
 
 /// Like [`SweepChart::new`]. Also returns the expectations whose findings the verdicts must have, beyond those of the scenario.

@@ -59,8 +59,10 @@ fn contradictions(run: &RunReport<'_>) -> Vec<String> {
         "the run converged although acknowledged updates were lost",
     );
     require(
-        lost_updates > 0 || matches!(metric("convergence.coverage").as_f64(), None | Some(1.0)),
-        "nothing is lost, but coverage is not 1",
+        lost_updates > 0
+            || matches!(metric("convergence.coverage").as_f64(), None | Some(1.0))
+                != unwrapped_text.contains("that had replaced an acknowledged one"),
+        "nothing is lost, and the text does not explain the coverage",
     );
     require(verdict("nothing-lost") != Some("ok") || lost_updates == 0, "check `nothing-lost` held, but updates.lost is above 0");
     for expectation in json["expectations"].as_array().unwrap() {

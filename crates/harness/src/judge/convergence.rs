@@ -34,7 +34,8 @@ pub(crate) fn check_convergence(final_states: &FinalStates<'_>, outcome: &Outcom
     let describe = |update: &UpdateCoverage| {
         let request =
             (final_states.request_of)(update.operation.index()).map_or_else(String::new, |request| format!(" {request:?}"));
-        let name = format!("{} (operation {}{request})", update.update, update.operation.0);
+        let prefix = if update.acknowledged { "" } else { "an update's unacknowledged successor " };
+        let name = format!("{prefix}{} (operation {}{request})", update.update, update.operation.0);
         eventual::AcknowledgedUpdate { name, holders: update.holders, lost: update.lost }
     };
     let replicas = &final_states.replicas;

@@ -219,7 +219,7 @@ fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
 }
 
 /// Whether every live replica should hold this update. An update that a newer one overwrote is not required.
-fn is_required(update: &UpdateCoverage) -> bool {
+pub(crate) fn is_required(update: &UpdateCoverage) -> bool {
     update.owed && !update.gone && (update.lost || !update.superseded)
 }
 

@@ -45,7 +45,7 @@ pub(crate) use check_tally::summarise_checks;
 pub use columns::SpillFile;
 pub(crate) use diagnosis::{DiagnosedRuns, Diagnosis, DiagnosisTally};
 pub use marks::MarkTally;
-pub(crate) use measure::{answered_operations, summarise_latencies};
+pub(crate) use measure::{answered_operations, is_required, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations, overall_verdict};
 pub(crate) use overload::OverloadSign;
@@ -54,6 +54,7 @@ pub(crate) use reruns::longest_timer;
 pub use sequential::{SequentialRuns, StoppingTest};
 pub(crate) use stored_runs::{Judgement, StoredRuns};
 pub use unanswered::Unanswered;
+pub(crate) use unanswered::refused_percent;
 pub(crate) use window::{WindowedRun, busiest_queue};
 
 use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};

@@ -45,8 +45,8 @@ fn dropped_options(written: &SyntaxNode, changed: &SyntaxNode, chosen: &str) -> 
         };
         return dropped.map(warning).into_iter().collect();
     }
-    let has_new_options =
-        changed.get("protocol").and_then(|section| section.get(chosen)).is_some_and(|new| !new.entries().is_empty());
+    let new_options = changed.get("protocol").and_then(|section| section.get(chosen));
+    let has_new_options = new_options.is_some_and(|new| !new.entries().is_empty());
     let is_replaced = has_new_options && changed.get("protocol").is_some_and(|section| section.entries().len() == 1);
     if is_replaced
         || section.get(CHOICE_KEY).is_some_and(|choice| matches!(&choice.content, Content::Text(name) if name == chosen))
@@ -54,7 +54,8 @@ fn dropped_options(written: &SyntaxNode, changed: &SyntaxNode, chosen: &str) -> 
         return Vec::new();
     }
     let warnings = section.entries().iter().filter_map(|table| {
-        let (name, dropped) = (&table.key, list_options(&table.node, |_| true)?);
+        let (name, dropped) =
+            (&table.key, list_options(&table.node, |name| new_options.and_then(|new| new.get(name)).is_none())?);
         Some(format!("protocol.{name}: {chosen} does not use these options ({dropped}); its own go under [protocol.{chosen}]"))
     });
     warnings.collect()

@@ -2,7 +2,7 @@
 
 use super::keys::{describe_briefly, describe_for_legend, describe_point, key_axis};
 use super::layout::{Layout, find_key};
-use super::measure::{Read, SweepMeasure, describe_methods, overloaded_points, unanswered_points};
+use super::measure::{Read, SweepMeasure, describe_methods, overloaded_points, refused_points, unanswered_points};
 use super::plots::{Drawing, group_by_axis};
 use super::shown::{Shown, Values, comparison, find_expectation};
 use super::source::SweepSource;
@@ -90,8 +90,10 @@ impl SweepChart {
         }
     }
 
-    pub(crate) fn with_fitted_laws(self) -> Result<SweepChart, String> {
-        let is_size = |key: &str| key == "nodes" || key.starts_with("parameters.");
+    pub(crate) fn with_fitted_laws(self, source: SweepSource<'_>) -> Result<SweepChart, String> {
+        let is_parameter =
+            |key: &str| (source.plan_at)(0).is_some_and(|plan| plan.parameters.iter().any(|(name, _)| name == key));
+        let is_size = |key: &str| key == "nodes" || key.starts_with("parameters.") || is_parameter(key);
         let has_sizes = self.layout.along.as_ref().is_some_and(|along| {
             is_size(&along.key) && along.values.len() >= 3 && along.values.iter().all(|value| value.parse::<f64>().is_ok())
         });
@@ -156,7 +158,10 @@ impl SweepChart {
         let key_axis = self.layout.along.as_ref().map(|key| key_axis(key, self.must_x_be_numeric));
         let drawing = Drawing { chart: self, key_axis, x: x.as_ref(), y: &y, overloaded: &overloaded, verdicts };
         let plots = drawing.plots();
-        let note = self.unanswered_note(&mut read)? + &self.note(&drawing) + &describe_verdicts(verdicts);
+        let note = self.unanswered_note(&mut read)?
+            + &self.refusals_note(&mut read)?
+            + &self.note(&drawing)
+            + &describe_verdicts(verdicts);
         let mut chart = Chart::new(format!("{} by {}", self.subject(), plots[0].x.axis.label), note, plots);
         // `--legend` still finds the entries under their plain names.
         for line in 0..self.layout.line_count() as u64 {
@@ -223,6 +228,18 @@ impl SweepChart {
             0 => note,
             count => format!("{note} Overloaded, with a growing backlog: {}.", count_with_noun(count, "point")),
         }
+    }
+
+    /// If the figure shows a latency, names the point with the most refusals, if they are many.
+    fn refusals_note<E>(&self, read: Read<'_, E>) -> Result<String, E> {
+        if self.y.iter().chain(&self.x).all(|shown| shown.latency_metric().is_none()) {
+            return Ok(String::new());
+        }
+        let points = self.points().iter().zip(refused_points(&self.manifest, read)?);
+        let worst = points.filter_map(|(point, percent)| Some((*point, percent?))).max_by(|one, other| one.1.total_cmp(&other.1));
+        Ok(worst.map_or_else(String::new, |(point, percent)| {
+            format!("Latency includes refusals: up to {percent} %, at {}. ", describe_point(&self.manifest.axes, point))
+        }))
     }
 
     /// If the figure shows a latency, names the points with a large share of unanswered operations.

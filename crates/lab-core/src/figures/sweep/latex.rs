@@ -19,7 +19,7 @@ impl PointTable {
     pub fn to_latex(&self) -> String {
         let PointTable { manifest, verdicts, .. } = self;
         let (count, mut measures) = (manifest.points() as usize, &self.measures[..]);
-        let marks = marks(&self.overloaded, &self.unanswered, verdicts);
+        let marks = marks(self);
         let signs =
             |point: usize| marks.iter().filter(|mark| mark.points.contains(&point)).map(|mark| mark.sign).collect::<String>();
         let mut columns = self.key_columns();
@@ -80,8 +80,8 @@ struct Mark {
     meaning: String,
 }
 
-/// Returns the marks that any point needs. Each list has an entry for every point, or is empty.
-fn marks(overloaded: &[bool], unanswered: &[Option<Unanswered>], verdicts: &[PointVerdict]) -> Vec<Mark> {
+/// Returns the marks that any point needs.
+fn marks(PointTable { overloaded, unanswered, refused, verdicts, .. }: &PointTable) -> Vec<Mark> {
     let mut shares: Vec<Unanswered> = unanswered.iter().flatten().copied().collect();
     shares.compact_sort_by(|one, other| one.share().total_cmp(&other.share()));
     let mut extremes: Vec<String> = shares.first().into_iter().chain(shares.last()).map(|share| share.percentage()).collect();
@@ -105,6 +105,11 @@ fn marks(overloaded: &[bool], unanswered: &[Option<Unanswered>], verdicts: &[Poi
             sign: '‡',
             points: (0..unanswered.len()).filter(|point| unanswered[*point].is_some()).collect(),
             meaning: format!("Latency excludes unanswered operations: {}.", extremes.join(" to ")),
+        },
+        Mark {
+            sign: '§',
+            points: (0..refused.len()).filter(|point| refused[*point].is_some()).collect(),
+            meaning: format!("Up to {} % of the answers are refusals.", refused.iter().flatten().copied().fold(0.0, f64::max)),
         },
         verdict_mark('×', VerdictStatus::Failed),
         verdict_mark('?', VerdictStatus::Undecided),

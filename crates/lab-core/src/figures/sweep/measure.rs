@@ -6,6 +6,7 @@ use crate::figures::{OVERLOADED_METRIC, is_overloaded, labels};
 use crate::measure::{Measure, Refusal};
 use crate::metrics::{self, Unit};
 use crate::run::Unanswered;
+use crate::run::refused_percent;
 use crate::statistics::{MeanMethod, Quantile, Support, error_bar, share_interval};
 use crate::sweep::{Column, Manifest, PointSummariser, PointSummary, Rows};
 
@@ -221,6 +222,13 @@ pub(super) fn unanswered_points<E>(manifest: &Manifest, metric: &str, read: Read
     let [unknown, ok, refused] = Unanswered::METRICS.map(|metric| totals(manifest, metric, read));
     let totals = unknown?.into_iter().zip(ok?).zip(refused?);
     Ok(totals.map(|((unknown, ok), refused)| Unanswered::from_totals([unknown, ok, refused])).collect())
+}
+
+/// The percentage of refusals among the answers at each point, if it is large.
+pub(super) fn refused_points<E>(manifest: &Manifest, read: Read<'_, E>) -> Result<Vec<Option<f64>>, E> {
+    let (counts, runs) =
+        (totals(manifest, "ops.ok", read)?.into_iter().zip(totals(manifest, "ops.refused", read)?), manifest.seeds as f64);
+    Ok(counts.map(|(ok, refused)| refused_percent(ok / runs, refused / runs)).collect())
 }
 
 /// Says which intervals are missing, rough or not Student's, as the end of a sentence about 95 % intervals.

@@ -24,6 +24,8 @@ pub struct PointTable {
     pub(super) verdicts: Vec<PointVerdict>,
     pub(super) overloaded: Vec<bool>,
     pub(super) unanswered: Vec<Option<Unanswered>>,
+    /// In percent of the answers.
+    pub(super) refused: Vec<Option<f64>>,
 }
 
 impl PointTable {
@@ -47,6 +49,9 @@ impl PointTable {
         }
         if let Some(Some(unanswered)) = self.unanswered.get(point) {
             remarks.push(format!("latency omits {} unanswered", unanswered.percentage()));
+        }
+        if let Some(Some(percent)) = self.refused.get(point) {
+            remarks.push(format!("{percent} % refused"));
         }
         if let Some(verdict) = self.verdicts.get(point) {
             remarks.extend(verdict.caveat.map(|caveat| caveat.label().to_string()));

@@ -1,6 +1,6 @@
 //! Chooses the columns of a sweep's table, and reads their values at each point.
 
-use super::measure::{Read, SweepMeasure, overloaded_points, totals, unanswered_points};
+use super::measure::{Read, SweepMeasure, overloaded_points, refused_points, totals, unanswered_points};
 use super::point_table::PointTable;
 use super::shown::{Shown, Values, comparison};
 use super::source::SweepSource;
@@ -75,7 +75,16 @@ impl SweepTable {
             None => Vec::new(),
         };
         let overloaded = overloaded_points(manifest, &mut read)?;
-        Ok(PointTable { manifest: manifest.clone(), measures, is_default, verdicts: verdicts.to_vec(), overloaded, unanswered })
+        let refused = refused_points(manifest, &mut read)?;
+        Ok(PointTable {
+            manifest: manifest.clone(),
+            measures,
+            is_default,
+            verdicts: verdicts.to_vec(),
+            overloaded,
+            unanswered,
+            refused,
+        })
     }
 
     /// The values that the scenario's expectations bound, then the usual measures, which keep their order even if they are expected.

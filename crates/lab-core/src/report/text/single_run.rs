@@ -14,6 +14,7 @@ use crate::numbers::{self, count_with_noun, format_count, format_nanos};
 use crate::report::access::{self, OperationCounts};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
+use crate::run::is_required;
 use crate::run::sides::Sides;
 use crate::run::{RunReport, answered_operations, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
@@ -131,6 +132,9 @@ impl RunReport<'_> {
                 format_count(convergence.lost.into()),
             ));
         }
+        if let Some(updates) = self.describe_missing_successors() {
+            section.add_text(format!("some replica lacks {updates}"));
+        }
         if let Some(after_heal) = convergence.after_heal {
             section.add_text(format!("{} after the last heal, restart or resume", format_nanos(after_heal)));
         }
@@ -140,6 +144,15 @@ impl RunReport<'_> {
             section.parts.push(Part::Drawing(caption, curve::full_chart(update, self.plan.nodes, round_length)));
         }
         section
+    }
+
+    /// The updates that all replicas owe although no client was told of them, if only those are missing.
+    pub(super) fn describe_missing_successors(&self) -> Option<String> {
+        let convergence = &self.outcome.convergence;
+        let successors = convergence.updates.iter().filter(|update| is_required(update) && !update.acknowledged);
+        let count = successors.filter(|update| update.lost || update.holders < convergence.live).count() as u64;
+        (count > 0 && convergence.missing == 0)
+            .then(|| format!("{} that had replaced an acknowledged one", count_with_noun(count, "unacknowledged update")))
     }
 
     /// Answers "when did the replicas converge?" for a run in which they did not.

@@ -57,7 +57,7 @@ fn plan_figure(
     let y = y.or(expected_measure(expectations).filter(is_known));
     let options = SweepFigureOptions { x: flags.x.clone(), y, by: flags.by.clone(), at: flags.at.clone() };
     let (probes, figure) = sweep_chart(source, &options).map_err(CliError::Input)?;
-    let figure = if flags.fit { with_fitted_laws(figure).map_err(CliError::Input)? } else { figure };
+    let figure = if flags.fit { with_fitted_laws(figure, source).map_err(CliError::Input)? } else { figure };
     Ok((probes, figure.prepare_for(&flags.appearance.appearance(), expectations).map_err(CliError::Input)?))
 }
 

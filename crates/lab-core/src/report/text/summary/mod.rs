@@ -13,6 +13,7 @@ use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use crate::numbers;
 use crate::plan::Plan;
 use crate::report::parts::PartTables;
+use crate::run::refused_percent;
 use crate::run::{Caveat, Unanswered};
 use numbers::count_with_noun;
 use quorate_engine::id::NodeId;
@@ -98,11 +99,8 @@ fn latency_fact(unanswered: Unanswered) -> (&'static str, String) {
     ("Latency", unanswered.to_string())
 }
 
-/// A refusal is an answer, and usually a fast one, so many of them make an outage look like a short latency.
 fn refusals_fact(ok: f64, refused: f64) -> Option<(&'static str, String)> {
-    let percent = libm::floor(100.0 * refused / (ok + refused));
-    (ok > 0.0 && percent >= 20.0 && refused >= 10.0)
-        .then(|| ("Latency", format!("includes refusals, which are {percent} % of the answers")))
+    refused_percent(ok, refused).map(|percent| ("Latency", format!("includes refusals, which are {percent} % of the answers")))
 }
 
 /// Returns the verb phrase for a check or expectation that did not hold.

@@ -166,9 +166,10 @@ impl RunReport<'_> {
                 1 if convergence.missing == 0 && self.plan.entry().capabilities.is_opaque => {
                     format!("{never}: {live_replicas} ended with more than the updates add up to")
                 }
-                1 if convergence.missing == 0 => {
-                    format!("{never}: {live_replicas} did not all report the same updates and state")
-                }
+                1 if convergence.missing == 0 => match self.describe_missing_successors() {
+                    Some(updates) => format!("{never}: {live_replicas} ended without {updates}"),
+                    None => format!("{never}: {live_replicas} did not all report the same updates and state"),
+                },
                 0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
                 states => format!("{never}: {live_replicas} ended in {states} different states"),
             });
