@@ -13,6 +13,8 @@ WITHOUT_READS = {"order", "flooding-broadcast"}
 OPTIONS = {"proof-of-work": 'interval = "100ms"', "proof-of-stake": 'slot = "50ms"\nslots-per-epoch = 4'}
 # Real proofs take a constant time for each operation, which would hide any growth in the rest.
 OPTIONS["global-coordinator"] = 'proofs = "ideal"'
+# The default machine starts fewer tasks than the clients ask for.
+OPTIONS["allocator"] = "machine.large = { cpu = 1000, memory = 1000 }"
 
 
 class NotMeasured(Exception):
