@@ -65,9 +65,10 @@ impl World {
         self.run_from(self.setup(seed), protocol, values, variant)
     }
 
-    /// Runs the right variant, and judges the protocol's checks of cost too.
+    /// Runs the right variant, and judges the protocol's checks of cost too. Their rules about time need clocks without drift.
     pub(crate) fn run_with_costs(self, protocol: &Protocol, seed: u64, values: &Values) -> Report {
         let mut setup = self.setup(seed);
+        setup.clocks.iter_mut().for_each(|group| group.drift_ppb = Spread::ZERO);
         set_expected_costs(setup.settings_mut(), protocol.extension().cost_checks.iter().map(|check| check.name).collect());
         self.run_from(setup, protocol, values, "right")
     }
