@@ -50,6 +50,9 @@ RARE_FUNCTIONS = [
     r"quorate_trace\d+program\d+(novelty8classify|content)",
     r"quorate_check\d+isolation5solve.*(SatSearch3run|UnitPropagation9run_round|PairOrderSearch)",
     r"quorate_check\d+sessions.*describe_reasons",
+    # Isolation if the order of versions is unknown, and the error for an unknown key.
+    r"^_RNv\w{0,40}quorate_check9isolation(7witness14find_execution|5solve5guess17initial_positions)$",
+    r"^_RNvM\w{0,40}quorate_lab_core4text12unknown_keys.*9KnownKeys6report$",
     # Measures of events.
     r"quorate_lab_core\d+events5calls\d+parse_(selection|arguments)",
     # Checks that mainly judge the histories of programs.
