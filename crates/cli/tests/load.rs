@@ -244,8 +244,8 @@ fn tables_and_figures_name_a_large_share_of_refusals() {
         "schema = 2\nname = 's'\nduration = '1s'\nnodes = 3\nprotocol.two-phase-commit = { object = 'bank', balance = 5 }
         workload.transactions = [{ at = '0s', from = 0, count = 20, every = '20ms', updates = 2, amount = 1 }]";
     let folder = TestFolder::with("s.toml", scenario);
-    for (command, phrase) in [("run --columns", "held; 75 % refused"), ("plot --width double --y", "refusals: up to 75 %")] {
-        let text = folder.run(&common::words(&format!("{command} op.latency s.toml --vary balance=5,99 --seeds 2"))).success();
+    for (command, phrase) in [("run --columns", "held; 75 % refused"), ("plot --width double --y", "refusals: up to 100 %")] {
+        let text = folder.run(&common::words(&format!("{command} op.latency s.toml --vary balance=0,5,99 --seeds 2"))).success();
         assert!(text.contains(phrase), "{text}");
     }
     let changed = folder.run(&common::words("validate s.toml --set protocol=three-phase-commit --set balance=5")).stderr;

@@ -11,11 +11,11 @@ use std::fmt;
 /// A smaller share is not reported. The end of a run usually cuts off a few operations.
 const LARGE_SHARE: f64 = 0.05;
 
-/// The refusals among the answers of a run, if they are many but not all. A refusal is usually fast and cheap, so many of them make an
+/// The refusals among the answers of a run, if they are many. A refusal is usually fast and cheap, so many of them make an
 /// outage look like a short latency.
 pub(crate) fn refused_percent(ok: f64, refused: f64) -> Option<f64> {
     let percent = libm::floor(100.0 * refused / (ok + refused));
-    (ok > 0.0 && percent >= 20.0 && refused >= 10.0).then_some(percent)
+    (percent >= 20.0 && refused >= 10.0).then_some(percent)
 }
 
 /// A large share of operations, 5 % or more, whose clients never learned the result.

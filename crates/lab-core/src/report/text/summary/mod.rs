@@ -100,7 +100,9 @@ fn latency_fact(unanswered: Unanswered) -> (&'static str, String) {
 }
 
 fn refusals_fact(ok: f64, refused: f64) -> Option<(&'static str, String)> {
-    refused_percent(ok, refused).map(|percent| ("Latency", format!("includes refusals, which are {percent} % of the answers")))
+    // A run without any success says so elsewhere.
+    let percent = refused_percent(ok, refused).filter(|_| ok > 0.0)?;
+    Some(("Latency", format!("includes refusals, which are {percent} % of the answers")))
 }
 
 /// Returns the verb phrase for a check or expectation that did not hold.
