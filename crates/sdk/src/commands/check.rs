@@ -4,6 +4,7 @@ use crate::experiment::subjects::{Subject, load_subjects};
 use crate::files::{create_folder, refuse_foreign, write_file};
 use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
+use crate::resources::executor::stop_if;
 use crate::resources::parallel::stream_jobs;
 use crate::running::inputs::note_changes_since_shrinking;
 use crate::running::page::{ScenarioSource, page, safe_file_name};
@@ -58,12 +59,11 @@ fn check_subjects<'p>(loader: &Loader, flags: &CheckFlags, subjects: &'p [Subjec
         match group {
             _ if flags.fail_fast && checked.last().is_some_and(has_failed) => break,
             [Subject::Experiment(_)] => checked.push(check(0)?),
-            _ => {
-                stream_jobs(flags.threads, group.len() as u64, "files", check, flags.fail_fast.then_some(has_failed), |points| {
-                    checked.push(points);
-                    Ok(())
-                })?
-            }
+            _ => stream_jobs(flags.threads, group.len() as u64, "files", check, |points| {
+                let is_last = flags.fail_fast && has_failed(&points);
+                checked.push(points);
+                Ok(stop_if(is_last))
+            })?,
         }
     }
     Ok(checked)

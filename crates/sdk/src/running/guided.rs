@@ -5,9 +5,11 @@ use super::run::{run_command, run_one};
 use crate::built_in::version::with_commit;
 use crate::flags::{RunFlags, TableFormat};
 use crate::loading::ScenarioInput;
-use crate::resources::parallel::{progress_bar, run_until_error, thread_pool};
+use crate::resources::executor::{RESULTS_PER_THREAD, run_in_order, stop_if};
+use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, Format, Status, labelled_command, print_as, report_style};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::guide::TrialResult;
 use quorate_lab::guide::{Guide, Trial};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::Verify;
@@ -53,20 +55,21 @@ fn search(
         if batch.is_empty() {
             return Ok(());
         }
-        // A failing run counts as an error, so that later runs are skipped.
-        let run = |index: u64| match batch[index as usize].run(plan, verify) {
-            Ok(result) if !result.has_failed() => Ok(result),
-            last => Err(last),
-        };
-        let results = pool.install(|| run_until_error(0..batch.len() as u64, |index| run(index).inspect(|_| progress.inc(1))));
-        for (trial, result) in batch.into_iter().zip(results) {
+        let run = |index: u64| {
+            let trial = &batch[index as usize];
             let to_error =
-                |failure| ScenarioInput { sets: &sets_of(&trial, scenario), ..scenario }.run_error(trial.seed, &failure);
-            let result = result.or_else(|last| last).map_err(to_error)?;
-            guide.add_run(trial, &result);
-            if result.has_failed() {
-                return Ok(());
-            }
+                |failure| ScenarioInput { sets: &sets_of(trial, scenario), ..scenario }.run_error(trial.seed, &failure);
+            trial.run(plan, verify).map_err(to_error).inspect(|_| progress.inc(1))
+        };
+        let mut results = Vec::new();
+        let keep = |result| {
+            results.push(result);
+            Ok(stop_if(results.last().is_some_and(TrialResult::has_failed)))
+        };
+        pool.install(|| run_in_order(batch.len() as u64, RESULTS_PER_THREAD, run, keep))?;
+        batch.into_iter().zip(&results).for_each(|(trial, result)| guide.add_run(trial, result));
+        if results.last().is_some_and(TrialResult::has_failed) {
+            return Ok(());
         }
     }
 }

@@ -3,6 +3,7 @@
 use crate::built_in::library;
 use crate::built_in::museum::Entry;
 use crate::loading::{Loader, ScenarioInput};
+use crate::resources::executor;
 use crate::resources::parallel::progress_bar;
 use crate::resources::processor::ProcessorTime;
 use crate::terminal::CliError;
@@ -11,7 +12,7 @@ use quorate_lab::expect::VerdictStatus;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunFailure, Verify, run_seed};
 use quorate_program::INSTALL;
-use rayon::prelude::*;
+
 use serde::Serialize;
 
 /// Runs end at the first of these limits.
@@ -69,8 +70,8 @@ pub(crate) fn measure(
         let (mut tally, start) = (Tally::default(), ProcessorTime::now().map_err(Stop::Error)?);
         while let size @ 1.. = batch_size(&tally) {
             progress.set_position(tally.seeds);
-            let seeds = (tally.seeds..tally.seeds + size).into_par_iter().map(|index| plan.seed.wrapping_add(index));
-            let runs: Vec<_> = pool.install(|| seeds.map(|seed| (seed, judge(plan, seed, &entry.check))).collect());
+            let seed_of = |index: u64| plan.seed.wrapping_add(tally.seeds + index);
+            let runs = pool.install(|| executor::map(size, |index| (seed_of(index), judge(plan, seed_of(index), &entry.check))));
             for (seed, run) in runs {
                 tally.add(seed, run.map_err(|failure| Stop::of(scenario, seed, failure))?);
             }

@@ -14,6 +14,7 @@ use crate::files::result_folder::NewResult;
 use crate::files::write_file;
 use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{ScenarioInput, programs};
+use crate::resources::executor::stop_if;
 use crate::resources::parallel::stream_jobs;
 use crate::resources::spill;
 use crate::terminal::{CliError, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style};
@@ -202,10 +203,11 @@ fn run_many(
             history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
             out.add_run(&result.to_json(plan))?;
         }
-        results.add_run(result).map_err(spill::error)
+        let is_last = flags.fail_fast && result.verdict == VerdictStatus::Failed;
+        results.add_run(result).map_err(spill::error)?;
+        Ok(stop_if(is_last))
     };
-    let has_failed = |(result, ..): &(SeedResult, _, _, _)| result.verdict == VerdictStatus::Failed;
-    stream_jobs(flags.threads, seed_count.into(), "seeds", run, flags.fail_fast.then_some(has_failed), add_run)?;
+    stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
     let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
     if summary.seeds < u64::from(seed_count) {
         print_to_stderr(&format!("note: --fail-fast stopped after {} of {seed_count} seeds\n", summary.seeds));

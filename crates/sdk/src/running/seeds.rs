@@ -1,11 +1,12 @@
 //! Runs many seeds on all cores, for a verdict, a figure or a search.
 
-use crate::resources::parallel::{run_jobs, run_until_error};
+use crate::resources::executor::{self, RESULTS_PER_THREAD, run_in_order, stop_if};
+use crate::resources::parallel::run_jobs;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::entry_of;
+
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
     MultiRunReport, ReportDetail, RunAccumulator, RunFailure, RunReport, SeedResult, StoppingTest, Verify, run_seed_result,
@@ -13,7 +14,7 @@ use quorate_lab::run::{
 };
 use quorate_lab::search::Simulator;
 use quorate_lab::text::Override;
-use rayon::prelude::*;
+
 use std::path::Path;
 
 /// How many seeds to run.
@@ -32,9 +33,6 @@ pub(crate) fn run_seeds<'p>(
     file: &Path,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<(MultiRunReport<'p>, RunAccumulator<'p>), CliError> {
-    /// Number of seeds that run in parallel before the expectations are tested again. Results after the deciding seed are
-    /// discarded.
-    const SEEDS_PER_BLOCK: u64 = 32;
     let (Seeds::All(seed_budget) | Seeds::UntilDecided(seed_budget)) = seeds;
     if plan.seed.checked_add(seed_budget - 1).is_none() {
         return Err(CliError::Input(format!(
@@ -46,27 +44,14 @@ pub(crate) fn run_seeds<'p>(
     // Results are added in seed order, so the stopping point does not depend on the number of threads.
     let mut stopping = StoppingTest::new(plan, seed_budget, matches!(seeds, Seeds::All(_)));
     let mut runs = spill::accumulator(plan);
-    let (mut next_index, mut is_done) = (0, false);
-    while !is_done {
-        // A run of a real program is too expensive to discard many.
-        let block_size =
-            if entry_of(plan).capabilities.is_slow { 2 * rayon::current_num_threads() as u64 } else { SEEDS_PER_BLOCK };
-        let block = next_index..seed_budget.min(next_index + block_size);
-        next_index = block.end;
-        let run = |index: u64| {
-            let seed = plan.seed + index;
-            run_seed_result(plan, seed).map_err(|failure| run_error(seed, &failure))
-        };
-        for run in run_until_error(block, run) {
-            let run = run?;
-            stopping.add_run(&run);
-            is_done = stopping.is_decided() || stops_at_failure && run.verdict == VerdictStatus::Failed;
-            runs.add_run(run).map_err(spill::error)?;
-            if is_done {
-                break;
-            }
-        }
-    }
+    let run = |index: u64| run_seed_result(plan, plan.seed + index).map_err(|failure| run_error(plan.seed + index, &failure));
+    let add_run = |run: SeedResult| {
+        stopping.add_run(&run);
+        let is_last = stopping.is_decided() || stops_at_failure && run.verdict == VerdictStatus::Failed;
+        runs.add_run(run).map_err(spill::error)?;
+        Ok(stop_if(is_last))
+    };
+    run_in_order(seed_budget, RESULTS_PER_THREAD, run, add_run)?;
     Ok((runs.summarise(stopping.rule()).map_err(spill::error)?, runs))
 }
 
@@ -113,11 +98,11 @@ impl Simulator for PoolSimulator<'_> {
     }
 
     fn run(&self, jobs: &[(&Plan, u64)]) -> Vec<Result<SeedResult, RunFailure>> {
-        let run = |(plan, seed): &(&Plan, u64)| {
-            let result = run_seed_result(plan, *seed);
+        executor::map(jobs.len() as u64, |index| {
+            let (plan, seed) = jobs[index as usize];
+            let result = run_seed_result(plan, seed);
             self.progress.inc(1);
             result
-        };
-        jobs.par_iter().map(run).collect()
+        })
     }
 }

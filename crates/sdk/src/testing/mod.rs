@@ -5,7 +5,7 @@ mod scenario_run;
 use crate::experiment::subjects::{Subject, load_subjects};
 use crate::flags::CheckFlags;
 use crate::loading::{Loader, Permission, ScenarioInput, programs};
-use crate::resources::parallel::run_until_error;
+use crate::resources::executor::collect;
 use crate::running::verdicts::{CheckedFile, VerdictCounts, print};
 use crate::terminal::CliError;
 use quorate_harness::registry::{Protocol, Registry};
@@ -138,7 +138,7 @@ impl ScenarioTest {
             let result = run_seed_result(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
             Ok(ScenarioRun { result })
         };
-        expect_success(run_until_error(0..self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run).into_iter().collect())
+        expect_success(collect(self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run))
     }
 
     fn loader(&self) -> Loader {

@@ -6,13 +6,14 @@ mod bill;
 use crate::files::{check_extension, write_file};
 use crate::flags::WhyFlags;
 use crate::loading::{Loader, ScenarioInput};
+use crate::resources::executor;
 use crate::resources::parallel::{check_job_count, progress_bar, run_jobs, thread_pool};
 use crate::terminal::{CliError, Status, append_wrapped, hide_caught_panics, labelled_command, print_as};
 use quorate_engine::time::format_duration;
 use quorate_lab::plan::Plan;
 use quorate_lab::shrink::Recurrence;
 use quorate_lab::why::{Failures, Inevitability, Influences, LeaveOneOut};
-use rayon::prelude::*;
+
 use serde_json::Value;
 use std::path::Path;
 
@@ -60,7 +61,7 @@ fn find_moment(scenario: ScenarioInput<'_>, flags: &WhyFlags, plan: &Plan, seed:
         .map_err(|failure| scenario.run_error(seed, &failure))?;
     let (pool, progress) = (thread_pool(flags.threads)?, progress_bar(Inevitability::MOMENTS_MAX as u64, "moments"));
     while let Some(at) = experiment.next_moment() {
-        let run_all = || (0..branch_count).into_par_iter().map(|index| experiment.recurrence(at, index)).collect::<Vec<_>>();
+        let run_all = || executor::map(branch_count, |index| experiment.recurrence(at, index));
         let results = hide_caught_panics(|| pool.install(run_all));
         experiment.add_moment(at, &results);
         progress.inc(1);
