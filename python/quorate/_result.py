@@ -52,8 +52,14 @@ def summary_of(report: dict[str, Any]) -> Iterator[str]:
     for one in report["expectations"]:
         if one["verdict"] != "held" and one["text"] not in violated:
             yield f"  {one['text']}: {one['verdict']}, with {one['observed']}"
+    caveats = [caveat["text"] for caveat in report.get("caveats", [])]
     for name, unit in UNITS.items():
         value = report["metrics"].get(name)
         value, label = (value["p50"], f"median {name}") if isinstance(value, dict) else (value, name)
-        if value is not None:
-            yield f"  {label} {value:{'.4g' if unit else ',.0f'}}{unit}"
+        if name in report.get("estimates", {}):
+            median = report["estimates"][name]["p50"]
+            yield f"  median {name} {median['text']}"
+            yield from (f"  * {name}: {remark}" for remark in median["caveats"] if remark not in caveats)
+        elif value is not None:
+            yield f"  {label} {value:{'.4g' if unit else ',.0f'}}{unit}{'*' if caveats else ''}"
+    yield from (f"  * {caveat}" for caveat in caveats)

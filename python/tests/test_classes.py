@@ -49,6 +49,19 @@ class InFolder(unittest.TestCase):
         return quorate.run(self.folder / "test.json", allow_programs=True)
 
 
+class EarlyEnd(InFolder):
+    def test_event_tables_say_that_an_exception_ended_the_run(self) -> None:
+        source = """
+            class Node(Actor):
+                def on_start(self, ctx): ctx.set_timer("tick", 3.0)
+                def on_timer(self, ctx, timer): raise ValueError
+                def on_message(self, ctx, sender, message: int): pass
+        """
+        self.write(source, duration="60s")
+        self.assertIn("warning: a violation ended the run early", self.call("trace", "--to", "csv", "--out", "events"))
+        self.assertIn(",violation of no-exceptions,", (self.folder / "events" / "run.csv").read_text())
+
+
 GREETED = """
     def is_right(nodes): return not nodes[0].wrong
     class Node(Actor):
@@ -298,6 +311,12 @@ class Results(InFolder):
         self.assertNotIn("<img", outdated._repr_html_())
         self.assertIn("2 seeds", quorate.run("gossip/push", seeds=2)._repr_html_())
         self.assertEqual(pickle.loads(pickle.dumps(shown)), json.loads(json.dumps(shown)))
+
+    def test_a_notebook_shows_the_caveats_of_many_seeds(self) -> None:
+        test = scenario(faults=[{"at": "1ms", "crash": 0, "when": {"synced": True}}])
+        shown = quorate.run(test, protocol=protocols.Token, seeds=3)
+        self.assertEqual([(one["kind"], one["runs"]) for one in shown["caveats"]], [("trigger-without-effect", 3)])
+        self.assertIn("* in 3 of 3 runs, a planned fault had no effect", shown._repr_html_())
 
 
 STOPPING = """

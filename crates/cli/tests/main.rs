@@ -4,6 +4,7 @@ mod authoring;
 mod bills;
 mod bottlenecks;
 mod cases;
+mod caveats;
 mod certificates;
 mod check;
 mod command;

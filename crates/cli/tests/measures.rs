@@ -171,9 +171,9 @@ fn runs_that_never_converge_are_slow_and_are_counted() {
         let diff = folder.json(&command("diff runs runs --metric", &[text]));
         let (judged, compared) = (&report["expectations"][0], &diff["points"][0]["metrics"][0]);
         assert_eq!([&cell["measured"], &Value::from(drawn), &judged["value"], &compared["after"]], [expected; 4], "{text}");
-        assert_contains(&cell.to_string(), &[&format!("{missing} of 8 runs count although")]);
-        assert_contains(&judged.to_string(), &[&format!("{missing} runs without convergence.time")]);
-        assert_contains(&svg, &["Counted"]);
+        assert_contains(&cell.to_string(), &[&format!("{missing} of 8 runs unfinished")]);
+        assert_contains(&judged.to_string(), &[&format!("{missing} of 8 runs unfinished")]);
+        assert_contains(&svg, &["unfinished"]);
         assert_eq!(compared["missing_after"], missing);
     }
 }

@@ -245,7 +245,7 @@ fn expressions_are_evaluated_for_each_run_with_their_units() {
     let errors = [
         ("1 - op.latency", "cannot add or subtract"),
         ("1 - availabilty", "did you mean \"availability\"?"),
-        ("max(op.latency) * 2", "a statistic must enclose the whole expression"),
+        ("p99(op.latency) * 2", "a statistic must enclose the whole expression"),
         ("1 + 1", "uses no metric"),
     ];
     for (expression, message) in sample(2, errors) {

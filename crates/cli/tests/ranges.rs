@@ -163,10 +163,10 @@ fn varied_quantities_are_also_stored_as_numbers() {
 
     for file in ["out/summary.csv", "out/verdicts.csv"] {
         let text = folder.read(file);
-        assert!(text.lines().next().unwrap().ends_with(&format!(",{names}")), "{text:.400}");
+        assert!(text.lines().next().unwrap().contains(&format!(",{names},")), "{text:.400}");
         for (start, seconds) in [("1ms,3,", "0.001"), ("3.16ms,3,", "0.00316"), ("\"{ uniform", "")] {
             let line = text.lines().find(|line| line.starts_with(start)).unwrap();
-            assert!(line.ends_with(&format!(",{seconds},2048,0.5,1000000")), "{line}");
+            assert!(line.contains(&format!(",{seconds},2048,0.5,1000000,")), "{line}");
         }
     }
 
@@ -176,7 +176,7 @@ fn varied_quantities_are_also_stored_as_numbers() {
     for (row, seconds) in rows.iter().zip(latencies) {
         let fields = [seconds, Some(2048.0), Some(0.5), Some(1e6)].map(|number| number.map_or(Field::Null, Field::Double));
         let expected: Vec<_> = names.split(',').map(str::to_string).zip(fields).collect();
-        assert_eq!(row[row.len() - 4..], expected);
+        assert_eq!(row[row.len() - 5..row.len() - 1], expected);
     }
 
     let point = &folder.json(&["merge", "out"])["verdicts"][1];

@@ -292,7 +292,8 @@ fn rows_and_summaries_match_single_runs() {
     let metrics: Vec<&String> = run_report["metrics"].as_object().unwrap().keys().collect();
     let names: Vec<&String> = cells.iter().map(|(name, _)| name).collect();
     assert_eq!(names[..5], ["nodes", "network.loss", "seed", "digest", "verdict"]);
-    assert_eq!(names[5..], metrics);
+    assert_eq!(names[5..names.len() - 1], metrics);
+    assert_eq!(cell("caveats"), Field::Null);
 
     let csv = folder.read("out/summary.csv");
     let headers: Vec<&str> = csv.lines().next().unwrap().split(',').collect();
@@ -331,11 +332,11 @@ fn points_may_run_different_protocols() {
     assert_eq!(output.status, 0, "{}", output.stderr);
     let csv = folder.read("out/summary.csv");
     let row_of = |point: &str| csv.lines().find(|line| line.starts_with(point) && line.contains(",crdt.state_bytes,")).unwrap();
-    assert!(row_of("gossip,").ends_with(",crdt.state_bytes,bytes,20,,,,,,,,,,,,,,,,false"), "{csv}");
+    assert!(row_of("gossip,").ends_with(",crdt.state_bytes,bytes,20,,,,,,,,,,,,,,,,false,0,,,,,"), "{csv}");
     // All twenty runs give the same value, so the confidence intervals are one-sided.
     let counter_row = row_of("g-counter,");
     assert!(counter_row.contains(",crdt.state_bytes,bytes,0,28,23.28"), "{counter_row}");
-    assert!(counter_row.ends_with(",,0,28,28,28,28,28,28,,28,28,,28,false"), "{counter_row}");
+    assert!(counter_row.ends_with(",,0,28,28,28,28,28,28,,28,28,,28,false,0,,28,28,28,"), "{counter_row}");
 }
 
 #[test]

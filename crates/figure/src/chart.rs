@@ -16,6 +16,8 @@ pub struct Chart {
     pub width: Width,
     /// Pairs of an entry of [`Chart::legend`] and the text that replaces it. An empty text removes the entry.
     pub renamed: Vec<(String, String)>,
+    /// What is amiss with the runs behind all curves; see [`Chart::add_caveats`].
+    pub(crate) caveats: Vec<String>,
 }
 
 /// The counterpart of a [`Panel`].
@@ -60,6 +62,20 @@ pub struct Curve {
     pub samples: Vec<Sample>,
     /// The x of each point that has no finite value. Such points are marked above the plot, and interrupt the line.
     pub missing: Vec<f64>,
+    /// Empty, or one for each of `samples` and then of `missing`.
+    pub bases: Vec<Basis>,
+}
+
+/// The runs behind a point that is a statistic over runs.
+#[derive(Clone, PartialEq, Default, Debug)]
+#[non_exhaustive]
+pub struct Basis {
+    /// Stands beside the marker, such as `*` or `> 3.5 s`.
+    pub label: String,
+    pub runs: u64,
+    /// The cells `estimate`, `exceeds`, `unfinished` and `undefined` of the CSV.
+    pub cells: [String; 4],
+    pub caveats: Vec<String>,
 }
 
 /// The counterpart of a [`Point`].
@@ -94,7 +110,16 @@ impl Chart {
     pub const NO_VALUE: &'static str = "no value";
 
     pub fn new(title: String, note: String, plots: Vec<Plot>) -> Chart {
-        Chart { title, note, plots, corner_text: None, width: Width::Single, renamed: Vec::new() }
+        Chart { title, note, plots, corner_text: None, width: Width::Single, renamed: Vec::new(), caveats: Vec::new() }
+    }
+
+    /// Marks the title, and explains the mark in the note and in the CSV.
+    pub fn add_caveats(&mut self, caveats: Vec<String>) {
+        if !caveats.is_empty() {
+            self.title.push('*');
+            self.note += &format!(" *\u{a0}{}.", caveats.join("; "));
+            self.caveats = caveats;
+        }
     }
 
     /// The entries of the legend, before any is renamed.
@@ -186,7 +211,7 @@ impl PlotAxis {
 impl Curve {
     /// Creates a curve that the legend lists under its name.
     pub fn new(name: String, style: usize, mark: Mark, samples: Vec<Sample>) -> Curve {
-        Curve { legend: Some(name.clone()), name, style, dashes: None, mark, samples, missing: Vec::new() }
+        Curve { legend: Some(name.clone()), name, style, dashes: None, mark, samples, missing: Vec::new(), bases: Vec::new() }
     }
 
     pub fn with_legend(self, legend: Option<String>) -> Curve {

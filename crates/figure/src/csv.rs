@@ -1,31 +1,50 @@
 //! Writes the data of a figure as CSV, for plotting tools such as pgfplots, matplotlib and R.
 
-use crate::{Axis, Chart, Plot, PlotAxis, Point, Sample, Scale, Unit};
+use crate::{Axis, Basis, Chart, Plot, PlotAxis, Point, Sample, Scale, Unit};
 use quorate_check::visible::{is_formula, is_hidden};
 
-const HEADER: &str = "panel,line,x,y,low,high,x_low,x_high,x_unit,y_unit,varied,varied_unit,overloaded\n";
+const HEADER: &str = "panel,line,x,y,low,high,x_low,x_high,x_unit,y_unit,varied,varied_unit,overloaded,\
+    runs,estimate,exceeds,unfinished,undefined,caveats\n";
 
 /// Writes one CSV line for each point of a curve, each end of a bound, and each shaded period.
 pub(crate) fn format_csv(chart: &Chart) -> String {
     let mut text = String::from(HEADER);
+    let line_end = |basis: Option<&Basis>| match basis {
+        Some(Basis { runs, cells, caveats, .. }) => format!("{runs},{},{}\n", cells.join(","), cell(&caveats.join("; "))),
+        None => format!(",,,,,{}\n", cell(&chart.caveats.join("; "))),
+    };
     for plot in &chart.plots {
         let (name, units) = (cell(&panel_name(plot)), format!("{},{}", plot.x.unit_name(), plot.y.unit_name()));
-        let samples = plot.curves.iter().flat_map(|curve| curve.samples.iter().map(|sample| (curve.name.as_str(), *sample)));
-        for (line, Sample { point, x_interval, is_overloaded, varied }) in samples.chain(bound_ends(plot)) {
+        let samples = plot.curves.iter().flat_map(|curve| {
+            curve.samples.iter().enumerate().map(|(index, sample)| (curve.name.as_str(), *sample, curve.bases.get(index)))
+        });
+        for (line, Sample { point, x_interval, is_overloaded, varied }, basis) in
+            samples.chain(bound_ends(plot).map(|(name, end)| (name, end, None)))
+        {
             let (x, y) = (format_coordinate(&plot.x.axis, point.x), format_coordinate(&plot.y.axis, point.y));
             let intervals = [point.interval, x_interval].map(format_interval).join(",");
             let varied = varied.map_or(",".to_string(), |(value, unit)| format!("{},{unit}", format_number(value)));
-            text += &format!("{name},{},{x},{y},{intervals},{units},{varied},{}\n", cell(line), u8::from(is_overloaded));
+            text += &format!(
+                "{name},{},{x},{y},{intervals},{units},{varied},{},{}",
+                cell(line),
+                u8::from(is_overloaded),
+                line_end(basis)
+            );
         }
         for curve in &plot.curves {
-            for x in curve.missing.iter().map(|x| format_coordinate(&plot.x.axis, *x)) {
-                text += &format!("{name},{}: {},{x},,,,,,{units},,,0\n", Chart::NO_VALUE, cell(&curve.name));
+            for (x, index) in curve.missing.iter().map(|x| format_coordinate(&plot.x.axis, *x)).zip(curve.samples.len()..) {
+                text += &format!(
+                    "{name},{}: {},{x},,,,,,{units},,,0,{}",
+                    Chart::NO_VALUE,
+                    cell(&curve.name),
+                    line_end(curve.bases.get(index))
+                );
             }
         }
         for lane in &plot.lanes {
             for (from, to) in &lane.spans {
                 let [from, to] = [from, to].map(|value| format_number(*value));
-                text += &format!("{name},{},{from},,{from},{to},,,{units},,,0\n", cell(&lane.name));
+                text += &format!("{name},{},{from},,{from},{to},,,{units},,,0,{}", cell(&lane.name), line_end(None));
             }
         }
     }

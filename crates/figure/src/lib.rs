@@ -19,7 +19,7 @@ mod text;
 #[doc(hidden)]
 pub mod wrap;
 
-pub use chart::{Bound, Chart, Curve, Plot, PlotAxis, Sample};
+pub use chart::{Basis, Bound, Chart, Curve, Plot, PlotAxis, Sample};
 pub use number::{Unit, format_value};
 pub use palette::NEUTRAL;
 

@@ -1,7 +1,8 @@
 //! Draws the data of a plot: bounds, intervals, lines and markers. Whatever lies beyond an axis ends in an arrowhead.
 
 use crate::area::PlotArea;
-use crate::canvas::{Canvas, Fill, POINT, Position};
+use crate::canvas::{Anchor, Canvas, Fill, POINT, Position, TextStyle};
+use crate::layout::TEXT_STYLE;
 use crate::palette::{self, BOUND_DASHES, Colour, MUTED_COLOUR};
 use crate::{Curve, Mark, Plot, Point, Sample, Scale};
 
@@ -11,6 +12,8 @@ const MARKED_POINTS_MAX: usize = 24;
 pub(crate) const ARROW_LENGTH: i32 = 13 * POINT / 2;
 /// The height above a plot for the points of one curve that have no value.
 pub(crate) const MISSING_ROW_HEIGHT: i32 = 8 * POINT;
+/// The distance from the centre of a marker to its label.
+const LABEL_GAP: i32 = 4 * POINT;
 /// The length of the error bar for an infinite end.
 const OPEN_BAR_LENGTH: i32 = 11 * POINT;
 
@@ -134,6 +137,11 @@ fn draw_curve(canvas: &mut Canvas, area: &PlotArea, curve: &Curve) {
             draw_cap(canvas, tip, direction, 40, palette::colour(curve.style));
         }
         draw_mark(canvas, (x, y), curve.mark, curve.style, sample.is_overloaded);
+    }
+    for (basis, (x, y)) in curve.bases.iter().zip(positions().map(|position| area.nearest(position))) {
+        let fits_on_right = x + LABEL_GAP + crate::text::width(&basis.label, TEXT_STYLE.size) <= area.right;
+        let (x, anchor) = if fits_on_right { (x + LABEL_GAP, Anchor::Start) } else { (x - LABEL_GAP, Anchor::End) };
+        canvas.text(&basis.label, (x, y - POINT), anchor, TextStyle { colour: palette::colour(curve.style), ..TEXT_STYLE });
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod doubt;
 pub(crate) mod measured_runs;
 mod paired_test;
 pub(crate) mod relative;
+pub(crate) mod sides;
 pub(crate) mod verdict;
 
 use crate::metrics::{self, Direction, Unit};
@@ -242,6 +243,10 @@ fn interval_of_binary_change(differences: &[f64], level: f64) -> Interval {
 impl MetricComparison {
     /// Formats the comparison like `1.31s -> 1.52s (+16.0 %), change 0.18s to 0.24s`, followed by any caveats.
     pub fn describe(&self) -> String {
+        self.describe_with_marks(["", ""])
+    }
+
+    fn describe_with_marks(&self, [old_mark, new_mark]: [&str; 2]) -> String {
         let mut text = match self.means {
             None => "no run has this metric both before and after".to_string(),
             Some((before, after)) => {
@@ -253,7 +258,11 @@ impl MetricComparison {
                 };
                 let percentage =
                     if before == 0.0 { String::new() } else { format!(" ({:+.1} %)", (after / before - 1.0) * 100.0) };
-                format!("{} -> {}{percentage}{interval}", format_value(before, self.unit), format_value(after, self.unit))
+                format!(
+                    "{}{old_mark} -> {}{new_mark}{percentage}{interval}",
+                    format_value(before, self.unit),
+                    format_value(after, self.unit)
+                )
             }
         };
         if self.lost + self.gained > 0 {

@@ -13,6 +13,10 @@ pub use crate::explore::outcomes::FoundOutcomes;
 pub use crate::figures::run_data::draw_with_operation_names;
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
+pub use crate::measure::caveats::{Caveats, MARK};
+pub use crate::measure::estimate::Estimate;
+pub use crate::measure::notes::RunNotes;
+pub use crate::measure::row::RunRow;
 pub use crate::measure::stored::may_be_derived;
 pub use crate::numbers::count_with_noun;
 pub use crate::outcomes::OutcomeQuestion;
@@ -20,26 +24,57 @@ pub use crate::report::data_files::{data_files_json, describe_data_files};
 pub use crate::report::steps::{describe_steps, describe_steps_of_seed};
 pub use crate::report::workload::{describe_workload, workload_json};
 pub use crate::run::diagnosis::DiagnosisTally;
+pub use crate::run::plan_runs::{PlanRuns, RunSummary};
 pub use crate::run::reservations::reservations;
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
 pub use crate::shrink::concise::concise_toml;
 pub use crate::steering::{Steered, steer};
 pub use crate::table::counted::{CountedMessages, MeasuredPart};
+pub use crate::table::measured::{CellEstimate, MeasuredTable};
 pub use crate::text::short_keys::stands_for;
 pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
 
 use crate::expect::Expectation;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 use crate::plan::Plan;
-use crate::report::cases::Case;
-use crate::report::text::Style;
-use crate::run::{MarkTally, MultiRunReport, ReportDetail, RunFailure, RunReport, Verify};
-use crate::table::{SelectedCell, TablePlan, TableReport};
+
+use crate::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify};
+use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, TableReport};
 use crate::text::{Errors, Source};
 use quorate_engine::Time;
 use quorate_engine::internal::{StateDetail, limit_states, request_states};
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::internal::Entry;
+
+/// Like [`crate::run::run_seed_result`], with the findings and the notes.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure> {
+    crate::run::run_seed_row(plan, seed)
+}
+
+/// Like [`RunReport::brief`], with the findings and the notes.
+pub fn row_of(report: &RunReport<'_>) -> RunRow {
+    report.row()
+}
+
+/// The caveats of the runs of a figure. `text` is the value that it shows, if the user wrote one.
+pub fn caveats_of_runs<'r>(runs: impl Iterator<Item = &'r RunNotes>, text: &str) -> Vec<String> {
+    let mut caveats = Caveats::default();
+    runs.for_each(|notes| caveats.add_run(0, &notes.caveats));
+    caveats.concerning(crate::expect::mentions_duration(text)).short_lines()
+}
+
+/// The notes of a run without its qualifiers, which cost more to find.
+pub fn caveats_of_run(report: &RunReport<'_>) -> RunNotes {
+    RunNotes { caveats: report.run_caveats(), ..RunNotes::default() }
+}
+
+/// Like [`StoppingTest::add_run`].
+pub fn add_to_stopping_test(test: &mut StoppingTest<'_>, run: &RunRow) {
+    test.observe(run);
+}
 
 /// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
 ///
@@ -47,22 +82,6 @@ use quorate_harness::internal::Entry;
 /// Like [`crate::run::run_seed`].
 pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
     crate::run::run_seed_with_spread(plan, seed, verify, detail, true)
-}
-
-/// Like [`MultiRunReport::to_summary_with_marks`], with the diagnoses of the runs.
-pub fn short_text(report: &MultiRunReport<'_>, style: Style, marks: &MarkTally, diagnoses: &DiagnosisTally) -> String {
-    report.short_text(style, marks, diagnoses)
-}
-
-/// Like [`MultiRunReport::to_text_with_marks`], with the diagnoses of the runs.
-pub fn full_text(
-    report: &MultiRunReport<'_>,
-    style: Style,
-    marks: &MarkTally,
-    diagnoses: &DiagnosisTally,
-    replay_command: &dyn Fn(u64) -> String,
-) -> String {
-    report.full_text(style, marks, diagnoses, replay_command)
 }
 
 /// Like [`crate::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.
@@ -100,6 +119,20 @@ pub fn trace_periods(plan: &Plan, seed: u64, selection: TraceSelection, periods:
     let mut plan = plan.for_seed(seed).into_owned();
     limit_states(plan.settings_mut(), periods);
     trace_with_states(&plan, seed, selection, StateDetail::Private).map(|(_, trace)| trace)
+}
+
+/// Like [`TablePlan::run`], with the findings and the notes.
+///
+/// # Errors
+/// Like [`crate::run::run_seed`].
+pub fn run_table_job(table: &TablePlan, job: Job) -> Result<RunRow, RunFailure> {
+    table.run_row(job)
+}
+
+/// Like [`TablePlan::report`] and [`TablePlan::bugs_found`].
+pub fn report_of_table(table: &TablePlan, runs: &[RunRow]) -> (TableReport, Vec<CellEstimate>, Vec<BugFound>) {
+    let (report, estimates) = table.report_with_estimates(runs);
+    (report, estimates, table.bugs_in(runs))
 }
 
 /// The messages or the path that a cell measures in the run of this seed, if it measures either.
@@ -181,16 +214,12 @@ pub fn defines_metric(plan: &Plan, name: &str) -> bool {
         || plan.slices.iter().any(|slice| *slice.name == *name && plan.event_measure(slice).is_some())
 }
 
-/// The cases as a page shows them.
-pub fn cases_for_page(report: &MultiRunReport<'_>) -> Vec<Case> {
-    report.cases_for_page()
-}
 pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
 pub use crate::run::logged::{LoggedRun, log_seed};
 
 /// A table as HTML. In a comparison, `link` gives the id of the element to which the cell of a row and a column leads.
-pub fn linked_table_html(plan: &TablePlan, report: &TableReport, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
-    report.comparison.as_ref().map_or_else(|| plan.label(report).to_html(), |comparison| comparison.to_html(report, link))
+pub fn linked_table_html(report: LabelledReport<'_>, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
+    report.comparison.as_ref().map_or_else(|| report.to_html(), |comparison| comparison.to_html(&report, link))
 }
 
 /// Makes the search collect the values of `question`.

@@ -8,7 +8,7 @@ pub mod arithmetic;
 mod escape;
 pub mod metrics;
 mod numbers;
-mod seed_additions;
+mod reading;
 pub mod statistics;
 mod suggest;
 pub mod units;
@@ -28,6 +28,8 @@ mod scenario;
 pub mod text;
 
 // Layer: one run and many runs
+#[allow(missing_docs, reason = "shared only through `internal`")]
+mod measure;
 pub mod run;
 pub mod schedule;
 
@@ -44,7 +46,7 @@ pub mod compare;
 pub mod explore;
 pub mod figures;
 pub mod guide;
-mod measure;
+
 mod outcomes;
 pub mod search;
 pub mod shrink;

@@ -296,6 +296,9 @@ pub(crate) const SAMPLED: [(&str, Unit); 9] = [
     ("violations", Unit::Count),
 ];
 
+/// Those of [`SAMPLED`] whose value is the largest sample.
+pub(crate) const SAMPLED_MAXIMA: [&str; 4] = ["ops.pending", "hosts.inbox_max", "nodes.down", "replication.lag"];
+
 /// Whether a count or a size is per second, which [`Unit`] cannot express.
 pub(crate) fn is_per_second(name: &str) -> bool {
     ["throughput", "goodput", "offered", "per_sec", "per_second"].iter().any(|end| name.ends_with(end))

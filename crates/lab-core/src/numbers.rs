@@ -3,6 +3,7 @@
 use crate::metrics::Unit;
 use crate::statistics::Interval;
 use quorate_engine::time::{Nanos, seconds};
+use serde_json::{Value, json};
 
 /// Formats a value with its unit, rounded for display.
 pub fn format_value(value: f64, unit: Unit) -> String {
@@ -124,6 +125,16 @@ pub(crate) fn round_slice_length(run_length: Nanos, slices_max: u64) -> Nanos {
         }
         power_of_ten *= 10;
     }
+}
+
+pub(crate) fn interval_json(interval: Interval) -> Value {
+    json!([number_json(interval.low), number_json(interval.high)])
+}
+
+/// Writes whole numbers up to 2^53 without a decimal point. JSON cannot represent infinity, which becomes null.
+pub(crate) fn number_json(value: f64) -> Value {
+    const EXACT_INTEGER_MAX: f64 = (1u64 << 53) as f64;
+    if value.abs() <= EXACT_INTEGER_MAX && value == libm::trunc(value) { (value as i64).into() } else { value.into() }
 }
 
 #[cfg(test)]

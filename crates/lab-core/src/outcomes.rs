@@ -1,10 +1,10 @@
 //! The question of `--outcomes`: the first leader, a declared variable, or any measure of one run.
 
 use crate::events::StateReading;
-use crate::measure::{Measure, Missing};
+use crate::measure::{Measure, Released, RunRow};
 use crate::numbers::format_value;
 use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, SeedResult, Verify, run_seed_with_detail};
+use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_engine::Time;
 use quorate_engine::internal::{Fixation, HasAdditions, Query, Snapshot};
 use quorate_engine::state::{Datum, StateVariable};
@@ -69,11 +69,11 @@ impl OutcomeQuestion {
     ///
     /// # Errors
     /// Like [`crate::run::run_seed`].
-    pub fn run(&self, plan: &Plan, seed: u64) -> Result<(String, SeedResult), RunFailure> {
+    pub fn run(&self, plan: &Plan, seed: u64) -> Result<(String, RunRow), RunFailure> {
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
         let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
-        Ok((self.value(&run), run.brief()))
+        Ok((self.value(&run), run.row()))
     }
 
     /// Says why a run has no value, if `values` has nothing else: the question is then probably mistaken.
@@ -139,7 +139,7 @@ impl OutcomeQuestion {
             Subject::State { reading, at, .. } => run
                 .answer_to(&Query::States(*at))
                 .and_then(|answer| describe_values(reading, &answer.states, self.fixation().is_some())),
-            Subject::Measure(measure) => measure.value(run, Missing::Omitted).map(|value| match measure.formula.is_condition {
+            Subject::Measure(measure) => Released::Omitted.value(measure, run).map(|value| match measure.formula.is_condition {
                 true => (value != 0.0).to_string(),
                 false if value.fract() == 0.0 && measure.unit == crate::metrics::Unit::Count => value.to_string(),
                 false => format_value(value, measure.unit),

@@ -2,10 +2,10 @@
 
 use crate::common::parse_scenario;
 use quorate_lab::expect::{RunResults, StoppingRule};
-use quorate_lab::internal::{DiagnosisTally, full_text, short_text};
+use quorate_lab::internal::{DiagnosisTally, RunSummary, row_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::text::Style;
-use quorate_lab::run::{MarkTally, Verify, run_seed, summarise};
+use quorate_lab::run::{Verify, run_seed};
 
 const SLOW: &str = "network.latency=300ms";
 
@@ -99,10 +99,9 @@ fn nodes_that_a_full_disk_stopped_are_named() {
 fn reports_of_many_seeds_name_duelling_candidates() {
     let plan = plan("multi-paxos", 2, &["nodes=9", "network.latency=70ms"]);
     let runs = [1, 2].map(|seed| run_seed(&plan, seed, Verify::IfExpected).unwrap());
-    let (mut tally, marks) = (DiagnosisTally::default(), MarkTally::default());
-    runs.iter().for_each(|run| tally.add(DiagnosisTally::of(run)));
-    let report = summarise(&plan, &runs.map(|run| run.brief()), StoppingRule::FixedSample);
+    let mut report = RunSummary::of(&plan, &runs.each_ref().map(row_of), StoppingRule::FixedSample);
+    runs.iter().for_each(|run| report.diagnoses.add(DiagnosisTally::of(run)));
     let phrases = ["of 2 runs", "candidates interrupt each other", "election-min (150ms)", "candidate-backoff=true"];
-    assert_says(&short_text(&report, Style::Plain, &marks, &tally), &phrases);
-    assert_says(&full_text(&report, Style::Plain, &marks, &tally, &|_| String::new()), &phrases);
+    assert_says(&report.short_text(Style::Plain), &phrases);
+    assert_says(&report.full_text(Style::Plain, &|_| String::new()), &phrases);
 }

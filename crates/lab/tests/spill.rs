@@ -5,6 +5,7 @@ use quorate_check::Verdict;
 use quorate_effort::sample;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
+use quorate_lab::expect::ExpectationVerdict;
 use quorate_lab::expect::StoppingRule;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{RunAccumulator, SeedResult, SpillFile, run_seed_result, summarise};
@@ -127,7 +128,10 @@ fn the_report_does_not_depend_on_the_memory_budget() {
         let (report, expected) = (accumulator.summarise(rule).unwrap(), summarise(&plan, &runs, rule));
         assert_eq!(report.to_json(), expected.to_json(), "{memory_bytes} bytes");
         let judged_apart: Vec<_> = plan.expectations.iter().map(|expectation| expectation.judge_many(&runs, rule)).collect();
-        assert_eq!(report.expectations, judged_apart, "{memory_bytes} bytes");
+        // Only a report can say why a run has no value.
+        let without_words =
+            |verdict: &ExpectationVerdict| ExpectationVerdict { observed: String::new(), remarks: Vec::new(), ..verdict.clone() };
+        assert!(report.expectations.iter().map(without_words).eq(judged_apart.iter().map(without_words)), "{memory_bytes} bytes");
         for run in [&runs[0], &runs[5_000], &runs[runs.len() - 1]] {
             assert_eq!(accumulator.digest_of(run.seed).unwrap(), run.digest, "{memory_bytes} bytes");
         }

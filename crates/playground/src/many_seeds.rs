@@ -5,9 +5,9 @@ use crate::one_seed::{figures, metric_summary, overview_json};
 use crate::scenario::{Problems, Scenario};
 use quorate_lab::expect::{RunResults, StoppingRule};
 use quorate_lab::figures::RunData;
-use quorate_lab::internal::{DiagnosisTally, full_text};
+use quorate_lab::internal::{DiagnosisTally, RunSummary, row_of};
 use quorate_lab::report::text::{KeyMetric, Style, format_value};
-use quorate_lab::run::{MarkTally, ReportDetail, Verify, run_seed_with_detail, summarise};
+use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail};
 use serde_json::{Value, json};
 
 // Not inlined, so that `scripts/web-split.py` can keep it out of the first download.
@@ -22,16 +22,17 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
     for seed in first_seed..=last_seed {
         let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics);
         let report = report.map_err(|failure| scenario.locate(seed, &failure))?;
-        let result = report.brief();
+        let result = row_of(&report);
         emit(json!({ "kind": "seed", "seed": seed.to_string(), "verdict": result.verdict.name() }));
         results.push(result);
         diagnoses.add(DiagnosisTally::of(&report));
         figure_data.push(RunData::of(&report));
         operation_count += report.outcome.operations.len();
     }
-    let summary = summarise(plan, &results, StoppingRule::FixedSample);
+    let mut summary = RunSummary::of(plan, &results, StoppingRule::FixedSample);
     let mut overview = summary.overview();
     overview.facts.extend(diagnoses.notable_facts(count));
+    summary.diagnoses = diagnoses;
     let distribution = |metric: &KeyMetric| {
         let values: Vec<(u64, f64)> = results.iter().filter_map(|run| Some((run.seed, run.metric(&metric.name)?))).collect();
         json!({
@@ -48,7 +49,7 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
         "overview": overview_json(&overview),
         "metrics": overview.metrics.iter().map(distribution).collect::<Vec<_>>(),
         "figures": figures(plan, figure_data, operation_count),
-        "report": full_text(&summary, Style::Plain, &MarkTally::default(), &diagnoses, &|seed| scenario.command("run", seed)),
+        "report": summary.full_text(Style::Plain, &|seed| scenario.command("run", seed)),
         "command": format!("{} --seeds {count}", scenario.command("run", first_seed)),
     }));
     Ok(())

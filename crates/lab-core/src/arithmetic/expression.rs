@@ -100,6 +100,11 @@ impl<L> Expression<L> {
         }
     }
 
+    /// Like [`Expression::evaluate`], but an infinite leaf counts everywhere.
+    pub(crate) fn evaluate_with_infinity(&self, value_of: &mut dyn FnMut(&L) -> Option<f64>) -> Option<f64> {
+        self.number(value_of, true).map(|number| number.to_measured(self.dimension))
+    }
+
     fn number(&self, value_of: &mut dyn FnMut(&L) -> Option<f64>, is_compared: bool) -> Option<Number> {
         let is_compared = is_compared || self.is_condition;
         match &self.node {

@@ -2,6 +2,7 @@
 
 use super::measured_runs::MeasuredRuns;
 use super::paired_test::{Decision, are_equal, contrast_of};
+use super::sides::Sides;
 use super::verdict::{Change, ComparisonVerdict, WorstPair};
 use crate::expect::{Aggregate, BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule, Statistic, VerdictStatus};
 use crate::metrics::{self, Direction, LOAD_OPERATIONS_MIN, Unit};
@@ -59,7 +60,11 @@ impl RelativeBound {
             let ratio = contrast.ratio_interval().filter(|_| rule.offset == 0.0 || rule.factor != 1.0);
             result.change = Some(ratio.map_or_else(|| Change::Difference(contrast.interval(1.0)), Change::Ratio));
         }
-        sample.weigh_missing_values(&rule, &mut result);
+        let estimates = MeasuredRuns::sides(sides, pairs.iter().map(|(_, indices)| *indices));
+        if !sample.weigh_missing_values(&rule, &mut result) {
+            withhold_win(&rule, &estimates, &mut result);
+        }
+        result.estimates = Some(estimates);
         result.worst = sample.worst_pair(&rule, pairs).filter(|_| result.verdict == VerdictStatus::Failed);
         result
     }
@@ -131,15 +136,16 @@ impl<'r> Sample<'r> {
     }
 
     /// The pairs that were left out must not flatter a side. A sign test asks whether one side lacks its value more often.
-    fn weigh_missing_values(&self, rule: &Rule, result: &mut ComparisonVerdict) {
+    /// Returns whether one clearly does.
+    fn weigh_missing_values(&self, rule: &Rule, result: &mut ComparisonVerdict) -> bool {
         let [before, after] = self.missing;
         if before + after == 0 {
-            return;
+            return false;
         }
         let treatment = if self.counts_missing { "they count as infinite" } else { "their seeds are left out" };
         result.remarks.push(format!("runs without a value: {before} before, {after} after; {treatment}"));
         if self.counts_missing || before == after {
-            return;
+            return false;
         }
         let (gained, lost) = (before - self.missing_both, after - self.missing_both);
         let Interval { low, high } = share_interval(lost, lost + gained, rule.level);
@@ -156,6 +162,7 @@ impl<'r> Sample<'r> {
             result.remarks.push(format!("these runs {effect}"));
             (result.verdict, result.seeds_needed) = (verdict, None);
         }
+        is_significant
     }
 
     /// The pair that misses the bound by the most.
@@ -173,7 +180,8 @@ impl<'r> Sample<'r> {
             Unit::Count | Unit::Ratio => format!("{}", libm::round(bound * 1e6) / 1e6),
         };
         let measure = &after.measure;
-        let is_value_of_run = measure.period().is_none() && !measure.formula.is_condition;
+        let is_value_of_run =
+            measure.period().is_none() && !measure.formula.is_condition && measure.aggregate != Aggregate::Combined;
         Some(WorstPair {
             seed,
             bound: is_value_of_run.then(|| format!("{} {} {literal}", measure.formula.text, rule.comparator)),
@@ -183,4 +191,22 @@ impl<'r> Sample<'r> {
 
 fn common_aggregate([before, after]: [&MeasuredRuns; 2]) -> Option<Aggregate> {
     Some(after.measure.aggregate).filter(|aggregate| *aggregate == before.measure.aggregate)
+}
+
+/// A mean of only the finished runs cannot show that its side is faster. It can still keep a margin, or equal the other.
+fn withhold_win(rule: &Rule, Sides([before, after]): &Sides, result: &mut ComparisonVerdict) {
+    let is_flattered = match rule.comparator {
+        Comparator::Less | Comparator::AtMost => rule.factor <= 1.0 && rule.offset <= 0.0 && after.omits_unfinished(),
+        Comparator::Greater | Comparator::AtLeast => rule.factor >= 1.0 && rule.offset >= 0.0 && before.omits_unfinished(),
+        Comparator::Equal => false,
+    };
+    if is_flattered
+        && result.verdict == VerdictStatus::Held
+        && result.values.is_some_and(|[before, after]| !are_equal(before, after))
+    {
+        result.verdict = VerdictStatus::Undecided;
+        result
+            .remarks
+            .push("a mean of only the finished runs wins no comparison; compare a quantile, or lengthen the runs".to_string());
+    }
 }

@@ -1,7 +1,9 @@
 //! The verdict on a comparison, with its values before and after.
 
+use super::sides::Sides;
 use crate::expect::{BASE, Claim, Comparison, Expectation, ExpectationVerdict, MetricRef, RelativeBound, Statistic, Subject};
 use crate::expect::{DEFAULT_LEVEL, VerdictStatus};
+use crate::measure::Estimate;
 use crate::metrics::Unit;
 use crate::numbers::{format_count, format_number, format_value};
 use crate::report::cases::Case;
@@ -22,6 +24,7 @@ pub struct ComparisonVerdict {
     pub(super) pairs: u64,
     /// Before and after: those of the reference and of the subject.
     pub(super) values: Option<[f64; 2]>,
+    pub(super) estimates: Option<Sides>,
     pub(super) change: Option<Change>,
     pub(super) unit: Unit,
     pub(super) period: &'static str,
@@ -43,9 +46,9 @@ pub(super) enum Change {
 
 impl ComparisonVerdict {
     pub(super) fn new(bound: &RelativeBound) -> ComparisonVerdict {
-        let (point, remarks, worst, pairs, values, change, period, seeds_needed) = Default::default();
+        let (point, remarks, worst, pairs, values, estimates, change, period, seeds_needed) = Default::default();
         let (bound, verdict, unit) = (bound.clone(), VerdictStatus::Undecided, Unit::Count);
-        ComparisonVerdict { bound, verdict, point, remarks, worst, pairs, values, change, unit, period, seeds_needed }
+        ComparisonVerdict { bound, verdict, point, remarks, worst, pairs, values, estimates, change, unit, period, seeds_needed }
     }
 
     fn reference(&self) -> &str {
@@ -66,7 +69,8 @@ impl ComparisonVerdict {
             Change::Ratio(_) => format!("{:+.1} %", libm::round((value - 1.0) * 1e3) / 10.0 + 0.0),
             Change::Difference(_) => format!("{}{}", if value < 0.0 { "-" } else { "+" }, amount(value.abs())),
         });
-        let [before, after] = values.map(amount);
+        let [before, after] =
+            self.estimates.as_ref().map_or_else(|| values.map(amount), |sides| sides.0.each_ref().map(Estimate::text));
         Some([before, after, if low == high { estimate } else { format!("{estimate} [{low}, {high}]") }])
     }
 
@@ -82,7 +86,11 @@ impl ComparisonVerdict {
         let values =
             self.cells().map(|[before, after, change]| format!("{after} against {before} of {}: {change}", self.reference()));
         let needed = self.describe_need();
-        values.into_iter().chain(needed).chain(self.remarks.iter().cloned()).collect::<Vec<_>>().join("; ")
+        values.into_iter().chain(needed).chain(self.remarks.iter().cloned()).chain(self.notes()).collect::<Vec<_>>().join("; ")
+    }
+
+    fn notes(&self) -> Vec<String> {
+        self.estimates.as_ref().map(Sides::notes).unwrap_or_default()
     }
 
     pub fn to_case(&self) -> Case {
@@ -96,7 +104,12 @@ impl ComparisonVerdict {
         let subject = Subject::Statistic(Statistic::Mean, MetricRef::metric("comparison", self.unit));
         let claim = Claim::Compare(Comparison { subject, comparator: rule.comparator, bound: 0.0, confidence: Some(rule.level) });
         let verdict = ExpectationVerdict { standing: self.verdict, observed: self.observed(), ..ExpectationVerdict::default() };
-        point.findings.push(Finding { expectation: Expectation { name, text, claim }, is_declared: true, verdict });
+        point.findings.push(Finding {
+            expectation: Expectation { name, text, claim },
+            is_declared: true,
+            verdict,
+            estimate: None,
+        });
         point.verdict = point.verdict.max(self.verdict);
         point.first_failed_seed = point.first_failed_seed.or(self.worst.as_ref().map(|worst| worst.seed));
     }
@@ -107,7 +120,7 @@ impl ComparisonVerdict {
             Some(Change::Difference(interval)) => (None, Some(interval)),
             None => (None, None),
         };
-        json!({
+        let mut comparison = json!({
             "name": self.bound.name,
             "text": self.bound.text,
             "vary": self.point,
@@ -123,12 +136,14 @@ impl ComparisonVerdict {
             "seeds_needed": self.seeds_needed,
             "worst_seed": self.worst.as_ref().map(|worst| worst.seed),
             "remarks": self.remarks,
-        })
+        });
+        self.estimates.iter().for_each(|sides| sides.add_to_json(&mut comparison));
+        comparison
     }
 
     /// One row for each comparison, with those of one name together.
     pub fn tabulate(all: &[ComparisonVerdict]) -> Grid {
-        let mut grid = Grid::new(["comparison", "at", "before", "after", "change", "verdict"].map(String::from).to_vec());
+        let mut grid = Grid::new(["comparison", "at", "before", "after", "change", "verdict"]);
         let mut firsts: Vec<&RelativeBound> = Vec::new();
         for one in all {
             if firsts.iter().all(|first| first.name != one.bound.name) {
@@ -148,9 +163,17 @@ impl ComparisonVerdict {
             if !one.remarks.is_empty() {
                 grid.add_note(format!("{}: {}", format!("{name} {point}").trim_end(), one.remarks.join("; ")));
             }
+            if let Some(sides) = &one.estimates {
+                let place = format!("{name} {point}");
+                sides.remarks().iter().for_each(|remark| grid.add_note(format!("{remark} ({})", place.trim_end())));
+                sides
+                    .caveats()
+                    .iter()
+                    .for_each(|line| grid.add_note(if point.is_empty() { line.clone() } else { format!("{line} ({point})") }));
+            }
             let needed = one.describe_need().map_or(String::new(), |need| format!(": {need}"));
-            grid.rows.push(vec![label.clone(), point, before, after, change, format!("{}{needed}", one.verdict.name())]);
+            grid.add_row([label.clone(), point, before, after, change, format!("{}{needed}", one.verdict.name())]);
         }
-        grid
+        grid.without_empty_columns()
     }
 }

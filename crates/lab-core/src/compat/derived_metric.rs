@@ -1,38 +1,33 @@
-//! A `Claim` can only bound a [`MetricRef`], and [`MetricSource`] has no variant for an expression. The reference to a derived metric
-//! therefore holds its [`Derivation`] as JSON, in the place of a registered name. Sweeps store that text with their expectations.
+//! A `Claim` can only bound a [`MetricRef`], and [`MetricSource`] has no variant for an expression. Released functions take a claim
+//! without its plan, so the reference to a derived metric must lead to its [`Derivation`]. It holds a key to the table here, in the
+//! place of a registered name.
 
 use crate::expect::{Derivation, MetricRef, MetricSource};
-use crate::metrics::{Unit, parse_unit, unit_name};
+use crate::metrics::Unit;
+use quorate_engine::collections::ChunkMap;
 use quorate_harness::hosted::intern;
+use std::sync::{LazyLock, PoisonError, RwLock};
 
-/// The three flags, and the name, unit and check of each input.
-type Encoded = ([bool; 3], Vec<(String, String, Option<String>)>);
+/// Begins each key. No name of a metric has it.
+const KEY_START: &str = "= ";
+
+/// Equal derivations have equal keys, so the table only saves work, and has no influence on results.
+static DERIVATIONS: LazyLock<RwLock<ChunkMap<&'static str, &'static Derivation>>> = LazyLock::new(RwLock::default);
 
 impl MetricRef {
-    pub(crate) fn derived(name: &str, unit: Unit, derivation: &Derivation) -> MetricRef {
-        let Derivation { is_condition, is_per_second, is_signed, inputs } = derivation;
-        let inputs: Vec<_> = inputs.iter().map(|input| (&*input.name, unit_name(input.unit), input.check())).collect();
-        let encoded = serde_json::json!([[is_condition, is_per_second, is_signed], inputs]);
-        MetricRef { name: name.into(), unit, of: MetricSource::Metric(intern(&encoded.to_string())) }
-    }
-
-    pub(crate) fn encoded_derivation(&self) -> Option<&'static str> {
-        let MetricSource::Metric(source) = self.of else { return None };
-        source.starts_with('[').then_some(source)
+    pub(crate) fn derived(name: &str, unit: Unit, derivation: Derivation) -> MetricRef {
+        let key = intern(&format!("{KEY_START}{derivation:?}"));
+        let mut table = DERIVATIONS.write().unwrap_or_else(PoisonError::into_inner);
+        table.entry(key).or_insert_with(|| Box::leak(Box::new(derivation)));
+        MetricRef { name: name.into(), unit, of: MetricSource::Metric(key) }
     }
 
     pub(crate) fn is_derived(&self) -> bool {
-        self.encoded_derivation().is_some()
+        matches!(self.of, MetricSource::Metric(source) if source.starts_with(KEY_START))
     }
 
-    /// The inputs of the result can look up values, but cannot measure a run.
-    pub(crate) fn derivation(&self) -> Option<Derivation> {
-        let ([is_condition, is_per_second, is_signed], inputs): Encoded =
-            serde_json::from_str(self.encoded_derivation()?).ok()?;
-        let inputs = inputs.iter().map(|(name, unit, check)| match check {
-            Some(check) => Some(MetricRef::of_check(intern(check))),
-            None => Some(MetricRef::metric(intern(name), parse_unit(unit)?)),
-        });
-        Some(Derivation { is_condition, is_per_second, is_signed, inputs: inputs.collect::<Option<_>>()? })
+    pub(crate) fn derivation(&self) -> Option<&'static Derivation> {
+        let MetricSource::Metric(key) = self.of else { return None };
+        self.is_derived().then(|| DERIVATIONS.read().unwrap_or_else(PoisonError::into_inner).get(key).copied())?
     }
 }

@@ -5,6 +5,7 @@
 use crate::arithmetic::{Cursor, ExpressionError, Parameters, tokenize};
 use crate::events::{EventMeasure, EventScope, FUNCTIONS, NodeGroup, parse_call};
 use crate::expect::{MetricRef, MetricSource};
+use crate::metrics::Unit;
 use crate::plan::{Plan, Region};
 use quorate_harness::hosted::intern;
 
@@ -15,7 +16,24 @@ impl From<EventMeasure> for MetricRef {
 }
 
 impl MetricRef {
-    /// Whether this measures only a period of the run. A stored result has no plan with which to parse the name.
+    /// The function of a measure of events. A stored result has no plan with which to parse the name.
+    fn function(&self) -> Option<&str> {
+        self.name.split_once('(').map(|(function, _)| function).filter(|function| FUNCTIONS.contains(function))
+    }
+
+    pub(crate) fn is_time_of_events(&self) -> bool {
+        self.unit == Unit::Seconds && self.function().is_some()
+    }
+
+    pub(crate) fn is_wait_for_events(&self) -> bool {
+        self.unit == Unit::Seconds && matches!(self.function(), Some("first" | "spread" | "catch_up"))
+    }
+
+    pub(crate) fn counts_unfinished_waits(&self) -> bool {
+        self.function().is_some() && self.name.contains("statistic = unfinished")
+    }
+
+    /// Whether this measures only a period of the run.
     pub(crate) fn has_period(&self) -> bool {
         self.name.contains("during = ")
     }

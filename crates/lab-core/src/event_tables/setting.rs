@@ -9,15 +9,15 @@ use quorate_engine::{NodeId, Time};
 
 pub(super) fn run(log: &EventLog, run: &LoggedRun<'_>) -> EventTable {
     table! {
-        for LoggedRun { plan, seed, outcome, margins: (opens, closes), .. } in std::iter::once(run);
+        for LoggedRun { plan, seed, outcome, ending, margins: (opens, closes), .. } in std::iter::once(run);
         scenario: Text = plan.name.clone(),
         protocol: Text = plan.protocol.name,
         seed: Unsigned = *seed,
         digest: Text = outcome.digest.to_string(),
         nodes: Integer = plan.nodes,
         duration_ns: Integer = plan.duration,
-        end_ns: Integer = outcome.ended,
-        stopped: Text = outcome.stopped.name(),
+        end_ns: Integer = ending.at,
+        stopped: Text = ending.cause(),
         round_ns: Integer = log.round,
         keeps: Text = match log.guarantee {
             UpdateGuarantee::All => "all",

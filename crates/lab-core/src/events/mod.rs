@@ -29,18 +29,6 @@ pub(crate) struct EventMeasure {
     pub(crate) state: Option<StateReading>,
 }
 
-impl EventMeasure {
-    /// Times and unfinished waits. Whether fewer events are better depends on their kind.
-    pub(crate) fn is_better_if_lower(&self) -> bool {
-        self.unit == Unit::Seconds || self.statistic == EventStatistic::Unfinished
-    }
-
-    /// Whether a run has no value if a wait outlasts it.
-    pub(crate) fn is_censored(&self) -> bool {
-        self.unit == Unit::Seconds && matches!(self.query, Query::First { .. } | Query::Spread { .. } | Query::CatchUp { .. })
-    }
-}
-
 /// Combines the values of one run.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum EventStatistic {

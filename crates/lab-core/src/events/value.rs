@@ -3,9 +3,10 @@
 use super::{EventMeasure, EventStatistic};
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count};
+use crate::reading::{Qualifier, Reading};
 use quorate_engine::NodeId;
 use quorate_engine::internal::{EventValues, Query};
-use quorate_engine::time::{SECOND, Time};
+use quorate_engine::time::{SECOND, Time, seconds};
 use std::fmt;
 
 /// Why a run has no value for a measure.
@@ -63,6 +64,25 @@ impl EventMeasure {
             _ => Missing::NoEvent,
         })?;
         Ok(if self.unit == Unit::Seconds { value / SECOND as f64 } else { value })
+    }
+}
+
+impl EventMeasure {
+    /// What the run knows about the [`EventMeasure::value`] beyond its number.
+    pub(crate) fn qualifier(&self, answer: &EventValues, end: Time, has_updates: bool) -> Option<Qualifier> {
+        // Of several waits, only the longest is known.
+        let is_longest = self.statistic == EventStatistic::Max || answer.unfinished_count == 1;
+        let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(end.since(start)));
+        match self.value(answer, end, has_updates) {
+            Err(Missing::NotSpread { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_)) => {
+                Some(Qualifier::Reading(Reading::Never(waited)))
+            }
+            Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Qualifier::Reading(Reading::Never(None))),
+            Ok(_) if self.unit == Unit::Seconds && answer.unfinished_count > 0 => {
+                Some(Qualifier::UnfinishedWaits { count: answer.unfinished_count, total: answer.count() })
+            }
+            _ => None,
+        }
     }
 }
 

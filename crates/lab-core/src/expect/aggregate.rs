@@ -18,7 +18,7 @@ impl Names<'_> {
         let name = cursor.peek();
         let is_arithmetic = match (name.text, cursor.after_first_argument()) {
             ("min" | "max", [comma, _, equals, ..]) if comma.text == "," => equals.text != "=",
-            ("min" | "max", rest) => self.place == Place::Table && (cursor.position() > 0 || rest.len() > 2),
+            ("min" | "max", _) => self.place == Place::Table && self.is_within_run,
             (name, _) => function_names().contains(&name),
         };
         if is_arithmetic {
@@ -26,7 +26,8 @@ impl Names<'_> {
         }
         cursor.take();
         cursor.take();
-        let aggregate = if name.text == "rate" { self.parse_rate(cursor) } else { self.parse_statistic(name, cursor) };
+        let names = Names { is_within_run: true, ..*self };
+        let aggregate = if name.text == "rate" { names.parse_rate(cursor) } else { names.parse_statistic(name, cursor) };
         Some(aggregate.and_then(|aggregate| cursor.expect(")").map(|_| aggregate)))
     }
 

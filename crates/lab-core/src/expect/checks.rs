@@ -40,11 +40,15 @@ pub(crate) fn has_status(run: &impl RunResults, check: &'static str, status: Sta
 /// The checks of a program whose violation ends the run.
 const PROGRAM_CONDUCT: [&str; 5] = ["well-formed", "initialises", "keeps-running", "yields", "no-flood"];
 
+/// The checks of a program or a class whose violation ends the run.
+pub(crate) fn conduct_checks() -> impl Iterator<Item = &'static str> {
+    PROGRAM_CONDUCT.into_iter().chain(quorate_harness::hosted::PYTHON_CONDUCT.map(|check| check.name))
+}
+
 /// Returns the reason why a missed bound is undecided: a program has ended the run, or the metric describes the replicas' agreement
 /// at the end, but they were still converging because clients sent until then.
 pub(crate) fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Option<&'r str> {
-    let mut conduct = PROGRAM_CONDUCT.into_iter().chain(quorate_harness::hosted::PYTHON_CONDUCT.map(|check| check.name));
-    if conduct.any(|check| matches!(run.check(check), Some(Verdict::Violation(_)))) {
+    if conduct_checks().any(|check| matches!(run.check(check), Some(Verdict::Violation(_)))) {
         return Some("not judged, because the run ended early");
     }
     let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);

@@ -3,7 +3,7 @@
 
 use super::format::format_metric;
 use super::{Claim, Comparison, Formula, Infinite, MetricRef, RunResults, Subject};
-use crate::metrics::{self, Unit};
+use crate::metrics::{self, Direction, Unit};
 use crate::statistics::Support;
 
 /// An entry of `[measures]`.
@@ -23,10 +23,13 @@ pub(crate) struct DerivedMetric {
 }
 
 /// What a verdict needs to know of a derived metric, without its formula.
+#[derive(PartialEq, Debug)]
 pub(crate) struct Derivation {
     pub(crate) is_condition: bool,
     pub(crate) is_per_second: bool,
     pub(crate) is_signed: bool,
+    pub(crate) uses_duration: bool,
+    pub(crate) direction: Direction,
     pub(crate) inputs: Vec<MetricRef>,
 }
 
@@ -48,16 +51,18 @@ impl DerivedMetric {
             is_condition: formula.is_condition,
             is_per_second: formula.dimension.is_per_second(),
             is_signed: formula.is_signed(),
+            uses_duration: formula.uses_duration(),
+            direction: formula.direction(),
             inputs: formula.inputs(),
         };
-        DerivedMetric { metric: MetricRef::derived(name, formula.unit(), &derivation), formula: formula.clone(), infinite }
+        DerivedMetric { metric: MetricRef::derived(name, formula.unit(), derivation), formula: formula.clone(), infinite }
     }
 }
 
 impl MetricRef {
     /// The metrics from which this one is derived, or else this one.
     pub(crate) fn inputs(&self) -> Vec<MetricRef> {
-        self.derivation().map_or_else(|| vec![self.clone()], |derivation| derivation.inputs)
+        self.derivation().map_or_else(|| vec![self.clone()], |derivation| derivation.inputs.clone())
     }
 
     pub(crate) fn is_condition(&self) -> bool {
@@ -71,6 +76,11 @@ impl MetricRef {
     /// The text that follows a value, because [`Unit`] has no rates.
     pub(crate) fn period_suffix(&self) -> &'static str {
         if self.is_per_second() { "/s" } else { "" }
+    }
+
+    /// A value of this metric, as reports show it.
+    pub(crate) fn format(&self, value: f64) -> String {
+        crate::numbers::format_value(value, self.unit) + self.period_suffix()
     }
 
     pub(crate) fn support(&self) -> Support {

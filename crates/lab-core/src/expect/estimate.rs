@@ -18,7 +18,6 @@ impl Comparison {
         measured: impl Iterator<Item = Option<f64>> + Clone,
         rule: StoppingRule,
     ) -> ExpectationVerdict {
-        let missing_count = measured.clone().filter(Option::is_none).count() as u64;
         let values = measured.map(|value| value.unwrap_or(self.worst_value()));
         let support = metric.support();
         let estimator = Estimator::new(values, support);
@@ -36,10 +35,6 @@ impl Comparison {
         }
         let remark = self.sample_size_remark(statistic, metric, &moments, rule, verdict.standing);
         remark.into_iter().for_each(|remark| verdict.add_remark(remark));
-        if missing_count > 0 {
-            let missing_runs = count_with_noun(missing_count, "run");
-            verdict.add_remark(format!("{missing_runs} without {} counted as the worst case", metric.name));
-        }
         verdict
     }
 
@@ -71,9 +66,6 @@ impl Comparison {
         };
         let observed = format!("{matching_runs} of {runs} runs, a rate of {}", format_number(share));
         let mut verdict = self.compare_with_bound(share, Some(interval), observed, Unit::Ratio);
-        if per_run.undecided > 0 {
-            verdict.add_remark(format!("{} counted against the rate", count_with_noun(per_run.undecided, "undecided run")));
-        }
         if verdict.standing == VerdictStatus::Undecided
             && let Some(remark) = self.runs_needed_for_share(share, rule)
         {

@@ -15,6 +15,16 @@ pub(crate) struct Rigour {
     pub(crate) is_sequential: bool,
 }
 
+impl Rigour {
+    /// The intervals that reports show.
+    pub(crate) const REPORTED: Rigour = Rigour { level: 0.95, is_decisive: false, is_sequential: false };
+
+    /// An interval on which a verdict rests, after a fixed number of runs.
+    pub(crate) fn decisive(level: f64) -> Rigour {
+        Rigour { level, is_decisive: true, is_sequential: false }
+    }
+}
+
 /// A sample that is not empty. Each clone of `values` is one pass over it.
 pub(crate) struct Estimator<V> {
     values: V,

@@ -1,8 +1,9 @@
 //! A *formula* is the tree of a measure or of an expectation. Its leaves are metrics of one run, or statistics over many.
 
-use super::{ExpressionError, MetricRef, Statistic};
-use crate::arithmetic::{Dimension, Expression};
+use super::{DURATION, ExpressionError, LATENCY, MetricRef, Statistic, WINDOW_LATENCY, dimension_of, dimension_per_second};
+use crate::arithmetic::{Binary, Dimension, Expression, Node};
 use crate::metrics::{self, Unit};
+use crate::reading::Reading;
 use crate::statistics::{LatencyScope, Quantile, Support};
 
 pub(crate) type Formula = Expression<Term>;
@@ -24,9 +25,11 @@ pub(crate) enum Aggregate {
     Pooled(Quantile, LatencyScope),
     /// All events divided by all simulated time, per hour. The formula is the metric `NAME/h`.
     EventRate,
+    /// The formula combines statistics, as `max(x) - min(x)` does.
+    Combined,
 }
 
-/// Which metrics without a value count as infinite in a comparison, because their event never happened.
+/// Which metrics without a value count as infinite in a comparison, in the released fields of CSV and JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Infinite {
     Nothing,
@@ -39,6 +42,17 @@ pub(crate) enum Infinite {
 const SHARES_MAX: usize = 6;
 
 impl Formula {
+    pub(crate) fn of_metric(metric: &MetricRef) -> Formula {
+        let dimension = if metric.is_per_second() { dimension_per_second(metric.unit) } else { dimension_of(metric.unit) };
+        let leaf = Formula::of_leaf(Term::Metric(metric.clone()), dimension);
+        Formula { is_condition: metric.check().is_some() || metric.is_condition(), text: metric.name.to_string(), ..leaf }
+    }
+
+    /// The mean latency of a run.
+    pub(crate) fn of_latency(scope: LatencyScope) -> Formula {
+        Formula::of_metric(&MetricRef::metric(if scope == LatencyScope::Run { LATENCY } else { WINDOW_LATENCY }, Unit::Seconds))
+    }
+
     pub(crate) fn metric(&self) -> Option<&MetricRef> {
         if let Term::Metric(metric) = self.leaf()? { Some(metric) } else { None }
     }
@@ -78,7 +92,59 @@ impl Formula {
         Err(error.with_help("an expectation compares one statistic with a bound that uses no metric"))
     }
 
-    /// The value in one run, whose metrics `metric_of` looks up.
+    /// The value in one run, whose metrics `reading_of` looks up.
+    pub(crate) fn read(&self, reading_of: &dyn Fn(&MetricRef) -> Reading) -> Reading {
+        if let Some(metric) = self.metric() {
+            return reading_of(metric);
+        }
+        let is_condition = |metric: &MetricRef| metric.check().is_some() || metric.is_condition();
+        let operand = |term: &Term| match term {
+            Term::Metric(metric) if is_condition(metric) => reading_of(metric).number(),
+            Term::Metric(metric) => reading_of(metric).compared(),
+            Term::OverRuns(..) => None,
+        };
+        if let Some(number) = self.evaluate(&mut |term| operand(term)) {
+            return Reading::Number(number);
+        }
+        let is_never = |term: &Term, must_be_condition: bool| matches!(term, Term::Metric(metric) if is_condition(metric) == must_be_condition && reading_of(metric).is_never());
+        if self.is_condition {
+            return if self.leaves().any(|term| is_never(term, true)) { Reading::Never(None) } else { Reading::Undefined };
+        }
+        let limit = self.evaluate_with_infinity(&mut |term| operand(term));
+        if !self.leaves().any(|term| is_never(term, false)) {
+            return if limit == Some(f64::INFINITY) { Reading::NoTime } else { Reading::Undefined };
+        }
+        // The value lies between the limit and what it would be if the wait had ended with the run.
+        let at_end = self.evaluate(&mut |term| match term {
+            Term::Metric(metric) => match reading_of(metric) {
+                Reading::Never(exceeded) => exceeded,
+                reading => reading.number(),
+            },
+            Term::OverRuns(..) => None,
+        });
+        match (at_end, limit) {
+            (Some(at_end), Some(limit)) if (at_end - limit).abs() <= 1e-9 * at_end.abs() => Reading::Number(at_end),
+            (Some(at_end), Some(limit)) if at_end < limit => Reading::Never(Some(at_end)),
+            (None, Some(f64::INFINITY)) => Reading::Never(None),
+            _ => Reading::Undefined,
+        }
+    }
+
+    /// Whether the formula takes the scenario's `duration` for the length of a run. Comparing a time with it does not.
+    pub(crate) fn uses_duration(&self) -> bool {
+        let is_duration = |part: &Formula| part.constant().is_some() && mentions_duration(&part.text);
+        self.parts().any(|part| match &part.node {
+            Node::Constant(..) => is_duration(part) && part.dimension != Dimension::Time,
+            Node::Binary(Binary::Multiply | Binary::Divide, sides) => sides.iter().any(is_duration),
+            Node::Leaf(term) => match &**term {
+                Term::Metric(metric) => metric.derivation().is_some_and(|derivation| derivation.uses_duration),
+                Term::OverRuns(_, formula) => formula.uses_duration(),
+            },
+            _ => false,
+        })
+    }
+
+    /// The value in one run for the released fields, whose metrics `metric_of` looks up.
     pub(crate) fn value(&self, infinite: Infinite, metric_of: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
         let is_infinite = |metric: &MetricRef| match infinite {
             Infinite::Nothing => false,
@@ -119,4 +185,9 @@ impl Formula {
             && inputs.iter().all(|input| input.unit == Unit::Ratio)
             && (0..3_u32.pow(inputs.len() as u32)).all(is_share_at)
     }
+}
+
+/// Whether a user's text has the name `duration`.
+pub(crate) fn mentions_duration(text: &str) -> bool {
+    text.split(|next: char| !next.is_alphanumeric() && !['_', '.'].contains(&next)).any(|word| word == DURATION)
 }

@@ -13,6 +13,7 @@ use super::format::{format_metric, format_value};
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
 use crate::metrics::Unit;
+use crate::numbers::count_with_noun;
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, Status};
 
@@ -41,7 +42,16 @@ impl Expectation {
     pub fn judge_many<S: RunResults>(&self, runs: &[S], rule: StoppingRule) -> ExpectationVerdict {
         let mut tally = ExpectationTally::new(self);
         runs.iter().for_each(|run| tally.add_run(run));
-        tally.verdict(|metric| runs.iter().map(|run| run.metric(&metric.name)), runs.iter().map(RunResults::latencies), rule)
+        let values_of =
+            |metric: &super::MetricRef| runs.iter().map(|run| run.metric(&metric.name)).collect::<Vec<_>>().into_iter();
+        let mut verdict = tally.verdict(values_of, runs.iter().map(RunResults::latencies), rule);
+        let missing = self.reading().map(|metric| (&metric.name, values_of(metric).filter(Option::is_none).count() as u64));
+        // The sentence about a single run already says that its value is missing.
+        let of_one_run = (runs.len() == 1).then(|| verdict.observed.clone());
+        if let Some((name, count @ 1..)) = missing {
+            verdict.add_remark(format!("{} without {name} counted as the worst case", count_with_noun(count, "run")));
+        }
+        ExpectationVerdict { observed: of_one_run.unwrap_or(verdict.observed), ..verdict }
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::metrics::Unit;
 use quorate_engine::actor::{MessageKind, MessagePurpose};
 use quorate_engine::internal::{Retries, role_of};
+use quorate_harness::hosted::intern;
 use std::sync::Arc;
 
 /// A metric that an expectation or a table refers to.
@@ -59,6 +60,12 @@ impl MetricRef {
     /// The verdict of a check as a number: 1 if it holds, and 0 if it is violated, whether or not the protocol promises it.
     pub(crate) fn of_check(name: &'static str) -> MetricRef {
         MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Metric(name) }
+    }
+
+    /// A column of a stored result.
+    pub(crate) fn stored(name: &str, unit: Unit) -> MetricRef {
+        let check = name.strip_prefix("rate(").and_then(|rest| rest.strip_suffix(')')).filter(|_| unit == Unit::Ratio);
+        check.map_or_else(|| MetricRef::metric(intern(name), unit), |check| MetricRef::of_check(intern(check)))
     }
 
     /// The inverse of [`MetricRef::of_check`].

@@ -7,9 +7,11 @@ mod aggregate;
 mod bound;
 pub(crate) mod checks;
 mod derived;
+mod direction;
 mod estimate;
 mod estimator;
 mod event_rate;
+mod extremes;
 mod format;
 mod formula;
 mod judge;
@@ -36,7 +38,7 @@ pub(crate) use derived::{Derivation, DerivedMetric, NamedMeasure};
 pub(crate) use estimator::{Estimator, Rigour};
 use event_rate::format_rate;
 pub(crate) use event_rate::{EventCounts, SIMULATED_TIME};
-pub(crate) use formula::{Aggregate, Formula, Infinite, Term};
+pub(crate) use formula::{Aggregate, Formula, Infinite, Term, mentions_duration};
 pub(crate) use judge::describe_unjudged;
 pub(crate) use leaf::parse_message_filter;
 pub use metric_ref::{MessageFilter, MetricRef, MetricSource};
@@ -175,6 +177,11 @@ impl Claim {
         matches!(self, Claim::Check(_) | Claim::Compare(Comparison { subject: Subject::EachRun(_), .. }))
     }
 
+    /// Whether smaller values miss the bound.
+    pub(crate) fn is_lower_bound(&self) -> bool {
+        matches!(self, Claim::Compare(Comparison { comparator: Comparator::Greater | Comparator::AtLeast, .. }))
+    }
+
     /// Whether the claim is about the latencies of the operations of all runs.
     pub(crate) fn pools_latencies(&self) -> bool {
         matches!(self, Claim::Compare(Comparison { subject, .. }) if subject.pooled().is_some())
@@ -236,6 +243,11 @@ const WINDOW_LATENCY: &str = "window.latency";
 const POOLED_WINDOW_LATENCY: &str = "window.latency, over = operations";
 
 impl Statistic {
+    /// Whether only the order of the values matters, so that some may be infinite.
+    pub(crate) fn is_rank(self) -> bool {
+        matches!(self, Statistic::Min | Statistic::Max | Statistic::Quantile(_))
+    }
+
     /// Parses a name such as `mean`, `median` or `p99`.
     pub(crate) fn from_name(name: &str) -> Option<Statistic> {
         Some(match name {

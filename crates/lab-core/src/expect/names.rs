@@ -6,12 +6,13 @@ use super::{Aggregate, ExpressionError, Formula, MetricRef, NamedMeasure, Scope,
 use crate::arithmetic::{self, Cursor, Dimension, LENGTH_MAX, NameResolver, Parsed, Quantity, Token, Vocabulary};
 use crate::metrics::{self, Unit};
 use crate::suggest::{did_you_mean, nearest};
+use quorate_harness::registry::Protocol;
 
 /// Where a text stands. The places accept the same texts, but read two ambiguous forms differently.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Place {
     Scenario,
-    /// A table or a search. Within an expression, `min(x)` and `max(x)` are just `x`.
+    /// A table or a search. An expression may combine the `min` and `max` of several metrics.
     Table,
     /// A figure or a comparison of results. A metric such as `ops.goodput` is preferably a rate, and elsewhere a plain number.
     Result,
@@ -22,12 +23,14 @@ pub(crate) struct Names<'a> {
     pub(super) place: Place,
     /// `None` for a stored result without its scenario.
     pub(super) scope: Option<Scope<'a>>,
-    measures: &'a [NamedMeasure],
+    pub(super) measures: &'a [NamedMeasure],
     /// The metrics of a stored result.
-    columns: &'a [MetricRef],
+    pub(super) columns: &'a [MetricRef],
     /// The numbers that a sweep varies.
-    keys: &'a [(MetricRef, Dimension)],
-    are_throughputs_rates: bool,
+    pub(super) keys: &'a [(MetricRef, Dimension)],
+    pub(super) are_throughputs_rates: bool,
+    /// Whether the text is the argument of a statistic, where the `min` or `max` of a value is that value.
+    pub(super) is_within_run: bool,
 }
 
 /// The most operands and operators. Each named measure could double the size of the one before.
@@ -35,7 +38,15 @@ const SIZE_MAX: usize = LENGTH_MAX;
 
 impl<'a> Names<'a> {
     pub(crate) fn new(place: Place, scope: Option<Scope<'a>>, measures: &'a [NamedMeasure]) -> Names<'a> {
-        Names { place, scope, measures, columns: &[], keys: &[], are_throughputs_rates: place == Place::Result }
+        Names {
+            place,
+            scope,
+            measures,
+            columns: &[],
+            keys: &[],
+            are_throughputs_rates: place == Place::Result,
+            is_within_run: false,
+        }
     }
 
     pub(crate) fn with_stored(self, columns: &'a [MetricRef], keys: &'a [(MetricRef, Dimension)]) -> Names<'a> {
@@ -66,14 +77,27 @@ impl<'a> Names<'a> {
 
     pub(super) fn parse_formula(&self, cursor: &mut Cursor<'_, '_>) -> Parsed<Term> {
         let start = cursor.clone();
-        let formula = arithmetic::parse(cursor, self).or_else(|error| {
+        let mut formula = arithmetic::parse(cursor, self).or_else(|error| {
             *cursor = start;
             arithmetic::parse(cursor, &Names { are_throughputs_rates: !self.are_throughputs_rates, ..*self }).map_err(|_| error)
         })?;
+        formula.hoist_extremes();
         if formula.size() > SIZE_MAX {
             return Err(formula.error(format!("with its named measures, this has more than {SIZE_MAX} operands and operators")));
         }
         Ok(formula)
+    }
+
+    /// Whether the formula combines extremes over runs, and stands where it may.
+    pub(crate) fn may_combine(&self, formula: &Formula) -> bool {
+        let statistics = || formula.parts().filter(|part| part.over_runs().is_some());
+        matches!(self.place, Place::Table | Place::Result)
+            && statistics().next().is_some()
+            && statistics().all(Formula::is_extreme)
+    }
+
+    pub(crate) fn protocol(&self) -> Option<&'static Protocol> {
+        self.scope.map(|scope| scope.protocol)
     }
 
     pub(crate) fn named(&self, name: &str) -> Option<&'a NamedMeasure> {

@@ -88,6 +88,7 @@ impl<'a> ClaimBuilder<'a> {
             Some((Aggregate::Share, condition)) => Subject::Rate(Box::new(self.claim(condition)?)),
             Some((Aggregate::Pooled(quantile, scope), _)) => Subject::pooled_latency(quantile, scope),
             Some((Aggregate::EventRate, per_hour)) => Subject::Statistic(Statistic::Mean, self.metric(per_hour)?),
+            Some((Aggregate::Combined, _)) => unreachable!("only a measure combines statistics"),
         })
     }
 

@@ -1,7 +1,7 @@
 //! Stores an expectation with its bound already evaluated, so that a sweep can be judged without its scenario or protocol.
 
-use super::{Claim, Comparator, Comparison, Expectation, MetricRef, MetricSource, Statistic, Subject};
-use crate::metrics::{parse_unit, unit_name};
+use super::{Claim, Comparator, Comparison, Derivation, Expectation, MetricRef, Statistic, Subject};
+use crate::metrics::{Direction, parse_unit, unit_name};
 use serde_json::{Value, json};
 
 /// Gives the stored name of a check or metric the lifetime of a registered name.
@@ -34,8 +34,8 @@ fn store_claim(claim: &Claim) -> Value {
         Subject::Rate(condition) => json!({ "rate": store_claim(condition) }),
         Subject::Operations(quantile) => json!({ "statistic": quantile.to_string() }),
     };
-    if let Some(derivation) = claim.metric().and_then(MetricRef::encoded_derivation) {
-        stored["derivation"] = derivation.into();
+    if let Some(derivation) = claim.metric().and_then(MetricRef::derivation) {
+        store_derivation(derivation, &mut stored);
     }
     stored["comparator"] = comparator.symbol().into();
     stored["bound"] = bound.to_bits().into();
@@ -48,10 +48,10 @@ fn load_claim(stored: &Value, intern: Intern) -> Option<Claim> {
         return Some(Claim::Check(intern(check)));
     }
     let metric = |name: &str| {
-        Some(MetricRef {
-            name: name.into(),
-            unit: parse_unit(stored["unit"].as_str()?)?,
-            of: MetricSource::Metric(intern(stored["derivation"].as_str().unwrap_or(name))),
+        let unit = parse_unit(stored["unit"].as_str()?)?;
+        Some(match stored.get("derivation") {
+            Some(_) => MetricRef::derived(name, unit, load_derivation(stored, intern)?),
+            None => MetricRef::metric(intern(name), unit),
         })
     };
     let subject = match (stored["metric"].as_str(), stored["statistic"].as_str().map(Statistic::from_name)) {
@@ -66,4 +66,30 @@ fn load_claim(stored: &Value, intern: Intern) -> Option<Claim> {
         bound: f64::from_bits(stored["bound"].as_u64()?),
         confidence: stored["confidence"].as_u64().map(f64::from_bits),
     }))
+}
+
+/// The field `derivation` is a text of JSON: three flags, and the name, unit and check of each input.
+type StoredDerivation = ([bool; 3], Vec<(String, String, Option<String>)>);
+
+const DIRECTIONS: [(Direction, &str); 2] = [(Direction::LowerIsBetter, "lower"), (Direction::HigherIsBetter, "higher")];
+
+fn store_derivation(derivation: &Derivation, stored: &mut Value) {
+    let Derivation { is_condition, is_per_second, is_signed, uses_duration, direction, inputs } = derivation;
+    let inputs: Vec<_> = inputs.iter().map(|input| (&*input.name, unit_name(input.unit), input.check())).collect();
+    stored["derivation"] = json!([[is_condition, is_per_second, is_signed], inputs]).to_string().into();
+    stored["uses_duration"] = json!(uses_duration);
+    stored["better"] = json!(DIRECTIONS.iter().find(|(known, _)| known == direction).map(|(_, name)| name));
+}
+
+/// The inputs of the result can look up values, but cannot measure a run.
+fn load_derivation(stored: &Value, intern: Intern) -> Option<Derivation> {
+    let ([is_condition, is_per_second, is_signed], inputs): StoredDerivation =
+        serde_json::from_str(stored["derivation"].as_str()?).ok()?;
+    let inputs = inputs.iter().map(|(name, unit, check)| match check {
+        Some(check) => Some(MetricRef::of_check(intern(check))),
+        None => Some(MetricRef::metric(intern(name), parse_unit(unit)?)),
+    });
+    let direction = DIRECTIONS.iter().find(|(_, name)| stored["better"] == *name).map_or(Direction::Neutral, |(known, _)| *known);
+    let uses_duration = stored["uses_duration"] == true;
+    Some(Derivation { is_condition, is_per_second, is_signed, uses_duration, direction, inputs: inputs.collect::<Option<_>>()? })
 }

@@ -4,7 +4,7 @@
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, EventCounts, Expectation, MetricRef, Statistic, Subject};
 use crate::expect::checks::{has_status, is_assertion};
-use crate::numbers::count_with_noun;
+
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_harness::judge::Status;
 use std::borrow::Cow;
@@ -22,7 +22,6 @@ pub(crate) struct ExpectationTally<'p> {
     worst: Option<(usize, f64)>,
     /// Empty unless the expectation bounds a rate of events.
     events: EventCounts,
-    runs_without_value: u64,
 }
 
 /// The runs that have one status when judged alone.
@@ -36,24 +35,13 @@ struct Occurrences {
 impl<'p> ExpectationTally<'p> {
     pub(crate) fn new(expectation: &'p Expectation) -> ExpectationTally<'p> {
         let (failed, undecided, idle, events) = Default::default();
-        ExpectationTally {
-            expectation,
-            runs: 0,
-            first_verdict: None,
-            failed,
-            undecided,
-            idle,
-            worst: None,
-            events,
-            runs_without_value: 0,
-        }
+        ExpectationTally { expectation, runs: 0, first_verdict: None, failed, undecided, idle, worst: None, events }
     }
 
     /// Adds the next run in seed order.
     pub(crate) fn add_run(&mut self, run: &impl RunResults) {
         let (claim, index) = (&self.expectation.claim, self.runs);
         self.runs += 1;
-        self.runs_without_value += u64::from(claim.metric().is_some_and(|metric| run.metric(&metric.name).is_none()));
         self.first_verdict.get_or_insert_with(|| self.expectation.judge_one(run));
         let saw_nothing = match claim.check() {
             // A run that does not reach an assertion counts against its rate.
@@ -90,9 +78,7 @@ impl<'p> ExpectationTally<'p> {
     ) -> ExpectationVerdict {
         if self.runs < 2 {
             let no_runs_verdict = || ExpectationVerdict { observed: "no runs".to_string(), ..ExpectationVerdict::default() };
-            let verdict = self.first_verdict.clone().unwrap_or_else(no_runs_verdict);
-            // The sentence about a single run already says that its value is missing.
-            return ExpectationVerdict { observed: verdict.observed.clone(), ..self.with_missing_count(verdict) };
+            return self.first_verdict.clone().unwrap_or_else(no_runs_verdict);
         }
         let (per_run, runs) = (self.judge_each_run(), self.runs as u64);
         let (Claim::Compare(comparison), Some((worst, worst_value))) = (&self.expectation.claim, self.worst) else {
@@ -100,11 +86,11 @@ impl<'p> ExpectationTally<'p> {
         };
         let estimate = match &comparison.subject {
             Subject::EachRun(_) => {
-                return self.with_missing_count(ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run });
+                return ExpectationVerdict { value: Some(worst_value), worst: Some(worst), ..per_run };
             }
             // A run either counts against a rate or does not, so the first failed run in `per_run.worst` is already the worst.
             Subject::Rate(_) if self.idle.count == runs => return per_run,
-            Subject::Rate(_) => return self.with_missing_count(comparison.judge_rate(runs - self.idle.count, rule, per_run)),
+            Subject::Rate(_) => return comparison.judge_rate(runs - self.idle.count, rule, per_run),
             Subject::Operations(quantile) => comparison.judge_operations(*quantile, latencies, runs),
             Subject::Statistic(Statistic::Quantile(quantile), _) if comparison.subject.pooled().is_some() => {
                 comparison.judge_operations(*quantile, latencies.map(|run| LatencyScope::Window.select(run)), runs)
@@ -117,13 +103,6 @@ impl<'p> ExpectationTally<'p> {
             return per_run;
         }
         estimate.with_run_counts(ExpectationVerdict { worst: Some(worst), ..per_run })
-    }
-
-    fn with_missing_count(&self, mut verdict: ExpectationVerdict) -> ExpectationVerdict {
-        if let Some(metric) = self.expectation.reading().filter(|_| self.runs_without_value > 0) {
-            verdict.add_remark(format!("{} without {}", count_with_noun(self.runs_without_value, "run"), metric.name));
-        }
-        verdict
     }
 
     /// Judges each run in isolation. The claim fails if any run fails, and is otherwise undecided if any run is undecided.

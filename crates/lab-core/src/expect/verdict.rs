@@ -121,7 +121,7 @@ impl ExpectationVerdict {
     }
 
     /// Adds a caveat to both `remarks` and `observed`.
-    pub(super) fn add_remark(&mut self, remark: String) {
+    pub(crate) fn add_remark(&mut self, remark: String) {
         self.observed += &format!("; {remark}");
         self.remarks.push(remark);
     }

@@ -74,9 +74,13 @@ fn unanswered<'r>(runs: impl Iterator<Item = &'r RunData> + Clone) -> Option<Una
 
 /// Returns the start of a figure's note: the places at which latencies omit many operations. It is empty if there are none.
 pub(super) fn describe_omissions(places: &[String]) -> String {
-    let Some(listed) = places.chunks(PLACES_LISTED_MAX).next() else { return String::new() };
+    if places.is_empty() { String::new() } else { format!("Latency excludes unanswered operations: {}. ", list_places(places)) }
+}
+
+pub(super) fn list_places(places: &[String]) -> String {
+    let listed = &places[..places.len().min(PLACES_LISTED_MAX)];
     let more = if places.len() > listed.len() { format!("; and {} more", places.len() - listed.len()) } else { String::new() };
-    format!("Latency excludes unanswered operations: {}{more}. ", listed.join("; "))
+    listed.join("; ") + &more
 }
 
 /// Wraps the panel in a figure. Fails if no operation was answered.

@@ -13,6 +13,7 @@ pub(crate) mod point_table;
 mod shown;
 pub(crate) mod source;
 mod table;
+mod values;
 mod verdicts;
 
 pub use chart::SweepChart;

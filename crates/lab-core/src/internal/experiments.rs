@@ -2,17 +2,26 @@
 
 pub use crate::compare::doubt::Doubt;
 pub use crate::compare::relative::{Pair, headline_bounds};
+pub use crate::compare::sides::Sides;
 pub use crate::compare::verdict::ComparisonVerdict;
 pub use crate::expect::relative::RelativeBound;
 pub use crate::figures::sweep::point_table::PointTable;
 pub use crate::report::grid::Grid;
+pub use crate::search::boundary::find_boundary_with;
+pub use crate::search::runner::Runner;
+pub use crate::search::tuning::tune_with;
+pub use crate::sweep::columns::CAVEATS_COLUMN;
+pub use crate::sweep::point_measures::{PointEstimator, PointMeasures};
+pub use crate::sweep::print::{metrics_html_with_verdicts, to_csv_with_verdicts};
+pub use crate::sweep::stored_rows::StoredBlock;
 pub use crate::text::cases::CASE;
 pub use crate::text::experiment::Design;
 
-use crate::figures::{SweepMeasure, SweepTable};
+use crate::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
+use crate::measure::{Estimate, RunNotes, RunRow};
 use crate::plan::Plan;
-use crate::run::SeedResult;
-use crate::sweep::{Evidence, PointSummary, PointVerdict, Rows, Sweep};
+use crate::sweep::{Evidence, PointJudge, PointVerdict, Rows, Sweep};
+use std::io;
 
 /// The comparisons that bound the runs of a plan.
 pub fn relative_bounds(plan: &Plan) -> &[RelativeBound] {
@@ -31,16 +40,46 @@ pub fn named_measures(plan: &Plan) -> Vec<(&str, &str)> {
 pub fn measure_table<E>(
     table: &SweepTable,
     verdicts: &[PointVerdict],
-    read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
+    mut read: impl FnMut(&[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, E>,
 ) -> Result<PointTable, E> {
-    table.measure(verdicts, read)
+    table.measure(verdicts, &mut read)
 }
 
 /// The runs behind some rows, which have all columns. `None` if the evidence is not theirs.
-pub fn stored_runs(sweep: &Sweep, rows: &Rows, evidence: &Evidence) -> Option<Vec<SeedResult>> {
+pub fn stored_runs(sweep: &Sweep, rows: &Rows, evidence: &Evidence) -> Option<Vec<RunRow>> {
     (0..rows.len()).map(|index| sweep.stored_run(rows, index, evidence)).collect()
 }
 
 pub fn violated_checks(evidence: &Evidence, point: u64, row: u64) -> Option<Vec<String>> {
     evidence.violated_checks(point, row)
+}
+
+/// Like [`SweepChart::draw`]. Also returns the chart whose CSV has the values of the released fields.
+///
+/// # Errors
+/// The first error of `read`.
+pub fn draw_sweep<E>(
+    chart: &SweepChart,
+    verdicts: &[PointVerdict],
+    mut read: impl FnMut(&[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, E>,
+) -> Result<[Chart; 2], E> {
+    chart.draw_with_data(verdicts, &mut read)
+}
+
+/// Like [`PointJudge::add_rows`].
+///
+/// # Errors
+/// If the judge's file cannot be written.
+pub fn add_to_judge(judge: &mut PointJudge<'_>, block: StoredBlock<'_>) -> io::Result<()> {
+    judge.add_block(block)
+}
+
+/// `None` if an earlier release stored the row.
+pub fn stored_notes(evidence: &Evidence, point: u64, row: u64) -> Option<&RunNotes> {
+    evidence.notes(point, row)
+}
+
+/// The cells of [`CAVEATS_COLUMN`], unless the parts lack it: for each point, the distinct ones and the index of each run's.
+pub fn caveat_cells<'e>(sweep: &Sweep, evidence: &'e Evidence) -> Option<Vec<(Vec<String>, &'e [usize])>> {
+    sweep.has_caveats_column.then(|| evidence.caveat_names().collect())
 }

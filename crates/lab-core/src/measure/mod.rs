@@ -1,20 +1,38 @@
-//! A *measure* is one number for a set of runs, such as `p99(op.latency)`. Tables, searches, figures and comparisons show measures.
+//! A *measure* is one number for a set of runs, such as `p99(op.latency)`. A [`RunRow`] gives its reading in one run, a [`Sample`]
+//! collects those of many, and an [`Estimate`] is the result that expectations, tables, searches, figures and comparisons show.
 
+pub(crate) mod caveats;
+pub(crate) mod columns;
+mod coverage;
+pub(crate) mod estimate;
+pub(crate) mod notes;
+mod released;
+pub(crate) mod row;
+mod sample;
 pub(crate) mod stored;
+pub(crate) mod unanswered;
 
+pub(crate) use caveats::{CaveatKind, Caveats, MARK, RunCaveat};
+pub(crate) use coverage::Coverage;
+pub(crate) use estimate::{Distribution, Estimate, Statistics};
+pub(crate) use notes::RunNotes;
+pub(crate) use released::Released;
+pub(crate) use row::RunRow;
+pub(crate) use sample::{Sample, Shared};
 pub(crate) use stored::{Refusal, StoredNames};
+pub(crate) use unanswered::Unanswered;
 
 use crate::arithmetic::{Dimension, ExpressionError, Node, Quantity};
 use crate::expect::{
-    Aggregate, ClaimBuilder, Estimator, EventCounts, Expectation, Formula, Infinite, MetricRef, MetricSource, NamedMeasure,
-    Names, Place, Rigour, RunResults, Statistic, Term, VerdictStatus, in_unit, unit_of,
+    Aggregate, Claim, ClaimBuilder, Comparison, Expectation, Formula, MetricRef, MetricSource, NamedMeasure, Names, Place,
+    RunResults, SIMULATED_TIME, Statistic, Subject, Term, VerdictStatus, dimension_of, in_unit, mentions_duration, unit_of,
 };
 use crate::metrics::Unit;
 use crate::monitoring::check_inputs;
 use crate::plan::{Plan, PlanScope};
-use crate::run::Unanswered;
-use crate::statistics::{Interval, Latencies, LatencyScope, MeanMethod, PooledLatencies, Support, standard_error};
-use std::borrow::Cow;
+use crate::reading::Reading;
+use crate::statistics::{LatencyScope, Support};
+use quorate_harness::registry::Protocol;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Measure {
@@ -24,49 +42,88 @@ pub(crate) struct Measure {
     pub(crate) unit: Unit,
     pub(crate) dimension: Dimension,
     pub(crate) inputs: Vec<MetricRef>,
-    /// In a table or a search, the condition of a rate as an expectation, if it bounds one metric.
-    bound: Option<Box<Expectation>>,
+    /// The inputs, with each derived one replaced by its own.
+    sources: Vec<MetricRef>,
+    /// Set if the measure times only the operations that were answered.
+    pub(crate) latency_scope: Option<LatencyScope>,
+    /// Whether the formula has a condition, so that a run can count although it lacks a metric.
+    compares: bool,
+    /// Whether the value is wrong for a run that ends before the scenario's `duration`.
+    pub(crate) uses_duration: bool,
+    /// The condition of a rate, if it is one that an expectation can judge in each run.
+    claim: Option<Box<Claim>>,
+    /// For [`Aggregate::Combined`], the measure behind each leaf of the formula.
+    parts: Vec<(Term, Measure)>,
 }
-
-/// What becomes of a run without a value.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) enum Missing {
-    /// In figures and comparisons, it is left out.
-    Omitted,
-    /// In tables, it is left out too, except that it does not meet a comparison.
-    Unmet,
-    /// In searches, it counts as this infinity.
-    Worst(f64),
-}
-
-/// The result of a measure over the runs of a cell.
-#[derive(Clone, Copy, PartialEq, Default, Debug)]
-pub(crate) struct Estimate {
-    /// The point estimate; `None` if no run has a value.
-    pub(crate) value: Option<f64>,
-    /// The 95 % confidence interval, if the statistic has one and there are enough runs.
-    pub(crate) interval: Option<Interval>,
-    /// The method of `interval`, if the statistic is a mean.
-    pub(crate) method: Option<MeanMethod>,
-    /// The 99.9 % confidence interval, if known.
-    pub(crate) wide_interval: Option<Interval>,
-    /// The standard error, if the statistic is a mean.
-    standard_error: Option<f64>,
-    /// The number of trials, if the result is a proportion of runs.
-    trials: Option<usize>,
-    /// The number of runs without a value.
-    pub(crate) missing_count: usize,
-    /// The number of further runs that lack a metric, but count for or against a condition.
-    pub(crate) incomplete_count: usize,
-}
-
-/// The confidence level of reported intervals.
-const LEVEL: f64 = 0.95;
-/// The confidence level for declaring that a cell differs from its expected value. It is higher than [`LEVEL`], because a table
-/// makes dozens of comparisons.
-const WIDE_LEVEL: f64 = 0.999;
 
 impl Measure {
+    /// Without the protocol, only its name shows that a metric is a latency.
+    fn new(aggregate: Aggregate, formula: Formula, protocol: Option<&Protocol>) -> Measure {
+        let inputs = formula.inputs();
+        let sources: Vec<MetricRef> = inputs.iter().flat_map(MetricRef::inputs).collect();
+        let is_share =
+            aggregate == Aggregate::Statistic(Statistic::Mean) && formula.metric().is_some_and(|metric| metric.check().is_some());
+        let aggregate = if is_share { Aggregate::Share } else { aggregate };
+        let compares = formula.parts().any(|part| part.is_condition);
+        let latency = sources.iter().find(|source| source.check().is_none() && Unanswered::affects_in(protocol, &source.name));
+        Measure {
+            aggregate,
+            unit: formula.unit(),
+            dimension: formula.dimension,
+            latency_scope: latency.map(|metric| LatencyScope::of_metric(&metric.name)),
+            compares,
+            uses_duration: formula.uses_duration(),
+            inputs,
+            sources,
+            formula,
+            claim: None,
+            parts: Vec::new(),
+        }
+    }
+
+    /// A statistic of one metric.
+    pub(crate) fn of_metric(statistic: Statistic, metric: &MetricRef, protocol: Option<&Protocol>) -> Measure {
+        Measure::new(Aggregate::Statistic(statistic), Formula::of_metric(metric), protocol)
+    }
+
+    /// The value that an expectation bounds. For a bound on each run, that is the worst run. `None` for a check.
+    pub(crate) fn of_expectation(expectation: &Expectation, protocol: Option<&Protocol>) -> Option<Measure> {
+        let Claim::Compare(Comparison { subject, .. }) = &expectation.claim else { return None };
+        let worst = if expectation.claim.is_lower_bound() { Statistic::Min } else { Statistic::Max };
+        let mut measure = match (subject.pooled(), subject) {
+            (Some((quantile, scope)), _) => {
+                Measure::new(Aggregate::Pooled(quantile, scope), Formula::of_latency(scope), protocol)
+            }
+            (_, Subject::Statistic(_, metric)) if metric.is_event_rate() => {
+                Measure { dimension: Dimension::Rate, ..Measure::new(Aggregate::EventRate, Formula::of_metric(metric), protocol) }
+            }
+            (_, Subject::Statistic(statistic, metric)) => Measure::of_metric(*statistic, metric, protocol),
+            (_, Subject::EachRun(metric)) => Measure::of_metric(worst, metric, protocol),
+            (_, Subject::Rate(condition)) => Measure::of_rate(condition, protocol),
+            (None, Subject::Operations(_)) => unreachable!("a quantile of operations is pooled"),
+        };
+        // The bound is a constant by now, so only the text shows where it came from.
+        let is_time_or_condition = |metric: &MetricRef| metric.unit == Unit::Seconds || metric.is_condition();
+        measure.uses_duration |= mentions_duration(&expectation.text) && !measure.inputs.iter().all(is_time_or_condition);
+        Some(measure)
+    }
+
+    /// Takes the mean of a metric that is 0 or 1 as a share of the runs, which has an interval even if all agree.
+    pub(crate) fn into_share(self) -> Measure {
+        Measure { aggregate: Aggregate::Share, ..self }
+    }
+
+    fn of_rate(condition: &Claim, protocol: Option<&Protocol>) -> Measure {
+        let metric = condition.check().map(MetricRef::of_check).or_else(|| condition.metric().cloned());
+        let compared = metric.map_or_else(|| Formula::of_latency(LatencyScope::Run), |metric| Formula::of_metric(&metric));
+        let formula = Formula { is_condition: true, dimension: dimension_of(Unit::Ratio), ..compared };
+        Measure {
+            unit: Unit::Ratio,
+            claim: Some(Box::new(condition.clone())),
+            ..Measure::new(Aggregate::Share, formula, protocol)
+        }
+    }
+
     /// Parses a measure for a scenario, and makes its runs measure what it needs.
     pub(crate) fn for_plan(text: &str, plan: &mut Plan) -> Result<Measure, ExpressionError> {
         let measure = Measure::in_plan(text, plan)?;
@@ -96,10 +153,10 @@ impl Measure {
 
     fn in_table(text: &str, names: Names<'_>) -> Result<Measure, ExpressionError> {
         let mut measure = Measure::parse(text, names)?;
-        if measure.formula.is_condition {
+        if measure.formula.is_condition && measure.parts.is_empty() {
             let claim = ClaimBuilder::new(names).claim(&measure.formula)?;
             if measure.formula.as_bound().is_some() && !claim.metric().is_some_and(MetricRef::is_derived) {
-                measure.bound = Some(Box::new(Expectation { name: String::new(), text: text.to_string(), claim }));
+                measure.claim = Some(Box::new(claim));
             }
         } else if measure.formula.metric().is_none() {
             // A table shows an expression over shares as a plain number.
@@ -108,12 +165,16 @@ impl Measure {
         Ok(measure)
     }
 
-    /// A value of one run stands for its mean, and a condition for its rate.
     fn parse(text: &str, names: Names<'_>) -> Result<Measure, ExpressionError> {
-        let whole = names.parse(text)?;
+        Measure::of_formula(&names.parse(text)?, names)
+    }
+
+    /// A value of one run stands for its mean, and a condition for its rate.
+    fn of_formula(whole: &Formula, names: Names<'_>) -> Result<Measure, ExpressionError> {
         let (aggregate, formula) = match whole.over_runs() {
             Some(parts) => parts,
-            None => whole.require_value_of_run().map(|()| (Aggregate::Statistic(Statistic::Mean), &whole))?,
+            None if names.may_combine(whole) => return Measure::combining(whole, names),
+            None => whole.require_value_of_run().map(|()| (Aggregate::Statistic(Statistic::Mean), whole))?,
         };
         let mut formula = formula.clone();
         // Each run has computed a named measure, with the values that its seed drew.
@@ -123,13 +184,16 @@ impl Measure {
         {
             formula.node = Node::Leaf(Box::new(Term::Metric(derived.metric)));
         }
+        Ok(Measure { dimension: whole.dimension, ..Measure::new(aggregate, formula, names.protocol()) })
+    }
+
+    /// An expression such as `max(x) - min(x)`, in which each leaf is a measure of its own.
+    fn combining(whole: &Formula, names: Names<'_>) -> Result<Measure, ExpressionError> {
+        let leaves = whole.parts().filter_map(|part| Some((part.leaf()?, part)));
+        let parts = leaves.map(|(term, part)| Ok((term.clone(), Measure::of_formula(part, names)?)));
         Ok(Measure {
-            aggregate,
-            unit: formula.unit(),
-            dimension: whole.dimension,
-            inputs: formula.inputs(),
-            formula,
-            bound: None,
+            parts: parts.collect::<Result<_, _>>()?,
+            ..Measure::new(Aggregate::Combined, whole.clone(), names.protocol())
         })
     }
 
@@ -138,6 +202,8 @@ impl Measure {
             Aggregate::Statistic(statistic) => statistic,
             Aggregate::Pooled(quantile, _) => Statistic::Quantile(quantile),
             Aggregate::Share | Aggregate::EventRate => Statistic::Mean,
+            // Like an extreme, it has no interval.
+            Aggregate::Combined => Statistic::Max,
         }
     }
 
@@ -146,112 +212,82 @@ impl Measure {
         self.dimension.is_per_second().then_some(if self.aggregate == Aggregate::EventRate { "hour" } else { "second" })
     }
 
+    /// The text that follows a value.
+    pub(crate) fn period_suffix(&self) -> &'static str {
+        self.period().map_or("", |_| if self.aggregate == Aggregate::EventRate { "/h" } else { "/s" })
+    }
+
     /// Converts a quantity of the measure's dimension to the unit of its values.
     pub(crate) fn in_unit(&self, quantity: Quantity) -> Option<f64> {
         Some(in_unit(quantity, self.unit)? * if self.aggregate == Aggregate::EventRate { 3_600.0 } else { 1.0 })
     }
 
-    /// The registered metrics that the measure uses.
+    /// The registered metrics that a run must keep for this measure.
     pub(crate) fn metric_names(&self) -> Vec<&'static str> {
-        let metrics = self.inputs.iter().flat_map(MetricRef::inputs).filter(|metric| metric.check().is_none());
-        metrics.filter_map(|metric| if let MetricSource::Metric(name) = metric.of { Some(name) } else { None }).collect()
+        let metrics = self.sources.iter().filter(|metric| metric.check().is_none());
+        let names = metrics.filter_map(|metric| if let MetricSource::Metric(name) = metric.of { Some(name) } else { None });
+        names.chain(self.latency_scope.into_iter().flat_map(Unanswered::metrics_behind)).collect()
     }
 
-    /// Returns `None` unless the measure times only the operations that were answered.
-    pub(crate) fn latency_scope(&self) -> Option<LatencyScope> {
-        self.metric_names().into_iter().find(|name| Unanswered::affects(name)).map(LatencyScope::of_metric)
+    /// Whether the measure reads the stored column of this name.
+    pub(crate) fn needs(&self, column: &str) -> bool {
+        self.inputs.iter().chain(&self.sources).any(|metric| *metric.name == *column)
+            || self.aggregate == Aggregate::EventRate && column == SIMULATED_TIME
+            || self.latency_scope.into_iter().flat_map(Unanswered::metrics_behind).any(|name| name == column)
+    }
+
+    /// The range of values that the interval of a mean assumes.
+    fn support(&self) -> Support {
+        let of_expression = if self.unit == Unit::Ratio { Support::Share } else { Support::Real };
+        self.formula.metric().filter(|_| self.unit != Unit::Ratio).map_or(of_expression, MetricRef::support)
     }
 
     /// The range of values that a run can contribute.
-    fn support(&self) -> Support {
-        let of_expression = if self.unit == Unit::Ratio { Support::Share } else { Support::Real };
-        self.formula.metric().map_or(of_expression, MetricRef::support)
+    fn range(&self) -> Support {
+        if self.support() == Support::Real && !self.formula.is_signed() { Support::NonNegative } else { self.support() }
     }
 
     pub(crate) fn lacks_input(&self, run: &impl RunResults) -> bool {
         self.inputs.iter().any(|input| run.metric(&input.name).is_none())
     }
 
-    /// The value that one run contributes.
-    pub(crate) fn value(&self, run: &impl RunResults, missing: Missing) -> Option<f64> {
-        match self.bound.as_ref().map(|bound| bound.judge_one(run).standing) {
-            Some(VerdictStatus::Undecided) => return None,
-            Some(status) if !self.lacks_input(run) => return Some(f64::from(status == VerdictStatus::Held)),
-            _ => {}
-        }
-        let infinite = if missing == Missing::Omitted { Infinite::Times } else { Infinite::TimesAndCounts };
-        self.formula.value(infinite, &|name| run.metric(name)).or_else(|| {
-            let is_undecided = self.inputs.iter().any(|input| input.check().is_some() && run.metric(&input.name).is_none());
-            (missing == Missing::Unmet && self.formula.is_condition && !is_undecided).then_some(0.0)
-        })
-    }
-
-    pub(crate) fn estimate(&self, runs: &[impl RunResults], missing: Missing) -> Estimate {
-        self.estimate_with_wide_level(runs, missing, WIDE_LEVEL)
-    }
-
-    pub(crate) fn estimate_with_wide_level(&self, runs: &[impl RunResults], missing: Missing, wide_level: f64) -> Estimate {
-        let (mut values, mut estimate) = (Vec::new(), Estimate::default());
-        for run in runs {
-            let value = self.value(run, missing);
-            estimate.missing_count += usize::from(value.is_none());
-            estimate.incomplete_count += usize::from(value.is_some() && self.lacks_input(run));
-            values.extend(match missing {
-                Missing::Worst(worst) => value.or(Some(if self.formula.is_condition { worst.clamp(0.0, 1.0) } else { worst })),
-                Missing::Omitted | Missing::Unmet => value,
-            });
-        }
-        if values.is_empty() {
-            return estimate;
-        }
-        let (support, levels) = (self.support(), [LEVEL, wide_level]);
-        let estimator = Estimator::new(values.iter().copied(), support);
-        let (value, intervals) = match self.aggregate {
-            Aggregate::Pooled(quantile, scope) => {
-                let latencies: Vec<Cow<'_, Latencies>> = runs.iter().map(|run| scope.select(run.latencies())).collect();
-                let pooled = PooledLatencies::of(latencies.iter().map(|run| &**run));
-                (pooled.all().quantile(quantile), levels.map(|level| Some(pooled.interval(quantile, level))))
-            }
-            Aggregate::EventRate if estimator.moments.mean.is_finite() => {
-                let mut counts = EventCounts::default();
-                runs.iter().for_each(|run| counts.add_run(&self.inputs[0].name, run));
-                estimate.standard_error = standard_error(&values);
-                (Some(counts.estimate(LEVEL).0), levels.map(|level| Some(counts.estimate(level).1)))
-            }
-            _ => {
-                if self.statistic() == Statistic::Mean {
-                    let is_proportion = support == Support::Share && estimator.moments.is_binary && values.len() > 1;
-                    estimate.method = estimator.moments.method(support);
-                    estimate.standard_error = standard_error(&values);
-                    estimate.trials = is_proportion.then_some(values.len());
+    /// The value of one run.
+    pub(crate) fn read(&self, run: &RunRow) -> Reading {
+        let Some(claim) = self.claim.as_deref() else { return self.formula.read(&|metric| run.reading(metric)) };
+        match claim {
+            Claim::Check(check) => run.reading_of_check(check),
+            _ if claim.needs_several_runs().is_some() => Reading::Undefined,
+            Claim::Compare(comparison) => match claim.metric().map(|metric| (metric, run.reading(metric))) {
+                Some((metric, Reading::Never(_))) if metric.is_condition() => Reading::Never(None),
+                Some((_, reading)) => {
+                    let holds = reading.compared().map(|value| comparison.comparator.holds(value, comparison.bound));
+                    holds.map_or(Reading::Undefined, |holds| Reading::Number(holds.into()))
                 }
-                let at = |level, is_decisive| {
-                    estimator.estimate(self.statistic(), Rigour { level, is_decisive, is_sequential: false })
-                };
-                let (value, interval) = at(LEVEL, false);
-                // Hoeffding's interval around equal shares would suggest a variation that no run showed.
-                let is_constant_share = support == Support::Share && estimate.method == Some(MeanMethod::EqualValues);
-                (Some(value), [interval.filter(|_| !is_constant_share), at(wide_level, true).1])
-            }
-        };
-        let [interval, wide_interval] = intervals.map(|interval| interval.filter(|interval| *interval != Interval::UNBOUNDED));
-        Estimate { value, interval, wide_interval, ..estimate }
-    }
-}
-
-impl Estimate {
-    pub(crate) fn describe_incomplete_runs(&self, runs: usize) -> Option<String> {
-        let count = self.incomplete_count;
-        (count > 0).then(|| format!("{count} of {runs} runs count although a metric of the condition has no value"))
-    }
-
-    /// The standard error under the hypothesis that the true mean is `expected`. For a proportion this is the binomial standard
-    /// error; otherwise it is the sample's.
-    pub(crate) fn standard_error_under(&self, expected: f64) -> Option<f64> {
-        match self.trials {
-            Some(count) if (0.0..=1.0).contains(&expected) => Some(libm::sqrt(expected * (1.0 - expected) / count as f64)),
-            _ => self.standard_error,
+                None => Reading::Number((claim.judge_run(run) == VerdictStatus::Held).into()),
+            },
         }
+    }
+
+    /// The value that one run contributes to a released field.
+    pub(crate) fn released_in(&self, run: &RunRow, rule: Released) -> Option<f64> {
+        if !self.parts.is_empty() {
+            let part_of = |term: &Term| self.parts.iter().find(|(known, _)| known == term).map(|(_, part)| part);
+            return self.formula.evaluate_with_infinity(&mut |term| part_of(term)?.released_in(run, rule));
+        }
+        let reading = self.read(run);
+        self.released_value(
+            run,
+            if self.formula.is_condition && reading.is_never() { Reading::Number(0.0) } else { reading },
+            rule,
+        )
+    }
+
+    /// The value of one run in a released field, given its `reading` with an undecided condition as 0.
+    fn released_value(&self, run: &RunRow, reading: Reading, rule: Released) -> Option<f64> {
+        let is_same = self.claim.is_none() && run.notes.qualifiers.is_empty() && !self.lacks_input(run);
+        // The rate of a check is corrected in all fields.
+        let has_check = self.formula.is_condition && self.sources.iter().any(|source| source.check().is_some());
+        if is_same || has_check { reading.number() } else { rule.value(self, run) }
     }
 }
 
@@ -260,6 +296,9 @@ mod tests {
     use super::*;
     use crate::arithmetic::Parameters;
     use crate::expect::Scope;
+    use crate::reading::Qualifier;
+    use crate::run::run_set::RunSet;
+    use crate::statistics::Latencies;
     use quorate_check::Verdict;
     use quorate_harness::options::Values;
     use quorate_protocols::registry;
@@ -267,24 +306,21 @@ mod tests {
     /// A fake run: `(messages sent, seconds to converge, verdict of the check "converges")`.
     struct Run(f64, Option<f64>, Verdict);
 
-    impl RunResults for Run {
-        fn metric(&self, name: &str) -> Option<f64> {
-            match name {
-                "messages.total" => Some(self.0),
-                "convergence.time" => self.1,
-                "op.latency" => Some(0.0025),
-                "availability.minority" => Some(0.25),
-                "rate(converges)" if !matches!(self.2, Verdict::Unknown(_)) => Some(f64::from(self.2 == Verdict::Ok)),
-                _ => None,
-            }
-        }
-
-        fn check(&self, name: &str) -> Option<&Verdict> {
-            (name == "converges").then_some(&self.2)
-        }
-
-        fn latencies(&self) -> Cow<'_, Latencies> {
-            Cow::Owned(Latencies::of([1_000_000, 4_000_000]))
+    fn row(Run(messages, converged_after, verdict): &Run) -> RunRow {
+        let holds = (!matches!(verdict, Verdict::Unknown(_))).then_some(f64::from(*verdict == Verdict::Ok));
+        let never = converged_after.is_none().then(|| ("convergence.time".into(), Qualifier::Reading(Reading::Never(Some(3.5)))));
+        RunRow {
+            checks: vec![("converges", verdict.clone())],
+            metrics: vec![
+                ("messages.total", Some(*messages)),
+                ("convergence.time", *converged_after),
+                ("op.latency", Some(0.0025)),
+                ("availability.minority", Some(0.25)),
+            ],
+            slices: vec![("rate(converges)".into(), holds)],
+            latencies: Latencies::of([1_000_000, 4_000_000]),
+            notes: RunNotes { qualifiers: never.into_iter().collect(), ..RunNotes::default() },
+            ..RunRow::default()
         }
     }
 
@@ -298,19 +334,39 @@ mod tests {
         with_scope(|scope| {
             let measure = Measure::in_table(text, Names::new(Place::Table, Some(*scope), &[]))
                 .map_err(|error| format!("{:?}: {}", &text[error.span], error.message))?;
-            Ok((measure.estimate(runs, Missing::Unmet), measure.unit))
+            let rows: Vec<RunRow> = runs.iter().map(row).collect();
+            Ok((RunSet::in_memory(&[], Some((&measure, Released::Unmet)), &rows).estimate(0).unwrap(), measure.unit))
         })
+    }
+
+    fn four_runs() -> [Run; 4] {
+        [
+            Run(8.0, Some(1.5), Verdict::Ok),
+            Run(12.0, None, Verdict::Violation("so".to_string())),
+            Run(22.0, Some(0.5), Verdict::Ok),
+            Run(2.0, Some(1.0), Verdict::Unknown("who knows".to_string())),
+        ]
+    }
+
+    #[test]
+    fn an_unfinished_run_ranks_above_every_number() {
+        for (text, expected, note) in [
+            ("p50(convergence.time)", "1s*", "1 of 4 runs unfinished, and ranked above every number"),
+            ("p75(convergence.time)", "1.5s*", "1 of 4 runs unfinished, and ranked above every number"),
+            ("p90(convergence.time)", "> 3.5s (1 of 4 unfinished)", ""),
+            ("max(2 * convergence.time)", "> 7s (1 of 4 unfinished)", ""),
+            ("convergence.time", "1s*", "1 of 4 runs unfinished, and left out"),
+            ("rate(converges)", "0.5*", "1 of 4 runs undecided, and counted as not holding"),
+            ("max(messages.total) - min(messages.total)", "20", ""),
+        ] {
+            let (estimate, _) = evaluate(text, &four_runs()).unwrap();
+            assert_eq!((&*estimate.text(), &*estimate.notes().join("; ")), (expected, note), "{text}");
+        }
     }
 
     #[test]
     fn measures_combine_the_values_of_runs() {
-        let violation = || Verdict::Violation("so".to_string());
-        let runs = [
-            Run(8.0, Some(1.5), Verdict::Ok),
-            Run(12.0, None, violation()),
-            Run(22.0, Some(0.5), Verdict::Ok),
-            Run(2.0, Some(1.0), Verdict::Unknown("who knows".to_string())),
-        ];
+        let runs = four_runs();
         for (text, value, unit, missing) in [
             ("messages.total", 11.0, Unit::Count, 0),
             (" mean( messages.total ) ", 11.0, Unit::Count, 0),
@@ -333,39 +389,39 @@ mod tests {
             ("rate(convergence.rounds > 5)", 1.0, Unit::Ratio, 0),
             ("rate(availability > 0)", 0.0, Unit::Ratio, 0),
             ("rate(availability > 0 or messages.total > 10)", 0.5, Unit::Ratio, 0),
-            ("rate(converges and messages.total < 10)", 1.0 / 3.0, Unit::Ratio, 1),
+            ("rate(converges and messages.total < 10)", 0.25, Unit::Ratio, 0),
             ("rate(p99(convergence.time) <= 1s with 99% confidence)", 0.5, Unit::Ratio, 0),
             ("rate(p99(op.latency, over = operations) > 3ms)", 1.0, Unit::Ratio, 0),
-            ("max(messages.total) * 2", 22.0, Unit::Count, 0),
+            ("max(messages.total) * 2", 44.0, Unit::Count, 0),
             ("max(messages.total / convergence.time)", 44.0, Unit::Count, 1),
             ("min(ln(messages.total - 2) / ln(6))", 1.0, Unit::Count, 1),
-            ("rate(converges)", 2.0 / 3.0, Unit::Ratio, 1),
+            ("rate(converges)", 0.5, Unit::Ratio, 0),
             ("availability(minority)", 0.25, Unit::Ratio, 0),
             ("p99(op.latency, over = operations)", 0.004, Unit::Seconds, 0),
             ("p90(availability(minority))", 0.25, Unit::Ratio, 0),
         ] {
             let (estimate, found) = evaluate(text, &runs).unwrap_or_else(|reason| panic!("{text}: {reason}"));
-            let measured = estimate.value.unwrap();
+            let measured = estimate.released.value.unwrap();
             assert!((measured - value).abs() < 1e-9, "{text}: {measured}");
-            assert_eq!((found, estimate.missing_count), (unit, missing), "{text}");
+            assert_eq!((found, 4 - estimate.released.count), (unit, missing), "{text}");
         }
     }
 
     #[test]
     fn intervals_need_several_runs() {
         let run = || Run(8.0, None, Verdict::Ok);
-        let one = evaluate("messages.total", &[run()]).unwrap().0;
+        let one = evaluate("messages.total", &[run()]).unwrap().0.released;
         assert_eq!((one.value, one.interval, one.standard_error), (Some(8.0), None, None));
-        let two = evaluate("messages.total", &[run(), run()]).unwrap().0;
+        let two = evaluate("messages.total", &[run(), run()]).unwrap().0.released;
         assert_eq!((two.interval.unwrap().high, two.standard_error), (f64::INFINITY, Some(0.0)));
-        let never = evaluate("rate(messages.total > 9)", &[run(), run()]).unwrap().0;
+        let never = evaluate("rate(messages.total > 9)", &[run(), run()]).unwrap().0.released;
         assert_eq!(never.value, Some(0.0));
         assert_eq!([0.5, 0.0].map(|expected| never.standard_error_under(expected)), [0.125f64.sqrt(), 0.0].map(Some));
         assert!(never.interval.is_some_and(|interval| interval.low == 0.0 && interval.high > 0.6), "{never:?}");
-        let max = evaluate("max(messages.total)", &[run(), run()]).unwrap().0;
+        let max = evaluate("max(messages.total)", &[run(), run()]).unwrap().0.released;
         assert_eq!((max.interval, max.standard_error), (None, None));
-        let none = evaluate("convergence.time", &[run(), run()]).unwrap().0;
-        assert_eq!((none.value, none.interval, none.missing_count), (None, None, 2));
+        let none = evaluate("convergence.time", &[run(), run()]).unwrap().0.released;
+        assert_eq!((none.value, none.interval, none.count), (None, None, 0));
     }
 
     #[test]

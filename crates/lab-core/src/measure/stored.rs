@@ -3,10 +3,8 @@
 use super::Measure;
 use crate::arithmetic::Dimension;
 use crate::expect::{Aggregate, MetricRef, Names, Place};
-use crate::metrics;
+use crate::metrics::{self, Unit};
 use crate::plan::{Plan, PlanScope};
-use crate::sweep::Column;
-use quorate_harness::hosted::intern;
 
 pub(crate) struct StoredNames {
     columns: Vec<MetricRef>,
@@ -27,8 +25,9 @@ impl From<String> for Refusal {
 }
 
 impl StoredNames {
-    pub(crate) fn new(columns: &[Column]) -> StoredNames {
-        let columns = columns.iter().map(|column| MetricRef::metric(intern(&column.name), column.unit)).collect();
+    /// Takes the name and the unit of each column.
+    pub(crate) fn new<'c>(columns: impl Iterator<Item = (&'c str, Unit)>) -> StoredNames {
+        let columns = columns.map(|(name, unit)| MetricRef::stored(name, unit)).collect();
         StoredNames { columns, keys: Vec::new() }
     }
 

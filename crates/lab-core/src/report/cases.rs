@@ -3,7 +3,7 @@
 
 use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use crate::numbers::{count_with_noun, format_number, format_value};
-use crate::run::{CheckSummary, MultiRunReport};
+use crate::run::{CheckSummary, MultiRunReport, RunSummary};
 use crate::statistics::Interval;
 
 /// An expectation or a check, with its verdict.
@@ -27,11 +27,18 @@ type DescribeCheck = fn(&CheckSummary, u64) -> String;
 impl MultiRunReport<'_> {
     /// Returns a case for each expectation, in file order, followed by the checks that no expectation refers to.
     pub fn cases(&self) -> Vec<Case> {
+        RunSummary::without_notes(self.clone()).cases()
+    }
+}
+
+impl RunSummary<'_> {
+    /// Like [`MultiRunReport::cases`], with the marks of caveats.
+    pub fn cases(&self) -> Vec<Case> {
         self.cases_with(describe_check)
     }
 
     /// Like [`MultiRunReport::cases`], but the checks of a single run do not count runs.
-    pub(crate) fn cases_for_page(&self) -> Vec<Case> {
+    pub fn cases_for_page(&self) -> Vec<Case> {
         if self.seeds > 1 { self.cases() } else { self.cases_with(|check, _| check.evidence.clone()) }
     }
 
@@ -53,6 +60,24 @@ impl MultiRunReport<'_> {
         cases
     }
 
+    /// The value that an expectation bounds, with its mark.
+    pub(crate) fn bounded_value(
+        &self,
+        expectation: &Expectation,
+        verdict: &ExpectationVerdict,
+        has_interval: bool,
+    ) -> Option<String> {
+        let Claim::Compare(comparison) = &expectation.claim else { return None };
+        let format = |value: f64| format_value(value, comparison.subject.unit());
+        let (value, interval) = match self.estimate_of(&expectation.name) {
+            Some(estimate) => (estimate.text(), estimate.statistics.interval),
+            None => (format(verdict.value?) + expectation.claim.period_suffix(), verdict.interval),
+        };
+        let interval =
+            interval.filter(|_| has_interval).map(|Interval { low, high }| format!(" [{}, {}]", format(low), format(high)));
+        Some(value + &interval.unwrap_or_default())
+    }
+
     fn expectation_case(&self, expectation: &Expectation, verdict: &ExpectationVerdict, describe_check: DescribeCheck) -> Case {
         let observed = match &expectation.claim {
             Claim::Check(name) => match self.checks.iter().find(|check| check.name == *name) {
@@ -64,17 +89,11 @@ impl MultiRunReport<'_> {
                 _ => verdict.observed.clone(),
             },
             claim if claim.is_condition() => verdict.observed.clone(),
-            Claim::Compare(comparison) => {
-                let unit = comparison.subject.unit();
-                let interval = verdict.interval.map_or_else(String::new, |Interval { low, high }| {
-                    format!(" [{}, {}]", format_value(low, unit), format_value(high, unit))
-                });
+            Claim::Compare(_) => {
                 let remarks: String = verdict.remarks.iter().map(|remark| format!("; {remark}")).collect();
                 // The reason why a missing value decides nothing is in `observed`.
                 let value = verdict.value.filter(|value| value.is_finite() || verdict.standing != VerdictStatus::Undecided);
-                let value = value.map(|value| {
-                    format!("{}{}{interval}{remarks}", format_value(value, unit), expectation.claim.period_suffix())
-                });
+                let value = value.and(self.bounded_value(expectation, verdict, true)).map(|value| value + &remarks);
                 value.unwrap_or_else(|| verdict.observed.clone())
             }
         };

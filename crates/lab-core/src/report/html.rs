@@ -1,6 +1,7 @@
 //! Renders parts of reports as HTML. All text must pass through [`escape_markup`] or [`preformatted`].
 
 use super::cases::Case;
+use super::grid::{Grid, html_table};
 use super::section::{Part, Section};
 use crate::expect::VerdictStatus;
 use quorate_check::visible::escape_hidden;
@@ -16,40 +17,23 @@ pub fn preformatted(text: &str) -> String {
 
 /// Renders the overall verdict and a table of expectations and checks, failures first. `seeds` describes the seeds that ran.
 pub fn verdicts(verdict: VerdictStatus, seeds: &str, cases: &[Case]) -> String {
-    let render_row = |case: &Case| {
-        let (status_name, text, observed) = (case.standing.name(), escape_markup(&case.text), escape_markup(&case.observed));
-        format!("<tr class=\"{status_name}\"><td>{status_name}</td><td>{text}</td><td>{observed}</td></tr>\n")
-    };
+    let mut grid = Grid::new(["verdict", "expected", "observed"]);
+    grid.verdict_column = Some(0);
     let cases_with_status = |status: VerdictStatus| cases.iter().filter(move |case| case.standing == status);
     let statuses = [VerdictStatus::Failed, VerdictStatus::Undecided, VerdictStatus::Held];
-    let rows: String = statuses.into_iter().flat_map(cases_with_status).map(render_row).collect();
-    let table = if rows.is_empty() {
+    statuses
+        .into_iter()
+        .flat_map(cases_with_status)
+        .for_each(|case| grid.add_row([case.standing.name(), &case.text, &case.observed]));
+    let table = if cases.is_empty() {
         "<p>The scenario has no expectations, and its protocol has no checks.</p>\n".to_string()
     } else {
-        format!(
-            "<table><thead><tr><th>verdict</th><th>expected</th><th>observed</th></tr></thead>\n<tbody>{rows}</tbody></table>\n"
-        )
+        grid.to_html()
     };
     let (status_name, seeds) = (verdict.name(), escape_markup(seeds));
     format!(
         "<section id=\"verdicts\"><p class=\"{status_name}\"><strong>{status_name}</strong> over {seeds}</p>\n{table}</section>\n"
     )
-}
-
-/// Renders a table with row labels in the first column. Each element of `row_groups` becomes a `<tbody>`.
-pub(crate) fn table(header: Option<&[String]>, row_groups: &[&[Vec<String>]]) -> String {
-    let cells = |tag: &str, cells: &[String]| {
-        cells.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape_markup(cell))).collect::<String>()
-    };
-    let mut text = "<div class=\"figures\" tabindex=\"0\" role=\"region\" aria-label=\"Table\"><table>".to_string();
-    if let Some(header) = header {
-        text += &format!("<thead><tr>{}</tr></thead>\n", cells("th", header));
-    }
-    for rows in row_groups {
-        let rows: String = rows.iter().map(|row| format!("<tr>{}</tr>\n", cells("td", row))).collect();
-        text += &format!("<tbody>{rows}</tbody>");
-    }
-    text + "</table></div>\n"
 }
 
 impl Section {
@@ -71,7 +55,7 @@ impl Section {
                     while let Some(Part::Rows(further_rows)) = parts.next_if(|part| matches!(part, Part::Rows(_))) {
                         bodies.push(further_rows);
                     }
-                    text += &table(rows.first().map(Vec::as_slice), &bodies);
+                    text += &html_table(rows.first().map(Vec::as_slice), &bodies, None);
                 }
                 Part::Rows(rows) => {
                     let row = |row: &Vec<String>| {

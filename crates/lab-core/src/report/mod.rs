@@ -5,8 +5,7 @@ pub mod access;
 pub mod cases;
 pub(crate) mod data_files;
 mod diagnoses;
-pub mod fault_text;
-pub mod fault_totals;
+
 #[allow(missing_docs, reason = "shared only through `internal`")]
 pub(crate) mod grid;
 pub mod html;
@@ -18,6 +17,8 @@ pub mod section;
 pub(crate) mod steps;
 pub mod text;
 pub(crate) mod workload;
+
+pub use crate::run::faults::{fault_text, fault_totals};
 
 /// Escapes user-supplied text for each output format.
 pub mod escape {

@@ -1,8 +1,8 @@
 //! Counts how often each check failed, over runs that arrive one at a time.
 
-use super::SeedResult;
 use crate::expect::checks::{finding_in, is_assertion};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, RunResults, VerdictStatus};
+use crate::measure::RunRow;
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, Status};
 
@@ -77,7 +77,7 @@ struct Occurrences {
 }
 
 impl CheckTallies {
-    pub(super) fn add_run(&mut self, run: &SeedResult) {
+    pub(super) fn add_run(&mut self, run: &RunRow) {
         self.runs += 1;
         for (name, _) in &run.checks {
             if !self.checks.iter().any(|(known, _)| known == name) {
@@ -158,7 +158,7 @@ impl CheckTally {
     }
 }
 
-pub(crate) fn summarise_checks(runs: &[SeedResult]) -> Vec<CheckSummary> {
+pub(crate) fn summarise_checks(runs: &[RunRow]) -> Vec<CheckSummary> {
     let mut tallies = CheckTallies::default();
     runs.iter().for_each(|run| tallies.add_run(run));
     tallies.summaries()
@@ -173,19 +173,9 @@ pub(super) fn failure_rate_bound(runs: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::statistics::Latencies;
-    use quorate_engine::outcome::Digest;
 
-    fn run(seed: u64, checks: &[(&'static str, Verdict)]) -> SeedResult {
-        SeedResult {
-            seed,
-            digest: Digest(0),
-            verdict: VerdictStatus::Held,
-            checks: checks.to_vec(),
-            metrics: Vec::new(),
-            slices: Vec::new(),
-            latencies: Latencies::default(),
-        }
+    fn run(seed: u64, checks: &[(&'static str, Verdict)]) -> RunRow {
+        RunRow { seed, verdict: VerdictStatus::Held, checks: checks.to_vec(), ..RunRow::default() }
     }
 
     #[test]
@@ -208,9 +198,7 @@ mod tests {
     fn a_finding_goes_before_the_words_of_its_verdict_until_a_caller_edits_them() {
         let finding = Finding::not_judged(format!("{}a quote", quorate_harness::internal::WORDING.unpromised));
         let mut result = run(1, &[("", Verdict::NotJudged(finding.reason.clone()))]);
-        result.additions_mut().findings.push(finding);
-        result.take_latencies();
-        assert_eq!(result.latencies, Latencies::default());
+        result.findings.push(finding);
         let mut tallies = CheckTallies::default();
         tallies.add_run(&result);
         assert!(!tallies.is_unpromised(""));

@@ -5,11 +5,13 @@ use super::measure::end_of;
 use crate::events::{EventMeasure, Missing};
 use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
 use crate::plan::Plan;
+use crate::reading::Qualifier;
 use quorate_engine::internal::{EventQueries, EventValues, HasAdditions, Query, set_event_queries};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::Time;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 /// With fewer updates, the time of convergence says enough.
 const SPREAD_UPDATES_MIN: u64 = 20;
@@ -53,12 +55,23 @@ impl<'p> EventMeasures<'p> {
         }
     }
 
+    /// What the run knows about its measures of events beyond their numbers.
+    pub(super) fn qualifiers(&self, outcome: &Outcome) -> Vec<(Arc<str>, Qualifier)> {
+        let (end, has_updates) = (end_of(self.plan, outcome), !outcome.convergence.updates.is_empty());
+        let qualify = |measure: &EventMeasure| {
+            Some((Arc::from(&*measure.name), measure.qualifier(self.answer(measure, outcome)?, end, has_updates)?))
+        };
+        self.measures.iter().filter_map(qualify).collect()
+    }
+
+    fn answer<'o>(&self, measure: &EventMeasure, outcome: &'o Outcome) -> Option<&'o EventValues> {
+        outcome.additions().event_answers.get(self.queries.iter().position(|query| *query == measure.query)?)
+    }
+
     /// `None` if no measure of events has this name.
     pub(super) fn value(&self, name: &str, outcome: &Outcome) -> Option<Result<f64, Missing>> {
         let measure = self.measures.iter().find(|measure| measure.name == name)?;
-        let (_, answer) =
-            self.queries.iter().zip(&outcome.additions().event_answers).find(|(query, _)| **query == measure.query)?;
-        Some(measure.value(answer, end_of(self.plan, outcome), !outcome.convergence.updates.is_empty()))
+        Some(measure.value(self.answer(measure, outcome)?, end_of(self.plan, outcome), !outcome.convergence.updates.is_empty()))
     }
 }
 

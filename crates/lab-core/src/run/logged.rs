@@ -1,6 +1,8 @@
 //! Runs one seed with a log of all its events.
 
+use super::notes::Ending;
 use super::{RunFailure, Verify, WindowedRun, measure_run};
+use crate::measure::Caveats;
 use crate::plan::Plan;
 use quorate_engine::Time;
 use quorate_engine::internal::{EventLog, Query, event_log, event_queries, request_event_log};
@@ -14,6 +16,9 @@ pub struct LoggedRun<'p> {
     pub(crate) plan: &'p Plan,
     pub(crate) seed: u64,
     pub(crate) outcome: Outcome,
+    pub(crate) ending: Ending,
+    /// What the run did other than planned.
+    pub caveats: Caveats,
     /// Has the log and the operations, but no events of its own.
     pub(crate) trace: Trace,
     /// The end of the warm-up, and the start of the cool-down.
@@ -54,6 +59,8 @@ pub(crate) fn record_whole_seed(plan: &Plan, seed: u64, request: fn(&mut Setting
     Ok(LoggedRun {
         plan,
         seed,
+        ending: report.ending(),
+        caveats: report.caveats(),
         outcome: report.outcome,
         trace,
         margins: (window.opens, window.closes),

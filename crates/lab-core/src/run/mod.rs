@@ -13,36 +13,43 @@ mod answered;
 pub(crate) mod assertions;
 mod caveat;
 mod check_tally;
-mod columns;
+
 pub(crate) mod diagnosis;
 mod event_measures;
 mod expected_checks;
 mod explanation;
+#[allow(missing_docs, reason = "`report` exports these")]
+pub(crate) mod faults;
 mod goodput;
 pub(crate) mod logged;
 mod marks;
 pub(crate) mod measure;
 mod multi_run;
+pub(crate) mod notes;
 mod overload;
 pub(crate) mod parts;
+#[allow(missing_docs, reason = "shared only through `internal`")]
+pub(crate) mod plan_runs;
 mod repairs;
 mod reruns;
 pub(crate) mod reservations;
+pub(crate) mod run_set;
 mod sequential;
 mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
-mod stored_runs;
-mod unanswered;
+
 mod window;
 
 pub use crate::launch::{RunFailure, check_with_protocol};
+pub use crate::measure::columns::SpillFile;
+pub use crate::measure::unanswered::Unanswered;
+pub(crate) use crate::measure::unanswered::refused_percent;
 pub(crate) use account::MessageAccount;
 pub use accumulator::RunAccumulator;
 pub use caveat::Caveat;
 pub use check_tally::CheckSummary;
 pub(crate) use check_tally::summarise_checks;
-pub use columns::SpillFile;
 pub(crate) use diagnosis::{DiagnosedRuns, Diagnosis, DiagnosisTally};
 pub use marks::MarkTally;
 pub(crate) use measure::{answered_operations, is_required, summarise_latencies};
@@ -50,15 +57,16 @@ pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations, overall_verdict};
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
+pub(crate) use plan_runs::{PlanRuns, RunSummary};
 pub(crate) use reruns::longest_timer;
+pub(crate) use run_set::{Judgement, NO_IO, RunSet};
 pub use sequential::{SequentialRuns, StoppingTest};
-pub(crate) use stored_runs::{Judgement, StoredRuns};
-pub use unanswered::Unanswered;
-pub(crate) use unanswered::refused_percent;
 pub(crate) use window::{WindowedRun, busiest_queue};
 
 use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
 use crate::launch::run_protocol;
+use crate::measure::RunRow;
+use crate::measure::row::find_metric;
 use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
@@ -150,11 +158,15 @@ pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>,
 /// # Errors
 /// Like [`run_seed`].
 pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
+    run_seed_row(plan, seed).map(RunRow::into_released)
+}
+
+pub(crate) fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure> {
     let plan = &*plan.for_seed(seed);
     let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, false, plan.protocol.run)?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
-    Ok(run.brief())
+    Ok(run.row())
 }
 
 /// Runs one seed and keeps the level of detail selected by `detail`.
@@ -211,22 +223,13 @@ fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
     let verdicts = plan.expectations.iter().map(|expectation| {
         let mut verdict = expectation.judge_one(&run);
         run.add_missing_reasons(&expectation.claim, &mut verdict);
+        let unanswered = LatencyScope::ALL.into_iter().filter_map(|scope| run.unanswered_in(scope));
+        unanswered.for_each(|unanswered| unanswered.add_remark(plan.protocol.0, expectation, &mut verdict));
         verdict
     });
     run.expectations = verdicts.collect();
-    add_latency_remarks(plan, LatencyScope::ALL.map(|scope| run.unanswered_in(scope)), &mut run.expectations);
     run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
     run
-}
-
-/// Adds a large share of unanswered operations to the verdict of each expectation on a latency.
-fn add_latency_remarks(plan: &Plan, unanswered: [Option<Unanswered>; 2], verdicts: &mut [ExpectationVerdict]) {
-    for (expectation, verdict) in plan.expectations.iter().zip(verdicts) {
-        unanswered
-            .iter()
-            .flatten()
-            .for_each(|unanswered| unanswered.add_remark(Some(plan.protocol.0), &expectation.claim, verdict));
-    }
 }
 
 /// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point.
@@ -434,19 +437,7 @@ impl RunReport<'_> {
 
     /// Reduces the report to the compact result needed for multi-run summaries.
     pub fn brief(&self) -> SeedResult {
-        let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
-        let single_run_claims = claims.filter(|claim| claim.needs_several_runs().is_none());
-        let mut result = SeedResult {
-            seed: self.seed,
-            digest: self.outcome.digest,
-            verdict: self.combined_verdict(single_run_claims.map(|claim| claim.judge_run(self))),
-            checks: self.checks.iter().map(|check| (check.name, check.verdict.clone())).collect(),
-            metrics: self.metrics.clone(),
-            slices: self.slices.clone(),
-            latencies: self.latencies().into_owned(),
-        };
-        result.additions_mut().findings = self.findings().filter(|finding| finding.status != Status::Held).collect();
-        result
+        self.row().into_released()
     }
 }
 
@@ -482,19 +473,9 @@ impl RunResults for SeedResult {
         self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
     }
 
-    fn known_findings(&self) -> &[Finding] {
-        &self.additions().findings
-    }
-
     fn latencies(&self) -> Cow<'_, Latencies> {
         Cow::Borrowed(&self.latencies)
     }
-}
-
-/// The value of a metric or of a filtered message count.
-fn find_metric(metrics: &[(&'static str, Option<f64>)], message_counts: &[(Arc<str>, Option<f64>)], name: &str) -> Option<f64> {
-    let metric = metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value);
-    metric.or_else(|| message_counts.iter().find(|(counted, _)| **counted == *name).map(|(_, value)| *value)).flatten()
 }
 
 /// The latencies of the answered operations of a run.

@@ -1,14 +1,14 @@
 //! Combines the results of many seeds into one report.
 
-use super::{CheckSummary, Overloaded, RunAccumulator, SeedResult, Unanswered, combine_statuses};
+use super::{CheckSummary, Overloaded, RunSummary, SeedResult, Unanswered, combine_statuses};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
+use crate::measure::RunRow;
 use crate::metrics::{self, Unit, is_censored};
 use crate::plan::Plan;
 use crate::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use std::borrow::Cow;
-use std::io;
 
 /// The combined results of several runs of one plan.
 #[derive(Clone, Debug)]
@@ -78,9 +78,7 @@ pub struct OperationLatencies {
 /// # Panics
 /// If there are no results.
 pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) -> MultiRunReport<'p> {
-    let mut accumulator = RunAccumulator::new(plan, usize::MAX, io::empty());
-    let added = runs.iter().try_for_each(|run| accumulator.add_run(run.clone()));
-    let report = added.and_then(|()| accumulator.summarise(rule)).expect("results that stay in memory cause no I/O error");
+    let report = RunSummary::of(plan, &SeedResult::to_rows(runs), rule).report;
     // Unlike the accumulator, this function names the right seed even if the caller has left some out.
     let (_, first_failed_seed) =
         overall_verdict(&plan.expectations, |index| runs[index].seed, &report.expectations, &report.checks);
@@ -111,7 +109,7 @@ pub(crate) fn has_only_rate_expectations(expected: &[Expectation], check: &str) 
     claims.peek().is_some() && claims.all(|claim| !matches!(claim, Claim::Check(_)))
 }
 
-pub(crate) fn digest_of_runs(runs: &[SeedResult]) -> Digest {
+pub(crate) fn digest_of_runs(runs: &[RunRow]) -> Digest {
     combined_digest(runs.iter().map(|run| run.digest))
 }
 

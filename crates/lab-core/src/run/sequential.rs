@@ -2,7 +2,7 @@
 //! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
 use super::{MultiRunReport, SeedResult, summarise};
-use crate::expect::{SequentialTest, StoppingRule, VerdictStatus};
+use crate::expect::{RunResults, SequentialTest, StoppingRule, VerdictStatus};
 use crate::plan::Plan;
 
 /// Decides when a plan has had enough runs. It keeps no results.
@@ -32,6 +32,10 @@ impl<'p> StoppingTest<'p> {
 
     /// Adds the run of the next seed.
     pub fn add_run(&mut self, run: &SeedResult) {
+        self.observe(run);
+    }
+
+    pub(crate) fn observe(&mut self, run: &impl RunResults) {
         self.tests.iter_mut().for_each(|test| test.add_run(run));
         self.runs += 1;
     }

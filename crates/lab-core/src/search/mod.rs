@@ -4,18 +4,20 @@
 //! A search asks a [`Simulator`] for batches of runs, and decides only between batches. Its result therefore does not depend on
 //! how the simulator distributes the runs over threads.
 
-mod boundary;
+pub(crate) mod boundary;
 mod bracket;
 mod methods;
 mod observe;
 mod print;
 mod random;
 mod range;
+#[allow(missing_docs, reason = "shared only through `internal`")]
+pub(crate) mod runner;
 mod sample;
 mod space;
 mod trial;
 mod tuner;
-mod tuning;
+pub(crate) mod tuning;
 
 pub use boundary::{Boundary, BoundaryQuestion, Extreme, find_boundary};
 pub use methods::Method;

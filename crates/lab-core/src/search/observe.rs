@@ -4,8 +4,8 @@ use super::bracket::Batch;
 use super::sample::Sample;
 use super::trial::judge;
 use crate::expect::{Claim, Comparator, Comparison, EventCounts, Expectation, RunResults, Statistic, Subject, VerdictStatus};
+use crate::measure::RunRow;
 use crate::plan::Plan;
-use crate::run::SeedResult;
 use crate::statistics::{Latencies, LatencyScope, Quantile, Support};
 
 enum Demand<'e> {
@@ -74,7 +74,7 @@ pub(super) fn binds_every_run(expectation: &Expectation) -> bool {
 }
 
 /// Reduces one or more runs to a batch. As for a rate, an undecided run counts against an expectation.
-pub(super) fn observe(plan: &Plan, runs: &[SeedResult]) -> Result<Batch, String> {
+pub(super) fn observe(plan: &Plan, runs: &[RunRow]) -> Result<Batch, String> {
     let count = runs.len() as f64;
     let runs_other_than = |status, claim: &Claim| runs.iter().filter(|run| claim.judge_run(*run) != status).count() as u64;
     let mut counterexamples = judge(plan, runs).checks.iter().map(|check| check.failed + check.undecided).max().unwrap_or(0);

@@ -6,8 +6,9 @@ use super::range::number_of;
 use super::trial::TrialReport;
 use super::tuning::{Goal, Tuning};
 use crate::expect::{Expectation, ExpectationVerdict, VerdictStatus};
+use crate::measure::{Estimate, MARK};
 use crate::metrics::unit_name;
-use crate::numbers::{count_with_noun, format_count, format_interval, format_number, format_value};
+use crate::numbers::{count_with_noun, format_count, format_interval, format_number};
 use crate::plan::SCHEMA;
 use crate::report::json::{interval_json, number_json};
 use crate::report::text::layout::paragraph;
@@ -55,12 +56,13 @@ impl TrialReport {
         for (expectation, verdict) in self.findings.iter().filter(|(_, verdict)| is_shown(verdict)) {
             text += &expectation_line(style, verdict.standing, &format!("{}: {}", expectation.text.trim(), verdict.observed));
         }
+        text.extend(self.caveats.lines().iter().map(|line| fact("Caveat", &format!("{MARK} {line}"))));
         let command = replay(&self.setting, self.first_seed, self.seeds, Some(2 + LABEL_WIDTH));
         text + &format!("  {:<LABEL_WIDTH$}{command}\n", "Replay")
     }
 
     fn to_json(&self, replay: Replay<'_>) -> Value {
-        let finding = |(Expectation { name, text, .. }, verdict): &(Expectation, ExpectationVerdict)| {
+        let finding = |(index, (Expectation { name, text, .. }, verdict)): (usize, &(Expectation, ExpectationVerdict))| {
             json!({
                 "name": name,
                 "text": text,
@@ -71,6 +73,7 @@ impl TrialReport {
                 "failed": verdict.failed,
                 "undecided": verdict.undecided,
                 "first_failed_seed": verdict.first_failed.map(|index| self.first_seed + index as u64),
+                "estimate": self.estimates.get(index).and_then(Option::as_ref).map(Estimate::to_json),
             })
         };
         let by_key = |value: fn(&str) -> Value| -> Map<String, Value> {
@@ -83,7 +86,8 @@ impl TrialReport {
             "invalid": self.invalid,
             "first_seed": self.first_seed,
             "seeds": self.seeds,
-            "expectations": self.findings.iter().map(finding).collect::<Vec<_>>(),
+            "expectations": self.findings.iter().enumerate().map(finding).collect::<Vec<_>>(),
+            "caveats": self.caveats.to_json(),
             "command": replay(&self.setting, self.first_seed, self.seeds.max(1), None),
         })
     }
@@ -189,7 +193,7 @@ impl Boundary {
 impl Tuning {
     fn conclusion(&self) -> String {
         let best = if self.question.goal == Goal::Minimise { "lowest" } else { "highest" };
-        let found = format!("the {best} {} found is {}", self.question.measure, format_value(self.value, self.unit));
+        let found = format!("the {best} {} found is {}", self.question.measure, self.estimate.text());
         match self.winner.verdict {
             VerdictStatus::Held => found,
             VerdictStatus::Undecided => format!("{found}, but its expectations are undecided"),
@@ -207,9 +211,10 @@ impl Tuning {
         for (index, change) in self.winner.setting.iter().enumerate() {
             text += &fact(if index == 0 { label } else { "" }, &format!("{}={}", change.key, change.value));
         }
-        let interval = self.interval.map(|interval| format_interval(interval, |end| format_value(end, self.unit)));
+        let interval =
+            self.estimate.statistics.interval.map(|interval| format_interval(interval, |end| self.estimate.format(end)));
         let interval = interval.map_or_else(String::new, |interval| format!(", 95 % interval {interval}"));
-        text += &fact("Measure", &format!("{}{interval}", format_value(self.value, self.unit)));
+        text += &fact("Measure", &format!("{}{interval}", self.estimate.text()));
         let method = if self.is_exhaustive { "every combination" } else { self.question.method.name() };
         let invalid = match self.settings_invalid {
             0 => String::new(),
@@ -234,7 +239,8 @@ impl Tuning {
             "measure": self.question.measure,
             "verdict": self.verdict().name(),
             "value": number_json(self.value),
-            "interval": self.interval.map(interval_json),
+            "interval": self.estimate.released.interval.map(interval_json),
+        "estimate": self.estimate.to_json(),
             "unit": unit_name(self.unit),
             "method": self.question.method.name(),
             "exhaustive": self.is_exhaustive,

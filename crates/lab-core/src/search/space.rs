@@ -1,8 +1,9 @@
 //! The keys that a search varies, with their ranges.
 
+use super::SearchError;
 use super::random::Random;
 use super::range::Range;
-use super::{SearchError, Simulator};
+use super::runner::Runner;
 use crate::plan::Plan;
 use crate::text::Override;
 
@@ -17,7 +18,7 @@ const INVALID_SETTINGS_MAX: usize = 200;
 
 impl Space {
     /// Parses the values of `flag`. Neighbouring values of a key differ by about 10^-digits of its range.
-    pub(super) fn parse(flag: &str, texts: &[String], digits: i32, simulator: &dyn Simulator) -> Result<Space, SearchError> {
+    pub(super) fn parse(flag: &str, texts: &[String], digits: i32, simulator: &dyn Runner) -> Result<Space, SearchError> {
         let mut ranges: Vec<Range> = Vec::new();
         for text in texts {
             let error = |reason: &str| SearchError::Input(format!("{flag} {text}: {reason}"));

@@ -1,13 +1,13 @@
 //! A trial is one setting of the varied keys, with its runs on consecutive seeds.
 
-use super::{SearchError, Simulator};
-use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, VerdictStatus};
-use crate::measure::Measure;
+use super::SearchError;
+use super::runner::Runner;
+use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, StoppingRule, VerdictStatus};
+use crate::measure::{Caveats, Estimate, Measure, RunRow};
 use crate::plan::Plan;
-use crate::run::{Judgement, SeedResult, StoredRuns, Unanswered};
-use crate::statistics::LatencyScope;
+use crate::run::{Judgement, NO_IO, RunSet, Unanswered, has_only_rate_expectations};
+use crate::statistics::{Latencies, LatencyScope};
 use crate::text::Override;
-use std::io;
 
 pub(super) struct Trial {
     pub(super) setting: Vec<Override>,
@@ -17,7 +17,7 @@ pub(super) struct Trial {
     pub(super) measure: Option<Measure>,
     pub(super) first_seed: u64,
     /// In seed order, with only the values that the expectations and the measure need.
-    pub(super) runs: Vec<SeedResult>,
+    pub(super) runs: Vec<RunRow>,
 }
 
 /// What a report shows of a trial.
@@ -31,10 +31,13 @@ pub(super) struct TrialReport {
     pub(super) invalid: Option<String>,
     /// The expectations, then the other checks that did not hold.
     pub(super) findings: Vec<(Expectation, ExpectationVerdict)>,
+    /// The values that the expectations bound.
+    pub(super) estimates: Vec<Option<Estimate>>,
+    pub(super) caveats: Caveats,
 }
 
 impl Trial {
-    pub(super) fn new(setting: Vec<Override>, first_seed: u64, simulator: &dyn Simulator) -> Trial {
+    pub(super) fn new(setting: Vec<Override>, first_seed: u64, simulator: &dyn Runner) -> Trial {
         Trial { plan: simulator.load(&setting).map(Plan::ignoring_changes), setting, measure: None, first_seed, runs: Vec::new() }
     }
 
@@ -53,7 +56,7 @@ impl Trial {
         if self.plan.is_ok() { seeds.saturating_sub(self.runs.len() as u64) } else { 0 }
     }
 
-    fn add_run(&mut self, mut run: SeedResult) {
+    fn add_run(&mut self, mut run: RunRow) {
         let Ok(plan) = &self.plan else { return };
         let mut needed = self.measure.as_ref().map_or_else(Vec::new, Measure::metric_names);
         needed.extend([LatencyScope::Run, LatencyScope::Window].into_iter().flat_map(Unanswered::metrics_of));
@@ -65,48 +68,42 @@ impl Trial {
         run.metrics.retain(|(name, _)| needed.contains(name));
         run.metrics.shrink_to_fit();
         let pools_latencies = plan.expectations.iter().any(|expectation| expectation.claim.pools_latencies());
-        if !pools_latencies && self.measure.as_ref().and_then(Measure::latency_scope).is_none() {
-            run.take_latencies();
+        if !pools_latencies && self.measure.as_ref().and_then(|measure| measure.latency_scope).is_none() {
+            run.latencies = Latencies::default();
         }
         self.runs.push(run);
     }
 
     pub(super) fn report(&self) -> TrialReport {
         let (setting, first_seed, seeds) = (self.setting.clone(), self.first_seed, self.runs.len() as u64);
+        let (invalid, findings, estimates, caveats) = Default::default();
         let mut report =
-            TrialReport { setting, first_seed, seeds, verdict: VerdictStatus::Failed, invalid: None, findings: Vec::new() };
+            TrialReport { setting, first_seed, seeds, verdict: VerdictStatus::Failed, invalid, findings, estimates, caveats };
         let plan = match &self.plan {
             Ok(plan) => plan,
             Err(reason) => return TrialReport { invalid: Some(reason.clone()), ..report },
         };
         let judgement = judge(plan, &self.runs);
         report.findings = plan.expectations.iter().cloned().zip(judgement.expectations).collect();
-        if let Some(unanswered) = Unanswered::of_runs(&self.runs) {
-            report
-                .findings
-                .iter_mut()
-                .for_each(|(expectation, verdict)| unanswered.add_remark(None, &expectation.claim, verdict));
-        }
         for check in judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held) {
             if plan.expectations.iter().all(|expectation| expectation.claim != Claim::Check(check.name)) {
                 report.findings.push(check.to_expectation(first_seed, seeds));
             }
         }
-        TrialReport { verdict: judgement.verdict, ..report }
+        TrialReport { verdict: judgement.verdict, estimates: judgement.estimates, caveats: judgement.caveats, ..report }
     }
 }
 
 /// Judges consecutive runs as `quorate run --seeds` does.
-pub(super) fn judge(plan: &Plan, runs: &[SeedResult]) -> Judgement {
-    let mut stored = StoredRuns::new(&plan.expectations, usize::MAX, Box::new(io::empty()));
-    stored.is_sample = true;
-    let added = runs.iter().try_for_each(|run| stored.add_run(run));
-    added.and_then(|()| stored.judge(runs.first().map_or(0, |run| run.seed))).expect("results in memory cause no I/O error")
+pub(super) fn judge(plan: &Plan, runs: &[RunRow]) -> Judgement {
+    let mut judgement = RunSet::in_memory(&plan.expectations, None, runs).judge(StoppingRule::FixedSample, false).expect(NO_IO);
+    judgement.checks.retain(|check| !has_only_rate_expectations(&plan.expectations, check.name));
+    judgement
 }
 
 /// Runs further seeds, in one batch, until each of the chosen trials has `seeds`. Returns the number of runs. A trial with a run
 /// that cannot finish becomes invalid.
-pub(super) fn extend(trials: &mut [Trial], chosen: &[usize], seeds: u64, simulator: &dyn Simulator) -> Result<u64, SearchError> {
+pub(super) fn extend(trials: &mut [Trial], chosen: &[usize], seeds: u64, simulator: &dyn Runner) -> Result<u64, SearchError> {
     let (mut owners, mut jobs) = (Vec::new(), Vec::new());
     for &index in chosen {
         let Trial { plan: Ok(plan), first_seed, runs, .. } = &trials[index] else { continue };

@@ -4,11 +4,12 @@
 //! *incumbent* (the best so far) on those seeds, their number doubles, and only a setting that still wins on all the incumbent's
 //! seeds replaces it (Hutter et al., JAIR 36, 2009).
 
+use super::SearchError;
 use super::methods::{Objective, Point, Score};
+use super::runner::Runner;
 use super::space::Space;
 use super::trial::{Trial, extend, judge};
 use super::tuning::TuningQuestion;
-use super::{SearchError, Simulator};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use crate::text::Override;
 use quorate_engine::collections::{ChunkMap, CompactSort};
@@ -32,7 +33,7 @@ pub(super) struct Allocation {
 pub(super) struct Tuner<'a> {
     question: &'a TuningQuestion,
     space: &'a Space,
-    simulator: &'a dyn Simulator,
+    simulator: &'a dyn Runner,
     allocation: Allocation,
     pub(super) trials: Vec<Trial>,
     /// The index of the trial with these values of the keys.
@@ -46,12 +47,7 @@ pub(super) struct Tuner<'a> {
 }
 
 impl<'a> Tuner<'a> {
-    pub(super) fn new(
-        question: &'a TuningQuestion,
-        space: &'a Space,
-        allocation: Allocation,
-        simulator: &'a dyn Simulator,
-    ) -> Self {
+    pub(super) fn new(question: &'a TuningQuestion, space: &'a Space, allocation: Allocation, simulator: &'a dyn Runner) -> Self {
         let (trials, indices, scores) = Default::default();
         Tuner {
             question,

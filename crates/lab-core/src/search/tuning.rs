@@ -2,15 +2,16 @@
 
 use super::methods::Method;
 use super::random::Random;
+use super::runner::{ReleasedRunner, Runner};
 use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError, Simulator};
-use crate::expect::{RunResults, VerdictStatus};
-use crate::measure::{Estimate, Measure, Missing};
+use crate::expect::VerdictStatus;
+use crate::measure::{Estimate, MARK, Measure, Released, RunRow};
 use crate::metrics::Unit;
-use crate::run::{SeedResult, Unanswered};
-use crate::statistics::Interval;
+use crate::run::{NO_IO, RunSet};
+
 use crate::text::Override;
 
 /// Whether the measure should be small or large.
@@ -51,7 +52,7 @@ impl TuningQuestion {
     }
 
     /// Loads the scenario with a setting, and parses the measure for it.
-    pub(super) fn trial(&self, setting: Vec<Override>, first_seed: u64, simulator: &dyn Simulator) -> Result<Trial, SearchError> {
+    pub(super) fn trial(&self, setting: Vec<Override>, first_seed: u64, simulator: &dyn Runner) -> Result<Trial, SearchError> {
         let mut trial = Trial::new(setting, first_seed, simulator);
         if let Ok(plan) = &mut trial.plan {
             trial.measure = Some(Measure::for_plan(&self.measure, plan).map_err(|error| {
@@ -67,13 +68,14 @@ impl TuningQuestion {
         Ok(trial)
     }
 
-    /// The measure with its 95 % interval. A run without a value counts as the worst case, as in expectations.
-    pub(super) fn estimate(&self, measure: &Measure, runs: &[SeedResult]) -> (f64, Estimate) {
+    /// The value by which settings are ranked, and the estimate. A run without a value counts as the worst case, as in expectations.
+    pub(super) fn estimate(&self, measure: &Measure, runs: &[RunRow]) -> (f64, Estimate) {
         let worst = self.goal.cost_of(f64::INFINITY);
-        let estimate = measure.estimate(runs, Missing::Worst(worst));
+        let estimate = RunSet::in_memory(&[], Some((measure, Released::Worst(worst))), runs).estimate(0).expect(NO_IO);
         // The worst case makes a standard deviation infinite, which must not win.
-        let is_defined = |value: &f64| value.is_finite() || !value.is_nan() && estimate.missing_count == 0;
-        (estimate.value.filter(is_defined).unwrap_or(worst), estimate)
+        let is_defined =
+            |value: &f64| value.is_finite() || !value.is_nan() && estimate.coverage.never + estimate.coverage.undefined == 0;
+        (estimate.released.value.filter(is_defined).unwrap_or(worst), estimate)
     }
 }
 
@@ -84,9 +86,9 @@ pub struct Tuning {
     pub(super) question: TuningQuestion,
     /// The best setting, on seeds that the search did not use.
     pub(super) winner: TrialReport,
-    /// The measure on those seeds.
+    /// The measure on those seeds, with each run that lacks it as the worst case.
     pub(crate) value: f64,
-    pub(super) interval: Option<Interval>,
+    pub(crate) estimate: Estimate,
     pub(crate) unit: Unit,
     /// Caveats on the value and the setting, one sentence each.
     pub(super) notes: Vec<String>,
@@ -117,6 +119,11 @@ const RUNS_PER_FIRST_SEED: u64 = 400;
 /// # Errors
 /// If the question is malformed, the scenario is invalid with all settings, or the protocol panics.
 pub fn tune(question: &TuningQuestion, budget: Budget, simulator: &dyn Simulator) -> Result<Tuning, SearchError> {
+    tune_with(question, budget, &ReleasedRunner(simulator))
+}
+
+/// Like [`tune`].
+pub fn tune_with(question: &TuningQuestion, budget: Budget, simulator: &dyn Runner) -> Result<Tuning, SearchError> {
     let space = Space::parse("--vary", &question.ranges, 2, simulator)?;
     let (first_seed, seed_block) = budget.seed_blocks(&space.plan)?;
     let (confirming_seeds, all_seeds) =
@@ -154,11 +161,11 @@ pub fn tune(question: &TuningQuestion, budget: Budget, simulator: &dyn Simulator
     Ok(Tuning {
         scenario: plan.name.clone(),
         question: TuningQuestion { method, ..question.clone() },
-        notes: notes_on(&trial, measure, &estimate, &space),
+        notes: notes_on(&trial, &estimate, value, &space),
         winner,
         value,
-        interval: estimate.interval,
         unit: measure.unit,
+        estimate,
         rejected: confirmations.into_iter().map(|(_, report)| report).collect(),
         is_exhaustive: tuner.trials.len() as u64 == combinations && tuner.trials.iter().all(|trial| trial.runs_missing(1) == 0),
         settings_tried: tuner.trials.iter().filter(|trial| trial.runs_missing(1) == 0).count() as u64,
@@ -171,18 +178,12 @@ fn always_invalid(trial: &Trial) -> SearchError {
     SearchError::AlwaysInvalid(trial.setting.clone(), trial.plan.as_ref().err().cloned().unwrap_or_default())
 }
 
-fn notes_on(winner: &Trial, measure: &Measure, estimate: &Estimate, space: &Space) -> Vec<String> {
-    let mut notes = Vec::new();
-    let (missing, runs) = (estimate.missing_count, winner.runs.len());
-    if missing > 0 {
-        notes.push(format!("{missing} of {runs} runs have no value of the measure, which counts as the worst case."));
+fn notes_on(winner: &Trial, estimate: &Estimate, ranked_as: f64, space: &Space) -> Vec<String> {
+    let mut notes = Vec::from_iter(estimate.notes().iter().map(|note| format!("{MARK} {note}")));
+    if estimate.differs_from(Some(ranked_as)) {
+        notes
+            .push(format!("The search ranks this as {}, because such runs count as the worst case.", estimate.format(ranked_as)));
     }
-    notes.extend(estimate.describe_incomplete_runs(runs).map(|note| note + "."));
-    notes.extend(measure.period().map(|period| format!("The measure is per {period}.")));
-    let unanswered = measure.latency_scope().and_then(|scope| {
-        Unanswered::in_scope(scope, |name| winner.runs.iter().filter_map(|run| RunResults::metric(run, name)).sum())
-    });
-    notes.extend(unanswered.map(|unanswered| format!("The latency {unanswered}.")));
     for (range, change) in space.ranges.iter().zip(&winner.setting) {
         if range.is_interval() && [0.0, 1.0].iter().any(|end| range.setting_at(*end) == *change) {
             notes.push(format!("{} is at an end of its range; a wider range may give a better result.", change.key));

@@ -3,7 +3,7 @@
 
 use super::bisection::bisect_integers;
 use super::{Interval, Moments, Quantile, Support};
-use crate::seed_additions::SeedAdditions;
+
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{Nanos, seconds};
 use std::borrow::Cow;
@@ -19,14 +19,12 @@ const BUFFERED_RUNS_MAX: u64 = 1 << 16;
 const SPLIT_OPERATIONS_MIN: u64 = 5;
 
 /// The latencies of one run's operations, as a histogram with a relative bucket width below 0.1 %.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Latencies {
     /// The nonempty buckets, in ascending order.
     buckets: Vec<Bucket>,
     /// The part that lies in the measurement window; `None` if that is all.
     window: Option<Box<Latencies>>,
-    /// Only `compat::seed_result` uses this.
-    pub(crate) carried: Option<Box<SeedAdditions>>,
 }
 
 /// The operations that a latency covers.

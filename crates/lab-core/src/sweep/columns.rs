@@ -3,10 +3,12 @@
 
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
-use crate::run::SeedResult;
 
 /// The columns that every row has in addition to the varied keys and the metrics.
 pub(super) const FIXED_COLUMNS: [&str; 3] = ["seed", "digest", "verdict"];
+
+/// The last column of a part, which names the caveats of each run.
+pub const CAVEATS_COLUMN: &str = "caveats";
 
 /// A metric in the rows of a sweep.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -15,7 +17,7 @@ pub struct Column {
     pub unit: Unit,
 }
 
-/// Returns the union of the plans' columns and, for each plan, the column index of each of its [`column_values`].
+/// Returns the union of the plans' columns and, for each plan, the column index of each of its values.
 pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<usize>>) {
     let mut columns: Vec<Column> = Vec::new();
     let mut index_of = |column: Column| {
@@ -32,9 +34,4 @@ fn columns_of_plan(plan: &Plan) -> impl Iterator<Item = Column> {
     let metrics = metrics::for_protocol(plan.protocol.0)
         .map(|metric| Column { name: metric.name.to_string(), unit: Unit::of_metric(metric) });
     metrics.chain(plan.slices.iter().map(|count| Column { name: count.name.to_string(), unit: count.unit }))
-}
-
-/// Returns the values of a run, in the order of its plan's columns.
-pub(super) fn column_values(result: &SeedResult) -> impl Iterator<Item = Option<f64>> {
-    result.metrics.iter().map(|(_, value)| *value).chain(result.slices.iter().map(|(_, value)| *value))
 }

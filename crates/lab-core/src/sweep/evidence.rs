@@ -1,11 +1,12 @@
 //! The evidence of a sweep: what judging its points needs beyond the metrics in its rows. For each point, these are the
-//! expectations, the verdicts of the checks in each run and, if an expectation pools them or the scenario has a
+//! expectations, the checks and the notes of each run and, if an expectation pools them or the scenario has a
 //! `[window]`, the latencies of each run.
 
 use super::checks::{Checks, Kind};
+use super::stored_notes::StoredNotes;
 use crate::expect::{Expectation, Intern, NotApplied};
+use crate::measure::{RunNotes, RunRow};
 use crate::plan::Plan;
-use crate::run::SeedResult;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::options::OptionValue;
@@ -38,15 +39,16 @@ pub(super) struct PointEvidence {
     outcome_indices: ChunkMap<Vec<(&'static str, Kind, String)>, usize>,
     /// For each run, an index into `outcomes`.
     pub(super) runs: Vec<usize>,
+    pub(super) notes: StoredNotes,
     /// Empty unless the latencies are pooled. If no expectation does that, they cover only the measurement window.
     pub(super) latencies: Vec<Latencies>,
 }
 
 impl Evidence {
     /// Adds the run of the next row.
-    pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, mut run: SeedResult) {
+    pub(super) fn add_run(&mut self, point: u64, row: u64, plan: &Plan, run: RunRow) {
         if self.points.last().is_none_or(|last| last.point != point) {
-            let (outcomes, outcome_indices, runs, latencies) = Default::default();
+            let (outcomes, outcome_indices, runs, notes, latencies) = Default::default();
             let node_names = match plan.options.get("node-names") {
                 Some(OptionValue::Words(names)) => Some(names),
                 _ => Some(Vec::new()),
@@ -61,16 +63,18 @@ impl Evidence {
                 outcomes,
                 outcome_indices,
                 runs,
+                notes,
                 latencies,
             });
         }
         let current = self.points.last_mut().expect("the point was just added");
-        let outcome = current.outcome_index(Checks::new(std::mem::take(&mut run.checks), &run.additions().findings));
+        let outcome = current.outcome_index(Checks::new(run.checks, &run.findings));
         current.runs.push(outcome);
+        current.notes.add_run(run.notes);
         if plan.pools_latencies() {
-            current.latencies.push(run.take_latencies());
+            current.latencies.push(run.latencies);
         } else if plan.window_margins().is_some() {
-            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.take_latencies())).into_owned());
+            current.latencies.push(LatencyScope::Window.select(Cow::Owned(run.latencies)).into_owned());
         }
     }
 
@@ -83,6 +87,7 @@ impl Evidence {
             };
             let indices: Vec<usize> = next.outcomes.into_iter().map(|checks| last.outcome_index(checks)).collect();
             last.runs.extend(next.runs.iter().map(|outcome| indices[*outcome]));
+            last.notes.append(next.notes);
             last.latencies.extend(next.latencies);
         }
     }
@@ -100,6 +105,17 @@ impl Evidence {
         let verdicts = self.checks(point, row)?.verdicts.iter();
         let violations = verdicts.filter(|(_, verdict)| matches!(verdict, quorate_check::Verdict::Violation(_)));
         Some(violations.map(|(check, _)| check.to_string()).collect())
+    }
+
+    /// `None` if an earlier release stored the row.
+    pub(crate) fn notes(&self, point: u64, row: u64) -> Option<&RunNotes> {
+        let evidence = self.of_point(point)?;
+        evidence.notes.of_run(evidence.index_of(row)?)
+    }
+
+    /// The [`RunNotes::caveat_names`] of all rows: the distinct ones of each point, with the index of each of its runs.
+    pub(crate) fn caveat_names(&self) -> impl Iterator<Item = (Vec<String>, &[usize])> {
+        self.points.iter().map(|point| (point.notes.distinct.iter().map(RunNotes::caveat_names).collect(), &point.notes.runs[..]))
     }
 
     /// The latencies of a row's run, if they are stored.
@@ -131,7 +147,12 @@ impl Evidence {
 impl PointEvidence {
     /// The index in `outcomes` of a row's run.
     pub(super) fn outcome_of(&self, row: u64) -> Option<usize> {
-        self.runs.get(row.checked_sub(self.first_row)? as usize).copied()
+        self.index_of(row).map(|index| self.runs[index])
+    }
+
+    /// The position of a row among `runs`.
+    pub(super) fn index_of(&self, row: u64) -> Option<usize> {
+        Some(row.checked_sub(self.first_row)? as usize).filter(|index| *index < self.runs.len())
     }
 
     fn outcome_index(&mut self, checks: Checks) -> usize {
@@ -148,14 +169,14 @@ impl PointEvidence {
     }
 
     fn to_json(&self) -> Value {
-        let repetitions = self.runs.chunk_by(usize::eq).map(|same| (same[0] as u64, same.len() as u64));
         let mut stored = json!({
             "point": self.point,
             "first_row": self.first_row,
             "expectations": self.expectations.iter().map(Expectation::to_stored).collect::<Value>(),
             "node_names": self.node_names,
             "outcomes": self.outcomes.iter().map(Checks::to_json).collect::<Value>(),
-            "runs": format_pairs(repetitions),
+            "runs": format_repetitions(&self.runs),
+            "notes": self.notes.to_json(),
             "latencies": self.latencies.iter().map(latencies_json).collect::<Value>(),
         });
         NotApplied::add_to_json(&self.not_applied, &mut stored);
@@ -164,11 +185,10 @@ impl PointEvidence {
 
     fn from_json(stored: &Value, rows_left: &mut usize, intern: Intern) -> Option<PointEvidence> {
         let outcomes = parse_list(&stored["outcomes"], |checks| Checks::from_json(checks, intern))?;
-        let mut runs = Vec::new();
-        for (outcome, count) in parse_pairs(&stored["runs"])? {
-            *rows_left = rows_left.checked_sub(count as usize).filter(|_| outcome < outcomes.len() as u64)?;
-            runs.extend(repeat_n(outcome as usize, count as usize));
-        }
+        let runs = parse_repetitions(&stored["runs"], outcomes.len(), *rows_left)?;
+        *rows_left -= runs.len();
+        let notes =
+            stored.get("notes").map_or(Some(StoredNotes::default()), |notes| StoredNotes::from_json(notes, runs.len()))?;
         Some(PointEvidence {
             point: stored["point"].as_u64()?,
             first_row: stored["first_row"].as_u64()?,
@@ -178,6 +198,7 @@ impl PointEvidence {
             outcomes,
             outcome_indices: ChunkMap::new(),
             runs,
+            notes,
             latencies: parse_list(&stored["latencies"], parse_latencies)?,
         })
     }
@@ -194,8 +215,25 @@ fn parse_latencies(stored: &Value) -> Option<Latencies> {
     if stored.is_string() { histogram(stored) } else { Some(histogram(&stored[0])?.with_window(histogram(&stored[1])?)) }
 }
 
-fn parse_list<T>(list: &Value, parse: impl FnMut(&Value) -> Option<T>) -> Option<Vec<T>> {
+pub(super) fn parse_list<T>(list: &Value, parse: impl FnMut(&Value) -> Option<T>) -> Option<Vec<T>> {
     list.as_array()?.iter().map(parse).collect()
+}
+
+/// Formats each index with the number of its consecutive occurrences.
+pub(super) fn format_repetitions(indices: &[usize]) -> String {
+    format_pairs(indices.chunk_by(usize::eq).map(|same| (same[0] as u64, same.len() as u64)))
+}
+
+/// Returns `None` unless there are at most `count_max` indices, all below `end`.
+pub(super) fn parse_repetitions(stored: &Value, end: usize, count_max: usize) -> Option<Vec<usize>> {
+    let mut indices = Vec::new();
+    for (index, count) in parse_pairs(stored)? {
+        if index >= end as u64 || count > (count_max - indices.len()) as u64 {
+            return None;
+        }
+        indices.extend(repeat_n(index as usize, count as usize));
+    }
+    Some(indices)
 }
 
 /// Formats pairs as one string, `1:20 3:4`, which takes a tenth of the memory of a JSON list.

@@ -1,13 +1,17 @@
 //! Judges a point of a sweep from its stored rows and evidence, as `quorate run --seeds` judges the same runs.
 
-use super::{Cells, Evidence, Manifest, PointSummary, Rows};
-use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, NotApplied, Subject, VerdictStatus};
+use super::stored_rows::{RowCursor, StoredBlock};
+use super::{Evidence, Manifest, PointSummary, Rows};
+use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, NotApplied, StoppingRule, Subject, VerdictStatus};
+use crate::measure::{Caveats, Distribution, Estimate, MARK, RunNotes, RunRow};
+use crate::metrics;
+use crate::run::run_set::RunSet;
 use crate::run::{
-    Caveat, CheckSummary, OperationLatencies, Overloaded, SeedResult, SpillFile, StoredRuns, Unanswered, overall_verdict,
+    Caveat, CheckSummary, OperationLatencies, Overloaded, SpillFile, Unanswered, has_only_rate_expectations, overall_verdict,
 };
-use crate::statistics::{Latencies, LatencyScope};
+use crate::statistics::LatencyScope;
 use quorate_check::Verdict;
-use quorate_engine::outcome::Digest;
+use quorate_engine::collections::ChunkSet;
 use std::io;
 use std::sync::Arc;
 
@@ -37,6 +41,12 @@ pub struct PointVerdict {
     pub(crate) not_applied: Vec<NotApplied>,
     /// The values of the bounds that do not apply. Their verdicts mean nothing.
     pub(crate) only_measured: Vec<Finding>,
+    pub(crate) caveats: Caveats,
+    /// The metrics whose summary does not tell what their runs have noted.
+    pub(crate) qualified_metrics: ChunkSet<Arc<str>>,
+    /// Those of `qualified_metrics`, once the caller has measured them.
+    pub(crate) distributions: Vec<Distribution>,
+    lacks_notes: bool,
     has_judged_check: bool,
 }
 
@@ -49,19 +59,19 @@ pub struct Finding {
     /// Whether the expectation is an entry of `[expect]`.
     pub is_declared: bool,
     pub verdict: ExpectationVerdict,
+    /// The value that the expectation bounds.
+    pub(crate) estimate: Option<Estimate>,
 }
 
 /// Takes the rows of one point in order, in bounded memory.
 pub struct PointJudge<'e> {
     point: u64,
-    first_seed: u64,
     expectations: &'e [Expectation],
-    runs: StoredRuns<'e>,
-    /// For each metric in `run.slices`, its index among the columns of the sweep.
-    columns: Vec<usize>,
-    /// The current row. Reusing it avoids allocations.
-    run: SeedResult,
+    runs: RunSet<'e>,
+    cursor: RowCursor,
     not_applied: Vec<NotApplied>,
+    qualified_metrics: ChunkSet<Arc<str>>,
+    lacks_notes: bool,
     lacks_evidence: bool,
 }
 
@@ -78,34 +88,15 @@ impl<'e> PointJudge<'e> {
         memory_bytes: usize,
         file: impl SpillFile + 'static,
     ) -> PointJudge<'e> {
-        let is_expected = |name: &str| expectations.iter().filter_map(Expectation::reading).any(|metric| metric.needs(name));
-        let columns: Vec<usize> =
-            (0..manifest.columns.len()).filter(|index| is_expected(&manifest.columns[*index].name)).collect();
-        let run = SeedResult {
-            seed: manifest.first_seed,
-            digest: Digest(0),
-            verdict: VerdictStatus::Held,
-            checks: Vec::new(),
-            metrics: Vec::new(),
-            slices: columns.iter().map(|index| (Arc::from(manifest.columns[*index].name.as_str()), None)).collect(),
-            latencies: Latencies::default(),
-        };
-        let runs = StoredRuns::new(expectations, memory_bytes, Box::new(file));
-        PointJudge {
-            point,
-            first_seed: manifest.first_seed,
-            expectations,
-            runs,
-            columns,
-            run,
-            not_applied: Vec::new(),
-            lacks_evidence: false,
-        }
+        let runs = RunSet::new(expectations, None, memory_bytes, Box::new(file));
+        let cursor = RowCursor::new(manifest, point, |name| runs.needs(name));
+        let (not_applied, qualified_metrics, lacks_notes, lacks_evidence) = Default::default();
+        PointJudge { point, expectations, runs, cursor, not_applied, qualified_metrics, lacks_notes, lacks_evidence }
     }
 
     /// The indices of the columns that the expectations need.
     pub fn columns(&self) -> &[usize] {
-        &self.columns
+        &self.cursor.columns
     }
 
     /// Adds the next block of the point's rows. `rows.values[i]` holds the column with index `columns[i]`.
@@ -116,55 +107,28 @@ impl<'e> PointJudge<'e> {
     /// # Panics
     /// If `columns` lacks one of [`PointJudge::columns`].
     pub fn add_rows(&mut self, rows: &Rows, columns: &[usize], evidence: Option<&Evidence>) -> io::Result<()> {
-        let position = |needed: &usize| columns.iter().position(|column| column == needed).expect("a needed column is missing");
-        let cells: Vec<&Cells> = self.columns.iter().map(|needed| &rows.values[position(needed)]).collect();
-        let evidence = evidence.and_then(|evidence| evidence.of_point(self.point));
-        if evidence.is_some_and(|evidence| !evidence.latencies.is_empty()) {
-            self.runs.pool_latencies();
-        }
-        evidence.iter().for_each(|evidence| self.not_applied.clone_from(&evidence.not_applied));
-        let mut current_outcome = None;
-        for (index, verdict) in rows.verdicts.iter().enumerate() {
-            self.run.slices.iter_mut().zip(&cells).for_each(|((_, value), cells)| *value = cells.value(index));
-            let stored = evidence.and_then(|evidence| {
-                let run_index = (rows.first + index as u64).checked_sub(evidence.first_row)? as usize;
-                Some((evidence, *evidence.runs.get(run_index)?, run_index))
-            });
-            if let Some((evidence, outcome, run_index)) = stored {
-                if current_outcome.replace(outcome) != Some(outcome) {
-                    self.run.checks.clone_from(&evidence.outcomes[outcome].verdicts);
-                    self.run.additions_mut().findings.clone_from(&evidence.outcomes[outcome].findings);
-                }
-                self.run.replace_latencies(evidence.latencies.get(run_index).cloned().unwrap_or_default());
-            } else {
-                self.lacks_evidence = true;
-                self.run.checks = self.infer_checks(*verdict);
+        self.add_block(StoredBlock { rows, columns, evidence, assumed_notes: &RunNotes::unknown() })
+    }
+
+    pub(crate) fn add_block(&mut self, block: StoredBlock<'_>) -> io::Result<()> {
+        let evidence = block.evidence.and_then(|evidence| evidence.of_point(self.point));
+        self.lacks_notes |= evidence.is_none_or(|evidence| evidence.notes.runs.is_empty());
+        if let Some(evidence) = evidence {
+            if !evidence.latencies.is_empty() {
+                self.runs.pool_latencies();
             }
-            self.runs.add_run(&self.run)?;
-            self.run.seed = self.run.seed.wrapping_add(1);
+            self.not_applied.clone_from(&evidence.not_applied);
+            // The evidence covers all blocks of a part.
+            let notes = evidence.notes.distinct.iter().filter(|_| evidence.first_row == block.rows.first);
+            self.qualified_metrics.extend(notes.flat_map(|notes| &notes.qualifiers).map(|(name, _)| name.clone()));
         }
-        Ok(())
-    }
-
-    /// Infers the checks of a run from the verdict of its row, which combines them with the bounds that one run can decide.
-    fn infer_checks(&self, row_verdict: VerdictStatus) -> Vec<(&'static str, Verdict)> {
-        let claims = || self.expectations.iter().map(|expectation| &expectation.claim);
-        let may_explain_failure = |claim: &Claim| {
-            let is_missed_bound = claim.metric().is_some() && claim.judge_run(&self.run) == VerdictStatus::Failed;
-            self.needs_evidence(claim) || is_missed_bound && claim.needs_several_runs().is_none()
-        };
-        let each_check = if row_verdict == VerdictStatus::Held { Verdict::Ok } else { Verdict::Unknown(NOT_STORED.to_string()) };
-        let all_checks = match row_verdict == VerdictStatus::Failed && !claims().any(may_explain_failure) {
-            true => Verdict::Violation("a check failed".to_string()),
-            false => each_check.clone(),
-        };
-        claims().filter_map(Claim::check).map(|name| (name, each_check.clone())).chain([(ALL_CHECKS, all_checks)]).collect()
-    }
-
-    /// Whether the rows alone say nothing about the claim.
-    fn needs_evidence(&self, claim: &Claim) -> bool {
-        let is_stored = |name: &Arc<str>| self.run.slices.iter().any(|(stored, _)| stored == name);
-        matches!(claim, Claim::Compare(_)) && !claim.metric().is_some_and(|metric| is_stored(&metric.name))
+        self.cursor.visit(block, |run, has_checks| {
+            if !has_checks {
+                self.lacks_evidence = true;
+                run.checks = infer_checks(self.expectations, run);
+            }
+            self.runs.add_run(run)
+        })
     }
 
     /// Judges the rows that were added.
@@ -172,18 +136,23 @@ impl<'e> PointJudge<'e> {
     /// # Errors
     /// If the file cannot be read.
     pub fn finish(self) -> io::Result<PointVerdict> {
-        let judgement = self.runs.judge(self.first_seed)?;
-        let declared = self.expectations.iter().zip(judgement.expectations).map(|(expectation, verdict)| {
-            let unknown = || ExpectationVerdict { observed: NOT_STORED.to_string(), ..ExpectationVerdict::default() };
-            let verdict = if self.lacks_evidence && self.needs_evidence(&expectation.claim) { unknown() } else { verdict };
-            Finding { expectation: expectation.clone(), is_declared: true, verdict }
+        let (mut judgement, first_seed) = (self.runs.judge(StoppingRule::FixedSample, true)?, self.runs.first_seed);
+        judgement.checks.retain(|check| !has_only_rate_expectations(self.expectations, check.name));
+        let held = judgement.checks.iter().filter(|check| check.standing == VerdictStatus::Held);
+        let anomalies = held.map(|check| check.name).filter(|check| self.runs.is_unpromised(check)).collect();
+        let judged = self.expectations.iter().zip(judgement.expectations).zip(judgement.estimates);
+        let declared = judged.map(|((expectation, verdict), estimate)| {
+            let unknown = || (ExpectationVerdict { observed: NOT_STORED.to_string(), ..ExpectationVerdict::default() }, None);
+            let is_unknown = self.lacks_evidence && needs_evidence(&expectation.claim, &self.cursor.run);
+            let (verdict, estimate) = if is_unknown { unknown() } else { (verdict, estimate) };
+            Finding { expectation: expectation.clone(), is_declared: true, verdict, estimate }
         });
         let (mut findings, only_measured): (Vec<Finding>, Vec<Finding>) =
             declared.partition(|finding| self.not_applied.iter().all(|entry| entry.name != finding.expectation.name));
         let (applied, verdicts): (Vec<Expectation>, Vec<ExpectationVerdict>) =
             findings.iter().map(|finding| (finding.expectation.clone(), finding.verdict.clone())).unzip();
         let (verdict, first_failed_seed) =
-            overall_verdict(&applied, |index| self.first_seed + index as u64, &verdicts, &judgement.checks);
+            overall_verdict(&applied, |index| first_seed + index as u64, &verdicts, &judgement.checks);
         let is_declared = |name| self.expectations.iter().any(|expectation| expectation.claim == Claim::Check(name));
         let checks = judgement.checks.iter().filter(|check| check.standing != VerdictStatus::Held && !is_declared(check.name));
         findings.extend(checks.map(|check| self.finding_of_check(check)));
@@ -198,26 +167,50 @@ impl<'e> PointJudge<'e> {
             first_failed_seed,
             findings,
             lacks_evidence: self.lacks_evidence,
-            window_latencies: judgement.window_latencies.filter(|_| !self.lacks_evidence),
+            window_latencies: self.runs.pooled_latencies(LatencyScope::Window)?.filter(|_| !self.lacks_evidence),
             window_unanswered: None,
             overloaded: None,
             caveat: None,
-            anomalies: judgement.anomalies,
+            anomalies,
             not_applied: self.not_applied,
             only_measured,
-            has_judged_check: judgement.checks.iter().any(|check| check.not_judged < self.run.seed.wrapping_sub(self.first_seed)),
+            caveats: judgement.caveats,
+            qualified_metrics: self.qualified_metrics,
+            distributions: Vec::new(),
+            lacks_notes: self.lacks_notes,
+            has_judged_check: judgement.checks.iter().any(|check| check.not_judged < self.runs.count),
         })
     }
 
     fn finding_of_check(&self, check: &CheckSummary) -> Finding {
-        let (expectation, verdict) = check.to_expectation(self.first_seed, self.run.seed.wrapping_sub(self.first_seed));
-        Finding { expectation, is_declared: false, verdict }
+        let (expectation, verdict) = check.to_expectation(self.runs.first_seed, self.runs.count);
+        Finding { expectation, is_declared: false, verdict, estimate: None }
     }
 }
 
+/// Infers the checks of a run from the verdict of its row, which combines them with the bounds that one run can decide.
+fn infer_checks(expectations: &[Expectation], run: &RunRow) -> Vec<(&'static str, Verdict)> {
+    let claims = || expectations.iter().map(|expectation| &expectation.claim);
+    let may_explain_failure = |claim: &Claim| {
+        let is_missed_bound = claim.metric().is_some() && claim.judge_run(run) == VerdictStatus::Failed;
+        needs_evidence(claim, run) || is_missed_bound && claim.needs_several_runs().is_none()
+    };
+    let each_check = if run.verdict == VerdictStatus::Held { Verdict::Ok } else { Verdict::Unknown(NOT_STORED.to_string()) };
+    let all_checks = match run.verdict == VerdictStatus::Failed && !claims().any(may_explain_failure) {
+        true => Verdict::Violation("a check failed".to_string()),
+        false => each_check.clone(),
+    };
+    claims().filter_map(Claim::check).map(|name| (name, each_check.clone())).chain([(ALL_CHECKS, all_checks)]).collect()
+}
+
+/// Whether the metrics of a row alone say nothing about the claim.
+fn needs_evidence(claim: &Claim, run: &RunRow) -> bool {
+    let is_stored = |name: &Arc<str>| run.slices.iter().any(|(stored, _)| stored == name);
+    matches!(claim, Claim::Compare(_)) && !claim.metric().is_some_and(|metric| is_stored(&metric.name))
+}
+
 impl PointVerdict {
-    /// Adds a large share of unanswered operations to the verdicts on latencies, as the report of many seeds does, and marks
-    /// an overloaded point.
+    /// Adds what only the summary of all metrics shows: overload, unanswered operations, and why a verdict says little.
     #[must_use]
     pub fn with_unanswered(mut self, manifest: &Manifest, summary: &PointSummary) -> PointVerdict {
         self.overloaded = Overloaded::of_point(manifest, summary);
@@ -226,17 +219,26 @@ impl PointVerdict {
         let expectations = self.findings.iter().map(|finding| &finding.expectation);
         self.caveat = Caveat::of(self.verdict, self.has_judged_check, expectations, largest);
         self.window_unanswered = Unanswered::of_point_in(LatencyScope::Window, manifest, summary);
-        for unanswered in [Unanswered::of_point(manifest, summary), self.window_unanswered].into_iter().flatten() {
-            self.findings
-                .iter_mut()
-                .for_each(|finding| unanswered.add_remark(None, &finding.expectation.claim, &mut finding.verdict));
+        // Without notes, only its name shows that a missing value is a wait that the run outlasted.
+        for (column, metric) in manifest.columns.iter().zip(&summary.metrics).filter(|_| self.lacks_notes) {
+            if metrics::is_censored(&column.name) && metric.as_ref().is_some_and(|metric| metric.values < summary.runs) {
+                self.qualified_metrics.insert(column.name.as_str().into());
+            }
         }
         self
     }
 
+    pub(super) fn distribution_of(&self, metric: &str) -> Option<&Distribution> {
+        self.distributions.iter().find(|distribution| distribution.name == metric)
+    }
+
+    pub(super) fn mark(&self) -> &'static str {
+        if self.caveats.is_empty() { "" } else { MARK }
+    }
+
     /// The verdict with its caveat and anomalies, such as `held (no answer)`.
     pub(super) fn qualified_verdict(&self) -> String {
-        let mut text = self.verdict.name().to_string();
+        let mut text = self.verdict.name().to_string() + self.mark();
         if let Some(caveat) = self.caveat {
             text += &format!(" ({})", caveat.label());
         }

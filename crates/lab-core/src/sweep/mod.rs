@@ -8,7 +8,7 @@
 mod cells;
 pub(crate) mod checks;
 mod column_totals;
-mod columns;
+pub(crate) mod columns;
 mod dictionary;
 mod evidence;
 mod failures;
@@ -16,10 +16,13 @@ mod grid;
 mod judge;
 mod manifest;
 mod partitioning;
-mod print;
+pub(crate) mod point_measures;
+pub(crate) mod print;
 mod quantities;
 mod range;
 mod rows;
+mod stored_notes;
+pub(crate) mod stored_rows;
 mod summary;
 mod verdicts;
 
@@ -42,8 +45,9 @@ pub(crate) use verdicts::not_applied_note;
 pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdicts_to_text};
 
 use crate::expect::Expectation;
+use crate::measure::{RunNotes, RunRow};
 use crate::plan::Plan;
-use crate::run::{RunFailure, SeedResult, run_seed_result, simulate};
+use crate::run::{RunFailure, SeedResult, run_seed_row, simulate};
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
 use std::ops::Range;
@@ -57,6 +61,8 @@ pub struct Sweep {
     /// For each point, the indices of the columns that its runs fill, or [`NOT_STORED`].
     column_indices: Vec<Vec<usize>>,
     quantity_columns: Vec<QuantityColumn>,
+    /// False if another column has its name, or if the parts that an earlier release began lack it.
+    pub(crate) has_caveats_column: bool,
 }
 
 /// The column index of a metric that the rows do not have.
@@ -95,6 +101,8 @@ impl Sweep {
         if let Some(axis) = axes.iter().find(|axis| is_column(&axis.key)) {
             return Err(format!("--vary {0}: the results already have a column named {0}", axis.key));
         }
+        let has_caveats_column =
+            !is_column(columns::CAVEATS_COLUMN) && axes.iter().all(|axis| axis.key != columns::CAVEATS_COLUMN);
         // Estimate the cost of a run by simulating one seed of the first and the last point. Counting events rather than time
         // gives the same partitioning on every machine. The events of real programs say nothing about their cost, so their parts
         // are as small as possible.
@@ -117,7 +125,7 @@ impl Sweep {
             partitioning: Partitioning::new(rows, events_per_run.unwrap_or(0)),
         };
         manifest.plan = plan_hash(&manifest, &quantity_columns, &plans);
-        Ok(Sweep { manifest, plans, column_indices, quantity_columns })
+        Ok(Sweep { manifest, plans, column_indices, quantity_columns, has_caveats_column })
     }
 
     /// Adapts the sweep to a folder in which another build of quorate began the same runs. The rows then have only the metrics
@@ -137,6 +145,7 @@ impl Sweep {
         let stored_indices: Vec<usize> = own.columns.iter().map(stored_index).collect();
         self.column_indices.iter_mut().flatten().for_each(|index| *index = stored_indices[*index]);
         self.quantity_columns.retain(|column| has_column(&column.name));
+        self.has_caveats_column &= has_column(columns::CAVEATS_COLUMN);
         self.manifest = Manifest { file: own.file, set: own.set, ..stored.clone() };
         Ok(self)
     }
@@ -170,28 +179,32 @@ impl Sweep {
     /// # Errors
     /// Fails in the same cases as [`crate::run::run_seed`].
     pub fn run(&self, row: u64) -> Result<SeedResult, RunFailure> {
+        self.run_row(row).map(RunRow::into_released)
+    }
+
+    fn run_row(&self, row: u64) -> Result<RunRow, RunFailure> {
         let (point, seed) = self.manifest.point_and_seed(row);
-        run_seed_result(&self.plans[point as usize], seed)
+        run_seed_row(&self.plans[point as usize], seed)
     }
 
     /// The inverse of [`Sweep::run_rows_with_evidence`], for one of `rows`, which have all columns. A violation has the evidence of the
     /// first one of its kind.
-    pub(crate) fn stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<SeedResult> {
+    pub(crate) fn stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<RunRow> {
         let row = rows.first + index as u64;
         let (point, seed) = self.manifest.point_and_seed(row);
         let (plan, checks) = (&self.plans[point as usize], evidence.checks(point, row)?);
         let mut values = self.column_indices[point as usize].iter().map(|column| rows.values.get(*column)?.value(index));
-        let mut run = SeedResult {
+        Some(RunRow {
             seed,
             digest: rows.digests[index],
             verdict: rows.verdicts[index],
             checks: checks.verdicts.clone(),
+            findings: checks.findings.clone(),
+            notes: evidence.notes(point, row).cloned().unwrap_or_else(|| RunNotes::of_earlier_release(Some(plan))),
             metrics: crate::metrics::for_protocol(plan.protocol.0).map(|metric| metric.name).zip(&mut values).collect(),
             slices: plan.slices.iter().map(|slice| slice.name.clone()).zip(values).collect(),
             latencies: evidence.latencies(point, row).filter(|_| plan.pools_latencies()).cloned().unwrap_or_default(),
-        };
-        run.additions_mut().findings.clone_from(&checks.findings);
-        Some(run)
+        })
     }
 
     /// Runs a block of rows in order.
@@ -215,10 +228,10 @@ impl Sweep {
         // Columns that a run's protocol does not have stay empty.
         let mut table = vec![Cell::MISSING; count * width];
         for (index, row) in range.enumerate() {
-            let result = self.run(row).map_err(|failure| (row, failure))?;
+            let result = self.run_row(row).map_err(|failure| (row, failure))?;
             let (point, _) = self.manifest.point_and_seed(row);
             let (cells, indices) = (&mut table[index * width..][..width], &self.column_indices[point as usize][..]);
-            columns::column_values(&result).zip(indices).for_each(|(value, index)| {
+            result.values().zip(indices).for_each(|(value, index)| {
                 if let Some(cell) = cells.get_mut(*index) {
                     *cell = Cell::new(value);
                 }
@@ -306,7 +319,7 @@ mod tests {
             let result = sweep.run(row).unwrap();
             assert_eq!((result.seed, result.digest, result.verdict), (10 + row % 5, rows.digests[index], rows.verdicts[index]));
             let values = rows.values.iter().map(|column| column.clone().into_iter().nth(index).unwrap());
-            assert!(values.eq(columns::column_values(&result)), "row {row}");
+            assert!(values.eq(result.into_row().values()), "row {row}");
         }
         let index = sweep.manifest.columns.iter().position(|column| column.name == "messages.total").unwrap();
         let messages: Vec<f64> = rows.values[index].clone().into_iter().flatten().collect();

@@ -6,8 +6,10 @@ use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
 use crate::escape;
 use crate::expect::NotApplied;
+use crate::measure::{Distribution, Estimate, MARK};
 use crate::metrics::unit_name;
 use crate::numbers::{format_count, format_value};
+use crate::report::grid::{Footnotes, Grid, csv_line, finite_cell};
 use crate::report::html;
 use crate::report::text::window::{describe_pooled, omission};
 use crate::run::{Overloaded, Unanswered};
@@ -15,172 +17,180 @@ use crate::statistics::{Interval, LatencyScope, MeanMethod};
 
 /// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells.
 pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
-    let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
-    let statistics = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
-        stddev,min,p50,p50_low,p50_high,p90,p90_low,p90_high,p99,p99_low,p99_high,max";
-    let quantities = CsvQuantities::new(manifest);
-    let mut text = keys.map(|key| escape::csv(key) + ",").collect::<String>() + statistics;
-    let has_marks = Overloaded::column(manifest).is_some();
-    text += if has_marks { ",overloaded" } else { "" };
-    text += &(quantities.header() + "\n");
-    for point in points {
-        let line_end = quantities.cells(point.point) + "\n";
-        let settings = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value));
-        let first_failed_seed = point.first_failed_seed.map_or(String::new(), |seed| seed.to_string());
-        let counts = [point.runs, point.failed, point.undecided].map(|count| count.to_string());
-        let line_start = settings.chain(counts).chain([first_failed_seed]).collect::<Vec<String>>().join(",");
+    to_csv_with_verdicts(manifest, points, &[])
+}
+
+/// The columns of `summary.csv` between the keys and `overloaded`.
+const CSV_FIELDS: &str = "runs,failed,undecided,first_failed_seed,metric,unit,missing,mean,mean_low,mean_high,\
+    stddev,min,p50,p50_low,p50_high,p90,p90_low,p90_high,p99,p99_low,p99_high,max";
+/// The last columns. Their quantiles count the unfinished runs.
+const ESTIMATE_FIELDS: [&str; 6] = ["unfinished", "exceeds", "p50_estimate", "p90_estimate", "p99_estimate", "caveats"];
+
+/// Like [`to_csv`], with what the runs have noted, unless `verdicts` is empty.
+pub fn to_csv_with_verdicts(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> String {
+    let (quantities, has_overload) = (CsvQuantities::new(manifest), Overloaded::column(manifest).is_some());
+    let headings = manifest
+        .axes
+        .iter()
+        .map(|axis| axis.key.as_str())
+        .chain(CSV_FIELDS.split(','))
+        .chain(has_overload.then_some("overloaded"));
+    let mut text =
+        csv_line(headings.chain(quantities.headings()).chain(ESTIMATE_FIELDS.into_iter().filter(|_| !verdicts.is_empty())));
+    for (index, point) in points.iter().enumerate() {
+        let mut start = settings(manifest, point.point);
+        start.extend([point.runs, point.failed, point.undecided].map(|count| count.to_string()));
+        start.push(point.first_failed_seed.map_or(String::new(), |seed| seed.to_string()));
+        let mut end = Vec::from_iter(has_overload.then(|| Overloaded::of_point(manifest, point).is_some().to_string()));
+        end.extend(quantities.cells(point.point));
+        let caveats = verdicts.get(index).map(|verdict| verdict.caveats.short_lines().join("; "));
         for (column, summary) in manifest.columns.iter().zip(&point.metrics) {
-            let missing = point.runs - summary.as_ref().map_or(0, |summary| summary.values);
-            text += &format!("{line_start},{},{},{missing}", escape::csv(&column.name), unit_name(column.unit));
-            for cell in summary.as_ref().map_or(vec![None; 15], summary_cells) {
-                text += &format!(",{}", cell.map_or(String::new(), |value| value.to_string()));
-            }
-            text.extend(has_marks.then(|| format!(",{}", Overloaded::of_point(manifest, point).is_some())));
-            text += &line_end;
+            let missing = (point.runs - summary.as_ref().map_or(0, |summary| summary.values)).to_string();
+            let statistics = summary.as_ref().map(summary_cells).unwrap_or_default();
+            let ranked = verdicts.get(index).and_then(|verdict| verdict.distribution_of(&column.name)).map(ranked_cells);
+            let as_released = ["0", "", &statistics[5], &statistics[8], &statistics[11]];
+            let unified = ranked.as_ref().map_or(as_released, |cells| cells.each_ref().map(String::as_str));
+            let cells = start.iter().map(String::as_str).chain([column.name.as_str(), unit_name(column.unit), &missing]);
+            let cells = cells.chain(statistics.iter().chain(&end).map(String::as_str));
+            text += &csv_line(cells.chain(caveats.iter().flat_map(|caveats| unified.into_iter().chain([caveats.as_str()]))));
         }
     }
     text
 }
 
-/// Returns the statistics of a metric in the column order of `summary.csv`.
-fn summary_cells(summary: &MetricSummary) -> Vec<Option<f64>> {
-    let finite_ends = |interval: Interval| [interval.low, interval.high].map(|end| Some(end).filter(|end| end.is_finite()));
-    let mut cells = vec![Some(summary.mean)];
-    cells.extend(finite_ends(summary.interval));
-    cells.extend([summary.stddev, Some(summary.min)]);
-    for (quantile, interval) in summary.quantiles {
-        cells.push(Some(quantile));
-        cells.extend(finite_ends(interval));
+/// The statistics of a metric in the order of [`CSV_FIELDS`].
+fn summary_cells(summary: &MetricSummary) -> [String; 15] {
+    let with_ends =
+        |(value, Interval { low, high }): (f64, Interval)| [value.to_string(), finite_cell(Some(low)), finite_cell(Some(high))];
+    let mean =
+        with_ends((summary.mean, summary.interval)).into_iter().chain([finite_cell(summary.stddev), summary.min.to_string()]);
+    let mut cells = mean.chain(summary.quantiles.into_iter().flat_map(with_ends)).chain([summary.max.to_string()]);
+    std::array::from_fn(|_| cells.next().unwrap_or_default())
+}
+
+/// The first of [`ESTIMATE_FIELDS`].
+fn ranked_cells(distribution: &Distribution) -> [String; 5] {
+    let [_, [p50, ..], [p90, ..], [p99, ..], [_, exceeds, unfinished, _]] =
+        distribution.ranks.each_ref().map(Estimate::csv_fields);
+    [unfinished, exceeds, p50, p90, p99]
+}
+
+fn settings(manifest: &Manifest, point: u64) -> Vec<String> {
+    manifest.settings(point).into_iter().map(|(_, value)| value.to_string()).collect()
+}
+
+/// How a footnote names a point.
+pub(crate) fn place_of(manifest: &Manifest, point: u64) -> String {
+    manifest.settings(point).iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" ")
+}
+
+/// A grid with a row for each point: its settings, its results, and whether it is overloaded.
+fn grid_of_points(
+    manifest: &Manifest,
+    headings: &[&str],
+    points: &[PointSummary],
+    mut results: impl FnMut(&PointSummary) -> Vec<String>,
+) -> Grid {
+    let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
+    let mut grid = Grid::new(keys.chain(headings.iter().copied()).chain(["overloaded"]));
+    for point in points {
+        let overloaded = Overloaded::of_point(manifest, point).map(Overloaded::counts).unwrap_or_default();
+        grid.add_row(settings(manifest, point.point).into_iter().chain(results(point)).chain([overloaded]));
     }
-    cells.push(Some(summary.max));
-    cells
+    grid.with_numbers_in(manifest.axes.len()..=manifest.axes.len() + headings.len()).without_empty_columns()
 }
 
-/// A table with one row per point.
-struct Table<'m> {
-    title: &'m str,
-    header: Vec<String>,
-    /// The number of leading columns that hold the values of the varied keys. The others hold results.
-    key_column_count: usize,
-    rows: Vec<Vec<String>>,
+fn grid_of_runs(manifest: &Manifest, points: &[PointSummary]) -> Grid {
+    grid_of_points(manifest, &["runs", "failed", "undecided", "first failed seed"], points, |point| {
+        let first_failed_seed = point.first_failed_seed.map_or("-".to_string(), |seed| seed.to_string());
+        vec![format_count(point.runs), format_count(point.failed), format_count(point.undecided), first_failed_seed]
+    })
 }
 
-impl<'m> Table<'m> {
-    fn new(
-        manifest: &'m Manifest,
-        title: &'m str,
-        result_headers: &[&str],
-        points: &[PointSummary],
-        row: impl Fn(&PointSummary) -> Vec<String>,
-    ) -> Table<'m> {
-        let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
-        let settings = |point: &PointSummary| manifest.settings(point.point).into_iter().map(|(_, value)| value.to_string());
-        Table {
-            title,
-            header: keys.chain(result_headers.iter().copied()).map(str::to_string).collect(),
-            key_column_count: manifest.axes.len(),
-            rows: points.iter().map(|point| settings(point).chain(row(point)).collect()).collect(),
+/// Has a row for each finding at each point, and one for a point without findings.
+fn grid_of_findings(manifest: &Manifest, verdicts: &[PointVerdict]) -> Grid {
+    let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
+    let (mut grid, mut footnotes) =
+        (Grid::new(keys.chain(["point", "name", "expected", "verdict", "observed"])), Footnotes::default());
+    grid.verdict_column = Some(manifest.axes.len() + 3);
+    for point in verdicts {
+        let settings = manifest.settings(point.point).into_iter().map(|(_, value)| value);
+        let findings = point.findings.iter().map(|Finding { expectation, verdict, .. }| {
+            [expectation.name.as_str(), expectation.text.trim(), verdict.standing.name(), &verdict.observed]
+        });
+        let verdict = point.qualified_verdict();
+        let not_applied = point.not_applied.iter().map(|entry| [&entry.name, &entry.text, NotApplied::LABEL, &entry.reason]);
+        let is_empty = point.findings.is_empty() && point.not_applied.is_empty();
+        for cells in findings.chain(not_applied).chain(is_empty.then_some([""; 4])) {
+            grid.add_row(settings.clone().chain([verdict.as_str()]).chain(cells));
         }
+        point.caveats.lines().into_iter().for_each(|line| footnotes.add(&place_of(manifest, point.point), line));
     }
+    grid.add_footnotes(footnotes.lines());
+    grid
+}
 
-    fn of_verdicts(manifest: &'m Manifest, points: &[PointSummary]) -> Table<'m> {
-        let verdicts = |point: &PointSummary| {
-            let first_failed_seed = point.first_failed_seed.map_or("-".to_string(), |seed| seed.to_string());
-            vec![format_count(point.runs), format_count(point.failed), format_count(point.undecided), first_failed_seed]
-        };
-        Table::new(manifest, "Runs", &["runs", "failed", "undecided", "first failed seed"], points, verdicts)
-            .with_overload(manifest, points)
+/// Returns `None` if no point has pooled latencies.
+fn grid_of_pooled_latencies(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> Option<Grid> {
+    verdicts.iter().find(|point| point.window_latencies.is_some())?;
+    Some(grid_of_points(manifest, &["window.latency"], points, |point| {
+        let verdict @ PointVerdict { window_latencies, window_unanswered, .. } = &verdicts[point.point as usize];
+        let describe = |latencies| describe_pooled(latencies) + verdict.mark() + &omission(*window_unanswered);
+        vec![window_latencies.as_ref().map_or_else(|| "-".to_string(), describe)]
+    }))
+}
+
+/// Tabulates one metric by point. Returns `None` if the metric is missing or 0 at every point. `verdicts` may be empty.
+fn grid_of_metric(manifest: &Manifest, index: usize, points: &[PointSummary], verdicts: &[PointVerdict]) -> Option<Grid> {
+    let column = &manifest.columns[index];
+    if points.iter().all(|point| point.metrics[index].as_ref().is_none_or(|summary| summary.min == 0.0 && summary.max == 0.0)) {
+        return None;
     }
-
-    /// Has a row for each finding at each point, and one for a point without findings.
-    fn of_findings(manifest: &'m Manifest, verdicts: &[PointVerdict]) -> Table<'m> {
-        let headers = ["point", "name", "expected", "verdict", "observed"];
-        let mut table = Table::new(manifest, "Verdicts", &headers, &[], |_| Vec::new());
-        table.key_column_count = table.header.len();
-        for point in verdicts {
-            let settings = manifest.settings(point.point).into_iter().map(|(_, value)| value);
-            let findings = point.findings.iter().map(|Finding { expectation, verdict, .. }| {
-                [expectation.name.as_str(), expectation.text.trim(), verdict.standing.name(), &verdict.observed]
-            });
-            let verdict = point.qualified_verdict();
-            let not_applied = point.not_applied.iter().map(|entry| [&entry.name, &entry.text, NotApplied::LABEL, &entry.reason]);
-            let is_empty = point.findings.is_empty() && point.not_applied.is_empty();
-            for cells in findings.chain(not_applied).chain(is_empty.then_some([""; 4])) {
-                table.rows.push(settings.clone().chain([verdict.as_str()]).chain(cells).map(str::to_string).collect());
+    let format = |number: f64| format_value(number, column.unit);
+    let in_parentheses = |Interval { low, high }: Interval| match low == high {
+        true => String::new(),
+        false => format!(" ({} to {})", format_end(low, format), format_end(high, format)),
+    };
+    let scope = Unanswered::affects(&column.name).then(|| LatencyScope::of_metric(&column.name));
+    let mut footnotes = Footnotes::default();
+    let headings = ["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max", "unanswered, not included"];
+    let mut grid = grid_of_points(manifest, &headings, points, |point| {
+        let (summary, verdict) = (point.metrics[index].as_ref(), verdicts.get(point.point as usize));
+        let distribution = verdict.and_then(|verdict| verdict.distribution_of(&column.name));
+        let mark = if distribution.is_some() { MARK } else { verdict.map_or("", PointVerdict::mark) };
+        let mut row = vec![String::new(); headings.len()];
+        row[0] = format_count(summary.map_or(0, |summary| summary.values));
+        if let Some(summary) = summary {
+            row[1] = format(summary.mean) + mark;
+            if summary.method() != Some(MeanMethod::EqualValues) {
+                row[1] += &(in_parentheses(summary.interval) + summary.method().map_or("", MeanMethod::mark));
             }
+            row[2] = summary.stddev.map_or("-".to_string(), format);
+            (row[3], row[7]) = (format(summary.min), format(summary.max));
+            row.splice(4..7, summary.quantiles.map(|(quantile, interval)| format(quantile) + &in_parentheses(interval)));
         }
-        table
-    }
-
-    /// Returns `None` if no point has pooled latencies.
-    fn of_pooled_latencies(manifest: &'m Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> Option<Table<'m>> {
-        verdicts.iter().find(|point| point.window_latencies.is_some())?;
-        let row = |point: &PointSummary| {
-            let PointVerdict { window_latencies, window_unanswered, .. } = &verdicts[point.point as usize];
-            let describe = |latencies| describe_pooled(latencies) + &omission(*window_unanswered);
-            vec![window_latencies.as_ref().map_or_else(|| "-".to_string(), describe)]
-        };
-        Some(Table::new(manifest, "Pooled latencies", &["window.latency"], points, row).with_overload(manifest, points))
-    }
-
-    /// Adds a column, unless it would be empty.
-    fn with_column(mut self, header: &str, points: &[PointSummary], cell: impl Fn(&PointSummary) -> Option<String>) -> Table<'m> {
-        if points.iter().any(|point| cell(point).is_some()) {
-            self.header.push(header.to_string());
-            self.rows.iter_mut().zip(points).for_each(|(row, point)| row.push(cell(point).unwrap_or_default()));
+        if let Some(distribution) = distribution {
+            let cell = |estimate: &Estimate| {
+                estimate.value_text(format) + &estimate.statistics.interval.map(in_parentheses).unwrap_or_default()
+            };
+            row.splice(3..8, distribution.ranks.iter().map(cell));
+            if distribution.mean.differs_from(summary.map(|summary| summary.mean)) {
+                (row[1], row[2]) = (distribution.mean.value_text(format) + mark, String::new());
+            }
+            footnotes.add(&place_of(manifest, point.point), distribution.remark());
         }
-        self
-    }
+        row[8] = scope
+            .and_then(|scope| Unanswered::of_point_in(scope, manifest, point))
+            .map(Unanswered::percentage)
+            .unwrap_or_default();
+        row
+    });
+    grid.add_footnotes(footnotes.lines());
+    Some(grid)
+}
 
-    fn with_overload(self, manifest: &Manifest, points: &[PointSummary]) -> Table<'m> {
-        self.with_column("overloaded", points, |point| Overloaded::of_point(manifest, point).map(Overloaded::counts))
-    }
-
-    /// Tabulates one metric by point. Returns `None` if the metric is missing or 0 at every point.
-    fn of_metric(manifest: &'m Manifest, index: usize, points: &[PointSummary]) -> Option<Table<'m>> {
-        let column = &manifest.columns[index];
-        let summary_of = |point: &PointSummary| point.metrics[index].clone();
-        if points.iter().all(|point| summary_of(point).is_none_or(|summary| summary.min == 0.0 && summary.max == 0.0)) {
-            return None;
-        }
-        let row = |point: &PointSummary| {
-            let Some(summary) = summary_of(point) else {
-                return [vec!["0".to_string()], vec![String::new(); 7]].concat();
-            };
-            let format_cell = |number: f64| format_value(number, column.unit);
-            let with_interval = |value: f64, interval: Interval| match (interval.low, interval.high) {
-                (low, high) if low == high => format_cell(value),
-                (low, high) => {
-                    format!("{} ({} to {})", format_cell(value), format_end(low, format_cell), format_end(high, format_cell))
-                }
-            };
-            let mean = match summary.method() {
-                Some(MeanMethod::EqualValues) => format_cell(summary.mean),
-                method => with_interval(summary.mean, summary.interval) + method.map_or("", MeanMethod::mark),
-            };
-            let mut row = vec![format_count(summary.values), mean];
-            row.push(summary.stddev.map_or("-".to_string(), format_cell));
-            row.push(format_cell(summary.min));
-            row.extend(summary.quantiles.iter().map(|(quantile, interval)| with_interval(*quantile, *interval)));
-            row.push(format_cell(summary.max));
-            row
-        };
-        let table =
-            Table::new(manifest, &column.name, &["runs", "mean", "stddev", "min", "p50", "p90", "p99", "max"], points, row);
-        let scope = Unanswered::affects(&column.name).then(|| LatencyScope::of_metric(&column.name));
-        let unanswered = |point: &PointSummary| Unanswered::of_point_in(scope?, manifest, point).map(Unanswered::percentage);
-        Some(table.with_column("unanswered, not included", points, unanswered).with_overload(manifest, points))
-    }
-
-    fn to_markdown(&self) -> String {
-        let line = |cells: &[String]| {
-            format!("| {} |\n", cells.iter().map(|cell| escape::markdown(cell)).collect::<Vec<_>>().join(" | "))
-        };
-        let mut text = format!("\n## {}\n\n{}", escape::markdown(self.title), line(&self.header));
-        text +=
-            &format!("|{}{}\n", "---|".repeat(self.key_column_count), "---:|".repeat(self.header.len() - self.key_column_count));
-        text + &self.rows.iter().map(|row| line(row)).collect::<String>()
-    }
+fn section(title: &str, grid: &Grid) -> String {
+    format!("\n## {}\n\n{}", escape::markdown(title), grid.to_markdown())
 }
 
 /// Formats one end of an interval, using `..` for infinity.
@@ -193,7 +203,7 @@ const INTERVALS_NOTE: &str = "Parentheses show 95 % confidence intervals (order 
 
 /// Formats a Markdown document with the failed runs of all points, followed by a table for each metric that has a nonzero value.
 pub fn to_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str) -> String {
-    format_markdown(manifest, points, digest, &Table::of_verdicts(manifest, points).to_markdown())
+    format_markdown(manifest, points, &[], digest, &section("Runs", &grid_of_runs(manifest, points)))
 }
 
 /// Like [`to_markdown`], but starts with the verdict on each point and expectation. `verdicts` is empty if they are unknown.
@@ -205,16 +215,23 @@ pub fn to_markdown_with_verdicts(
 ) -> String {
     let mut text = missing_evidence_note(verdicts).map_or(String::new(), |note| format!("\n{note}\n"));
     if !verdicts.is_empty() {
-        text += &format!("\nPoints: {}.\n{}", count_verdicts(verdicts), Table::of_findings(manifest, verdicts).to_markdown());
+        text +=
+            &format!("\nPoints: {}.\n{}", count_verdicts(verdicts), section("Verdicts", &grid_of_findings(manifest, verdicts)));
     }
     if rows_agree(points, verdicts) {
-        text += &Table::of_verdicts(manifest, points).to_markdown();
+        text += &section("Runs", &grid_of_runs(manifest, points));
     }
-    text.extend(Table::of_pooled_latencies(manifest, points, verdicts).map(|table| table.to_markdown()));
-    format_markdown(manifest, points, digest, &text)
+    text.extend(grid_of_pooled_latencies(manifest, points, verdicts).map(|grid| section("Pooled latencies", &grid)));
+    format_markdown(manifest, points, verdicts, digest, &text)
 }
 
-fn format_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str, verdicts: &str) -> String {
+fn format_markdown(
+    manifest: &Manifest,
+    points: &[PointSummary],
+    verdicts: &[PointVerdict],
+    digest: &str,
+    first_sections: &str,
+) -> String {
     let runs = format_count(manifest.rows());
     let mut text = format!("# {}\n\n{runs} runs: {} points, ", manifest.scenario, format_count(manifest.points()));
     let last_seed = manifest.first_seed + (manifest.seeds - 1);
@@ -222,9 +239,9 @@ fn format_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str, v
     for set in &manifest.set {
         text += &format!("Set: {}.\n", escape::markdown_code(set));
     }
-    text += verdicts;
-    for index in 0..manifest.columns.len() {
-        text += &Table::of_metric(manifest, index, points).map_or_else(String::new, |table| table.to_markdown());
+    text += first_sections;
+    for (index, column) in manifest.columns.iter().enumerate() {
+        text.extend(grid_of_metric(manifest, index, points, verdicts).map(|grid| section(&column.name, &grid)));
     }
     text + &format!(
         "\n{INTERVALS_NOTE} Metrics that are 0 or missing at every point are omitted here, but included in `summary.csv`.\n"
@@ -233,28 +250,30 @@ fn format_markdown(manifest: &Manifest, points: &[PointSummary], digest: &str, v
 
 /// Renders an HTML table with the number of failed and undecided runs at each point.
 pub fn verdicts_html(manifest: &Manifest, points: &[PointSummary]) -> String {
-    let Table { header, rows, .. } = Table::of_verdicts(manifest, points);
-    html::table(Some(&header), &[&rows])
+    grid_of_runs(manifest, points).to_html()
 }
 
 /// Renders an HTML table with the verdict on each point and expectation.
 pub fn point_verdicts_html(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
-    let Table { header, rows, .. } = Table::of_findings(manifest, verdicts);
-    let cells = |tag: &str, row: &[String]| -> String {
-        row.iter().map(|cell| format!("<{tag}>{}</{tag}>", html::escape_markup(cell))).collect()
-    };
-    // The style sheet colours a row by its verdict, which is the second cell from the end.
-    let rows: String =
-        rows.iter().map(|row| format!("<tr class=\"{}\">{}</tr>\n", row[row.len() - 2], cells("td", row))).collect();
-    format!("<table><thead><tr>{}</tr></thead>\n<tbody>{rows}</tbody></table>\n", cells("th", &header))
+    grid_of_findings(manifest, verdicts).to_html()
 }
 
 /// Renders a collapsible table for each metric that has a nonzero value. The metrics named in `open` start expanded.
 pub fn metrics_html(manifest: &Manifest, points: &[PointSummary], open: &[&str]) -> String {
-    let metric = |index| {
-        let Table { title, header, rows, .. } = Table::of_metric(manifest, index, points)?;
-        let open = if open.contains(&title) { " open" } else { "" };
-        let (title, table) = (html::escape_markup(title), html::table(Some(&header), &[&rows]));
+    metrics_html_with_verdicts(manifest, points, &[], open)
+}
+
+/// Like [`metrics_html`], with what the runs have noted, unless `verdicts` is empty.
+pub fn metrics_html_with_verdicts(
+    manifest: &Manifest,
+    points: &[PointSummary],
+    verdicts: &[PointVerdict],
+    open: &[&str],
+) -> String {
+    let metric = |index: usize| {
+        let (title, table) = (&manifest.columns[index].name, grid_of_metric(manifest, index, points, verdicts)?.to_html());
+        let open = if open.contains(&title.as_str()) { " open" } else { "" };
+        let title = html::escape_markup(title);
         Some(format!("<details{open}><summary>{title}</summary>{table}</details>\n"))
     };
     let metrics: String = (0..manifest.columns.len()).filter_map(metric).collect();

@@ -4,7 +4,7 @@
 use super::grid::parse_number;
 use super::{Axis, Manifest};
 use crate::arithmetic::{Dimension, Quantity, Rational};
-use crate::escape;
+use crate::report::grid::finite_cell;
 use crate::units::{float_to_rational, parse_any_quantity};
 use serde_json::{Value, json};
 
@@ -67,7 +67,7 @@ pub(super) fn quantity_columns(axes: &[Axis]) -> Vec<QuantityColumn> {
     axes.iter().enumerate().filter_map(column).collect()
 }
 
-/// The last columns of a CSV file. Each header and cell follows a comma.
+/// The columns of a CSV file that hold the quantities.
 pub(super) struct CsvQuantities<'m> {
     manifest: &'m Manifest,
     columns: Vec<QuantityColumn>,
@@ -78,14 +78,13 @@ impl CsvQuantities<'_> {
         CsvQuantities { manifest, columns: quantity_columns(&manifest.axes) }
     }
 
-    pub(super) fn header(&self) -> String {
-        self.columns.iter().map(|column| format!(",{}", escape::csv(&column.name))).collect()
+    pub(super) fn headings(&self) -> impl Iterator<Item = &str> {
+        self.columns.iter().map(|column| column.name.as_str())
     }
 
-    pub(super) fn cells(&self, point: u64) -> String {
+    pub(super) fn cells(&self, point: u64) -> Vec<String> {
         let indices = self.manifest.value_indices(point);
-        let values = self.columns.iter().map(|column| column.values[indices[column.axis]]);
-        values.map(|value| value.map_or(",".to_string(), |value| format!(",{value}"))).collect()
+        self.columns.iter().map(|column| finite_cell(column.values[indices[column.axis]])).collect()
     }
 }
 

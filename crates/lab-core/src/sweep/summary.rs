@@ -134,11 +134,6 @@ impl PointSummary {
 
 impl Unanswered {
     /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
-    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
-        Unanswered::of_point_in(LatencyScope::Run, manifest, point)
-    }
-
-    /// Like [`Unanswered::of_point`], for either scope.
     pub(crate) fn of_point_in(scope: LatencyScope, manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
         let summary = |name: &str| point.metrics[manifest.columns.iter().position(|column| column.name == name)?].as_ref();
         Unanswered::in_scope(scope, |name| summary(name).map_or(0.0, |summary| summary.mean * summary.values as f64))

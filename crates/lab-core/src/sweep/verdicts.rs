@@ -2,9 +2,11 @@
 
 use super::quantities::{CsvQuantities, quantities_json};
 use super::{Finding, Manifest, PointVerdict};
-use crate::escape::{self, one_line};
+use crate::escape::one_line;
 use crate::expect::{NotApplied, VerdictStatus};
+use crate::measure::{Estimate, MARK};
 use crate::numbers::count_with_noun;
+use crate::report::grid::{Grid, finite_cell};
 use crate::report::json::{interval_json, number_json, pooled_latencies_json};
 use crate::report::text::window::{describe_pooled, omission};
 use serde_json::{Value, json};
@@ -52,6 +54,7 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
             || point.verdict != VerdictStatus::Held
             || point.overloaded.is_some()
             || point.caveat.is_some()
+            || !point.caveats.is_empty()
     };
     let listed: Vec<&PointVerdict> = verdicts.iter().filter(is_listed).take(LISTED_POINTS_MAX).collect();
     let mut text = String::new();
@@ -70,6 +73,7 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
         text.extend(
             point.not_applied.iter().map(|entry| format!("  {}  {}: {entry}\n", NotApplied::LABEL, one_line(&entry.name))),
         );
+        text.extend(point.caveats.lines().iter().map(|line| format!("  {MARK} {}\n", one_line(line))));
     }
     if listed.len() < verdicts.len() {
         text += &format!("verdicts.csv has {} more\n", count_with_noun((verdicts.len() - listed.len()) as u64, "point"));
@@ -80,36 +84,42 @@ pub fn verdicts_to_text(manifest: &Manifest, verdicts: &[PointVerdict]) -> Strin
 
 /// Formats one CSV line per point and finding. A point without findings has a line too.
 pub fn verdicts_to_csv(manifest: &Manifest, verdicts: &[PointVerdict]) -> String {
-    let keys: String = manifest.axes.iter().map(|axis| escape::csv(&axis.key) + ",").collect();
     let quantities = CsvQuantities::new(manifest);
-    let mut text = keys + "point_verdict,expectation,text,verdict,value,low,high,observed" + &quantities.header() + "\n";
+    let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
+    let headings = keys.chain(["point_verdict", "expectation", "text", "verdict", "value", "low", "high", "observed"]);
+    let mut grid = Grid::new(headings.chain(quantities.headings()).chain(Estimate::CSV_FIELDS).chain(["caveats"]));
     for point in verdicts {
-        let settings: String = manifest.settings(point.point).into_iter().map(|(_, value)| escape::csv(value) + ",").collect();
-        let (line_start, line_end) = (settings + point.verdict.name(), quantities.cells(point.point));
+        let mut add_row = |cells: [&str; 7], estimate: Option<&Estimate>| {
+            let settings = manifest.settings(point.point).into_iter().map(|(_, value)| value);
+            let released =
+                settings.chain([point.verdict.name()]).chain(cells).map(String::from).chain(quantities.cells(point.point));
+            let caveats = estimate.map_or_else(|| point.caveats.lines(), Estimate::notes).join("; ");
+            grid.add_row(released.chain(estimate.map(Estimate::csv_fields).unwrap_or_default()).chain([caveats]));
+        };
         if point.findings.is_empty() && point.not_applied.is_empty() {
-            text += &format!("{line_start},,,,,,,{line_end}\n");
+            add_row([""; 7], None);
         }
-        for Finding { expectation, is_declared, verdict } in &point.findings {
+        for Finding { expectation, is_declared, verdict, estimate } in &point.findings {
             let name = if *is_declared { expectation.name.as_str() } else { "" };
-            let numbers = [verdict.value, verdict.interval.map(|ends| ends.low), verdict.interval.map(|ends| ends.high)];
-            let numbers =
-                numbers.map(|number| number.filter(|number| number.is_finite()).map_or(String::new(), |n| n.to_string()));
-            let [name, claim, observed] = [name, &expectation.text, &verdict.observed].map(escape::csv);
-            text +=
-                &format!("{line_start},{name},{claim},{},{},{observed}{line_end}\n", verdict.standing.name(), numbers.join(","));
+            let [value, low, high] =
+                [verdict.value, verdict.interval.map(|ends| ends.low), verdict.interval.map(|ends| ends.high)].map(finite_cell);
+            add_row(
+                [name, &expectation.text, verdict.standing.name(), &value, &low, &high, &verdict.observed],
+                estimate.as_ref(),
+            );
         }
-        for entry in &point.not_applied {
-            let [name, claim, reason] = [entry.name.as_str(), &entry.text, &entry.reason].map(escape::csv);
-            text += &format!("{line_start},{name},{claim},{},,,,{reason}{line_end}\n", NotApplied::LABEL);
-        }
+        point
+            .not_applied
+            .iter()
+            .for_each(|entry| add_row([&entry.name, &entry.text, NotApplied::LABEL, "", "", "", &entry.reason], None));
     }
-    text
+    grid.to_csv()
 }
 
 impl PointVerdict {
     /// The expectations have the same fields as in the report of `quorate run --seeds`.
     pub fn to_json(&self, manifest: &Manifest) -> Value {
-        let finding_json = |Finding { expectation, verdict, .. }: &Finding| {
+        let finding_json = |Finding { expectation, verdict, estimate, .. }: &Finding| {
             json!({
                 "name": expectation.name,
                 "text": expectation.text,
@@ -117,6 +127,7 @@ impl PointVerdict {
                 "observed": verdict.observed,
                 "value": verdict.value.map(number_json),
                 "interval": verdict.interval.map(interval_json),
+                "estimate": estimate.as_ref().map(Estimate::to_json),
                 "failed": verdict.failed,
                 "undecided": verdict.undecided,
                 "first_failed_seed": verdict.first_failed.map(|index| manifest.first_seed + index as u64),
@@ -134,6 +145,7 @@ impl PointVerdict {
             "expectations": findings(true),
             "checks": findings(false),
             "caveat": self.caveat.map(crate::run::Caveat::label),
+            "caveats": self.caveats.to_json(),
             "overloaded": self.overloaded.is_some(),
             "window": self.window_latencies.as_ref().map(pooled_latencies_json),
         });

@@ -29,6 +29,9 @@ impl Answer {
 }
 
 fn format_cell(cell: &Cell) -> Option<String> {
+    if cell.word.is_some() && cell.unit.is_some() {
+        return cell.word.clone();
+    }
     let value = cell.measured?;
     Some(match cell.unit? {
         Unit::Ratio => format!("{} %", format_number(round_to_three_digits(value * 100.0))),

@@ -1,5 +1,6 @@
 //! Says where the expected values of a row come from: a publication, a common claim, a formula or another simulation.
 
+use super::measured::CellEstimate;
 use super::{Cell, Row, RowReport, SourceKind, Table, TablePlan, TableReport};
 use std::ops::Deref;
 
@@ -111,22 +112,25 @@ impl Table {
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct LabelledReport<'a> {
-    report: &'a TableReport,
+    pub(super) report: &'a TableReport,
+    /// The source of CSV and JSON.
+    pub(super) released: &'a TableReport,
+    pub(super) estimates: &'a [CellEstimate],
     /// A row that is missing here has the basis of the whole table.
-    declared_rows: &'a [Row],
+    pub(super) declared_rows: &'a [Row],
 }
 
 impl TablePlan {
     /// `report` must be a report of this plan.
     #[doc(hidden)]
     pub fn label<'a>(&'a self, report: &'a TableReport) -> LabelledReport<'a> {
-        LabelledReport { report, declared_rows: &self.table.rows }
+        LabelledReport { declared_rows: &self.table.rows, ..report.into() }
     }
 }
 
 impl<'a> From<&'a TableReport> for LabelledReport<'a> {
     fn from(report: &'a TableReport) -> LabelledReport<'a> {
-        LabelledReport { report, declared_rows: &[] }
+        LabelledReport { report, released: report, estimates: &[], declared_rows: &[] }
     }
 }
 

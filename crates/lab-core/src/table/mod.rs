@@ -15,6 +15,7 @@ mod closed_form;
 mod comparison;
 pub(crate) mod counted;
 mod growth;
+pub(crate) mod measured;
 mod museum;
 pub(crate) mod parse;
 mod plan;

@@ -7,6 +7,7 @@ use super::scenarios::{CellRuns, TableScenario};
 use super::{Bug, RunSettings, Table};
 use crate::expect::VerdictStatus;
 use crate::explore::{ExploreRequest, Explored, explore};
+use crate::measure::RunRow;
 use crate::metrics::Unit;
 use crate::run::{RunFailure, SeedResult, Verify, run_seed};
 use crate::shrink::shrink;
@@ -75,17 +76,21 @@ impl BugRuns {
 impl TablePlan {
     /// Drops the latencies, which a museum does not need. If the run has a planted bug, also recomputes the verdict from the
     /// scenario's expectations alone: they describe the published symptom, whereas other checks may fail sooner.
-    pub(super) fn reduce_to_verdict(&self, job: Job, result: &mut SeedResult) {
+    pub(super) fn reduce_to_verdict(&self, job: Job, result: &mut RunRow) {
         if self.bugs.iter().any(|bug| bug.planted.scenario == job.scenario) {
             let expectations = &self.scenarios[job.scenario].plan.expectations;
             let verdicts = expectations.iter().map(|expectation| expectation.judge_one(&*result).standing);
             result.verdict = verdicts.max().unwrap_or(VerdictStatus::Held);
         }
-        result.take_latencies();
+        result.latencies = Default::default();
     }
 
     /// The first run that found each bug, given the results of [`TablePlan::jobs`]. Bugs that no run found are left out.
     pub fn bugs_found(&self, results: &[SeedResult]) -> Vec<BugFound> {
+        self.bugs_in(&SeedResult::to_rows(results))
+    }
+
+    pub(crate) fn bugs_in(&self, results: &[RunRow]) -> Vec<BugFound> {
         let runs_by_scenario = self.runs_by_scenario(results);
         let first_found = |(row, runs): (usize, &BugRuns)| {
             let found = runs_by_scenario[runs.planted.scenario].iter().find(|run| has_failed(run))?;
@@ -124,8 +129,8 @@ impl TablePlan {
     }
 
     /// Builds a bug's row, with one cell for each of the [`COLUMNS`].
-    pub(super) fn bug_row(&self, bug: &Bug, runs: &BugRuns, runs_by_scenario: &[&[SeedResult]]) -> RowReport {
-        let cell = |runs: &CellRuns, count: fn(&[SeedResult]) -> Option<usize>| {
+    pub(super) fn bug_row(&self, bug: &Bug, runs: &BugRuns, runs_by_scenario: &[&[RunRow]]) -> RowReport {
+        let cell = |runs: &CellRuns, count: fn(&[RunRow]) -> Option<usize>| {
             let results = &runs_by_scenario[runs.scenario][..runs.seeds as usize];
             let measured = count(results).map(|count| count as f64);
             Cell { measured, unit: Some(Unit::Count), ..provenance_cell(&self.scenarios[runs.scenario], results) }
@@ -164,12 +169,12 @@ impl TableReport {
     }
 }
 
-fn has_failed(run: &SeedResult) -> bool {
+fn has_failed(run: &RunRow) -> bool {
     run.verdict == VerdictStatus::Failed
 }
 
 /// The median number of seeds needed to hit a failure, over every possible starting seed. The seed range wraps around.
-fn seeds_until_failure(runs: &[SeedResult]) -> Option<usize> {
+fn seeds_until_failure(runs: &[RunRow]) -> Option<usize> {
     let failures = runs.iter().enumerate().filter(|(_, run)| has_failed(run)).map(|(index, _)| index);
     median_distance_to_failure(&failures.collect::<Vec<_>>(), runs.len())
 }

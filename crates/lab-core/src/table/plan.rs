@@ -8,8 +8,9 @@ use crate::arithmetic::Quantity;
 use crate::expect::Statistic;
 use crate::expect::checks::ANSWERED;
 use crate::measure::Measure;
+use crate::measure::RunRow;
 use crate::plan::{Plan, PlanScope};
-use crate::run::{Overloaded, RunFailure, SeedResult, Unanswered, run_seed_result};
+use crate::run::{Overloaded, RunFailure, SeedResult, run_seed_row};
 use crate::scenario::{copy_for_cell, with_defaults};
 use crate::text::{Errors, Problem, Source};
 use quorate_engine::collections::ChunkSet;
@@ -116,7 +117,7 @@ impl TableScenarios {
                 match plan_cell(&table, row, column, runs, plan) {
                     Ok(cell) => {
                         metrics.extend(cell.measure.metric_names());
-                        metrics.extend(cell.measure.latency_scope().into_iter().flat_map(Unanswered::metrics_of));
+
                         metrics.insert(Overloaded::METRIC);
                         cell.measure.add_to(plan);
                         planned.push(PlannedCell::Measured(Box::new(cell)));
@@ -220,11 +221,15 @@ impl TablePlan {
     /// # Errors
     /// Like [`crate::run::run_seed`].
     pub fn run(&self, job: Job) -> Result<SeedResult, RunFailure> {
+        self.run_row(job).map(RunRow::into_released)
+    }
+
+    pub(crate) fn run_row(&self, job: Job) -> Result<RunRow, RunFailure> {
         let scenario = &self.scenarios[job.scenario];
         if let Some(comparison) = &self.table.comparison {
             return comparison.run(&scenario.plan, job);
         }
-        let mut result = run_seed_result(&scenario.plan, job.seed)?;
+        let mut result = run_seed_row(&scenario.plan, job.seed)?;
         if !self.bugs.is_empty() {
             self.reduce_to_verdict(job, &mut result);
         }

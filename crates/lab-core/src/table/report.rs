@@ -1,18 +1,24 @@
 //! Turns the results of a table's runs into a report, with a verdict and notes for each cell. The verdict compares the measured
 //! value with the claimed value, or with a *closed form* (a formula that predicts the value).
 
+use super::measured::CellEstimate;
 use super::museum;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
 use super::scenarios::SkipReason;
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
-use crate::expect::{RunResults, VerdictStatus, in_unit, unit_of};
-use crate::measure::{Estimate, Missing};
+use crate::expect::{Rigour, VerdictStatus, in_unit, unit_of};
+use crate::measure::RunRow;
+use crate::measure::{Estimate, Released, Statistics};
 use crate::metrics;
 use crate::metrics::Unit;
 use crate::numbers::format_count;
-use crate::run::{CheckSummary, Overloaded, SeedResult, Unanswered, digest_of_runs, summarise_checks};
+use crate::run::run_set::{NO_IO, RunSet};
+use crate::run::{CheckSummary, Overloaded, SeedResult, digest_of_runs, summarise_checks};
 use crate::statistics::{Interval, MeanMethod, Support, error_bar};
 use quorate_engine::outcome::Digest;
+
+/// With fewer seeds than the table asks for, a difference within the interval of this level may be chance.
+const NOISE_LEVEL: f64 = 0.999;
 
 /// The results of a table. The descriptive fields are copied from the [`super::Table`].
 #[derive(Clone, PartialEq, Debug)]
@@ -135,16 +141,23 @@ impl TableReport {
 impl TablePlan {
     /// Creates the report from the results of [`TablePlan::jobs`], in the same order.
     pub fn report(&self, results: &[SeedResult]) -> TableReport {
+        self.report_with_estimates(&SeedResult::to_rows(results)).0
+    }
+
+    pub(crate) fn report_with_estimates(&self, results: &[RunRow]) -> (TableReport, Vec<CellEstimate>) {
+        let mut estimates = Vec::new();
         let table = &self.table;
         let runs_by_scenario = self.runs_by_scenario(results);
         let rows = table.rows.iter().zip(&self.cells).enumerate().map(|(row_index, (row, planned))| {
-            let cells = planned.iter().zip(&row.claimed).map(|(cell, claim)| match cell {
+            let cells = planned.iter().zip(&row.claimed).enumerate().map(|(column, (cell, claim))| match cell {
                 PlannedCell::Skipped(SkipReason::NotBuilt(reason)) => not_built_cell(claim.as_ref(), reason),
                 PlannedCell::Skipped(SkipReason::LeftOut) => Cell::default(),
                 PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
-                    measured_cell(self, cell, claim.as_ref(), runs)
+                    let (cell, estimate) = measured_cell(self, cell, claim.as_ref(), runs);
+                    estimates.push(CellEstimate { row: row_index, column, estimate });
+                    cell
                 }
             });
             let cells: Vec<Cell> = cells.collect();
@@ -175,11 +188,11 @@ impl TablePlan {
         };
         table.comparison.iter().for_each(|comparison| comparison.fill_report(self, &runs_by_scenario, &mut report));
         report.answer = table.answer.as_ref().and_then(|answer| answer.fill(|row, column| report.cell(row, column).cloned()));
-        report
+        (report, estimates)
     }
 
     /// Splits the results of [`TablePlan::jobs`] by scenario.
-    pub(super) fn runs_by_scenario<'r>(&self, results: &'r [SeedResult]) -> Vec<&'r [SeedResult]> {
+    pub(super) fn runs_by_scenario<'r>(&self, results: &'r [RunRow]) -> Vec<&'r [RunRow]> {
         let mut remaining = results;
         let mut runs_by_scenario = Vec::new();
         for scenario in &self.scenarios {
@@ -201,31 +214,32 @@ fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
 }
 
 /// Evaluates a cell over `runs`, the prefix of its scenario's runs that the cell uses.
-fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[SeedResult]) -> Cell {
+fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[RunRow]) -> (Cell, Estimate) {
     let scenario = &plan.scenarios[cell.runs.scenario];
-    let estimate = cell.measure.estimate(runs, Missing::Unmet);
+    let set = RunSet::in_memory(&[], Some((&cell.measure, Released::Unmet)), runs);
+    let unified = set.estimate(0).expect(NO_IO);
+    let estimate = unified.released;
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
-    notes.extend(describe_missing_values(&estimate, runs.len()));
-    notes.extend(estimate.describe_incomplete_runs(runs.len()));
+    notes.extend(unified.notes());
     notes.extend(cell.measure.period().map(|period| format!("the values are per {period}")));
     notes.extend(Overloaded::of_runs(runs).filter(|overloaded| overloaded.is_typical()).map(|overloaded| overloaded.to_string()));
-    let total_of = |name: &str| runs.iter().filter_map(|run| run.metric(name)).sum::<f64>();
-    let unanswered = cell.measure.latency_scope().and_then(|scope| Unanswered::in_scope(scope, total_of));
-    notes.extend(unanswered.map(|unanswered| format!("the latency {unanswered}")));
     notes.extend(match estimate.method {
         Some(MeanMethod::RoughStudent) => Some("the interval is rough: too few runs for Student's t".to_string()),
         Some(MeanMethod::Hoeffding) => Some("the interval is Hoeffding's: a few runs lie far from the others".to_string()),
         _ => None,
     });
-    let verdict = compare(cell, &estimate);
+    let verdict = compare(cell, &estimate, || set.released(0, Rigour::decisive(NOISE_LEVEL)).expect(NO_IO).interval);
+    if let Some(compared) = estimate.value.filter(|_| verdict.is_some() && unified.differs_from(estimate.value)) {
+        notes.push(format!("the verdict is on {}, which the runs without a value do not raise", unified.format(compared)));
+    }
     if verdict == Some(CellVerdict::Undecided) {
         let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));
         notes.push(format!("too few seeds to decide: ran {ran} of the table's {wanted}"));
     } else {
         notes.extend(describe_disagreement(cell, &estimate));
     }
-    Cell {
+    let measured = Cell {
         verdict,
         claimed: cell.claimed.zip(claim.map(|claim| claim.shown.clone())),
         closed_form: cell.closed_form,
@@ -235,11 +249,12 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
         tolerance: cell.claimed.or(cell.closed_form).map(|_| cell.tolerance.clone()),
         notes,
         ..base_cell
-    }
+    };
+    (measured, unified)
 }
 
 /// Returns a cell with only its provenance and failed checks filled in.
-pub(super) fn provenance_cell(scenario: &PlannedScenario, runs: &[SeedResult]) -> Cell {
+pub(super) fn provenance_cell(scenario: &PlannedScenario, runs: &[RunRow]) -> Cell {
     let checks = summarise_checks(runs);
     let failed_checks = checks.iter().filter(|check| check.failed > 0).map(|check| {
         let CheckSummary { name, failed, first_failed_seed, .. } = *check;
@@ -260,13 +275,13 @@ pub(super) fn provenance_cell(scenario: &PlannedScenario, runs: &[SeedResult]) -
 }
 
 /// Compares with the claim, or with the closed form if there is no claim.
-fn compare(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdict> {
+fn compare(cell: &MeasuredCell, estimate: &Statistics, wide_interval: impl Fn() -> Option<Interval>) -> Option<CellVerdict> {
     let expected = cell.claimed.or(cell.closed_form)?;
     let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.standard_error_under(expected));
     // With fewer seeds than the table asks for, a difference may be chance.
     let may_be_noise = || {
         cell.runs.seeds < cell.runs.seeds_in_file
-            && estimate.wide_interval.is_none_or(|wide_interval| is_accepted(wide_interval.nearest(expected)))
+            && wide_interval().is_none_or(|wide_interval| is_accepted(wide_interval.nearest(expected)))
     };
     Some(match estimate.value {
         Some(value) if is_accepted(value) => CellVerdict::Agrees,
@@ -276,7 +291,7 @@ fn compare(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdict> {
 }
 
 /// Returns a note if the closed form disagrees with the claimed or the measured value. The verdict compares only those two.
-fn describe_disagreement(cell: &MeasuredCell, estimate: &Estimate) -> Option<String> {
+fn describe_disagreement(cell: &MeasuredCell, estimate: &Statistics) -> Option<String> {
     let (claimed, closed_form) = (cell.claimed?, cell.closed_form?);
     let agree = |value: f64, expected: f64| cell.margin.accepts(value, expected, estimate.standard_error_under(expected));
     match (agree(closed_form, claimed), estimate.value.is_some_and(|value| agree(value, closed_form))) {
@@ -284,14 +299,6 @@ fn describe_disagreement(cell: &MeasuredCell, estimate: &Estimate) -> Option<Str
         (true, false) => Some("the measured value differs from the closed form".to_string()),
         (false, true) => Some("the closed form differs from the claimed value and agrees with the measured value".to_string()),
         (false, false) => Some("the closed form differs from both the claimed and the measured value".to_string()),
-    }
-}
-
-fn describe_missing_values(estimate: &Estimate, runs: usize) -> Option<String> {
-    match estimate.missing_count {
-        0 => None,
-        all if all == runs => Some("no run has a value".to_string()),
-        some => Some(format!("no value in {some} of {runs} runs, which the statistic omits")),
     }
 }
 

@@ -5,6 +5,7 @@ use super::TableScenario;
 use super::plan::{PlannedCell, TablePlan};
 use super::report::{Cell, RowReport, TableReport};
 use crate::expect::VerdictStatus;
+use crate::measure::Estimate;
 use crate::metrics::Unit;
 use crate::search::{Budget, Goal, Method, Tuning, TuningQuestion};
 use crate::statistics::{Interval, Moments, Support};
@@ -86,6 +87,8 @@ impl TablePlan {
                 cell.notes
                     .push(format!("{failed} of {} searches found no setting that held; the mean omits them", repeats.len()));
             }
+            let estimates: Vec<Estimate> = repeats.iter().map(|(_, result)| result.estimate.clone()).collect();
+            cell.notes.extend(Estimate::pooled_notes(&estimates));
             report.rows[search.row].cells[search.column] = cell;
             let RowReport { measure, .. } = &mut report.rows[search.row];
             *measure = format!("{}, {} × {} runs", search.question.measure, repeats.len(), search.budget.runs);

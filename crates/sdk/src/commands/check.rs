@@ -12,8 +12,9 @@ use crate::running::verdicts::{CheckedFile, VerdictCounts, github, junit, print}
 use crate::terminal::{CliError, Status, print, print_json, print_to_stderr};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::PointTable;
+use quorate_lab::internal::RunSummary;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{MultiRunReport, RunFailure};
+use quorate_lab::run::RunFailure;
 use std::path::{Path, PathBuf};
 
 /// Checks all files, writes the requested reports, and prints the verdicts.
@@ -24,7 +25,7 @@ pub(crate) fn check_scenarios(loader: &Loader, flags: &CheckFlags) -> Result<Sta
     if checked.len() < subjects.len() {
         print_to_stderr(&format!("note: --fail-fast stopped after {} of {} files\n", checked.len(), subjects.len()));
     }
-    let (checked, run_reports): (Vec<CheckedFile>, Vec<MultiRunReport<'_>>) = checked.into_iter().flatten().unzip();
+    let (checked, run_reports): (Vec<CheckedFile>, Vec<RunSummary<'_>>) = checked.into_iter().flatten().unzip();
     let counts = VerdictCounts::of(&checked);
     // Print the verdicts even if a report cannot be written.
     let write_result = write_reports(flags, &checked, &counts).and_then(|()| write_pages(loader, flags, &checked, &run_reports));
@@ -48,7 +49,7 @@ pub(crate) fn check_scenarios(loader: &Loader, flags: &CheckFlags) -> Result<Sta
 }
 
 /// The results for the points of one file.
-type Points<'p> = Vec<(CheckedFile, MultiRunReport<'p>)>;
+type Points<'p> = Vec<(CheckedFile, RunSummary<'p>)>;
 
 /// An experiment has all cores to itself.
 fn check_subjects<'p>(loader: &Loader, flags: &CheckFlags, subjects: &'p [Subject]) -> Result<Vec<Points<'p>>, CliError> {
@@ -90,12 +91,7 @@ fn write_reports(flags: &CheckFlags, checked: &[CheckedFile], counts: &VerdictCo
 }
 
 /// Writes an HTML page for each scenario that failed.
-fn write_pages(
-    loader: &Loader,
-    flags: &CheckFlags,
-    checked: &[CheckedFile],
-    reports: &[MultiRunReport<'_>],
-) -> Result<(), CliError> {
+fn write_pages(loader: &Loader, flags: &CheckFlags, checked: &[CheckedFile], reports: &[RunSummary<'_>]) -> Result<(), CliError> {
     let Some(folder) = &flags.report else { return Ok(()) };
     let failed = checked.iter().zip(reports).filter(|(checked, _)| checked.verdict == VerdictStatus::Failed);
     for (page_index, (checked, report)) in failed.enumerate() {

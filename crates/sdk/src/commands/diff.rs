@@ -7,8 +7,10 @@ use crate::loading::Loader;
 use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::terminal::{CliError, PathText, Status, print_as, shell_quoted};
+use quorate_engine::collections::ChunkSet;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_lab::internal::{Doubt, MeasuredRuns, defines_metric, may_be_derived, split_list};
+use quorate_lab::internal::{Doubt, MeasuredRuns, Sides, defines_metric, may_be_derived, split_list};
+use quorate_lab::report::escape::one_line;
 use quorate_lab::run::Unanswered;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -39,8 +41,16 @@ struct PointComparison {
     unequal_rounds: Vec<String>,
     /// For each of `metrics`, the number of paired runs without a value, in the old and in the new result.
     missing: Vec<[usize; 2]>,
+    /// For each of `metrics`, its estimates, unless its unit is unknown.
+    estimates: Vec<Option<Sides>>,
     /// The operations that the compared latencies omit, in the old and in the new result.
     unanswered: [Option<Unanswered>; 2],
+}
+
+impl PointComparison {
+    fn estimates_of(&self, metric: &MetricComparison) -> Option<&Sides> {
+        self.estimates[self.metrics.iter().position(|known| known.name == metric.name)?].as_ref()
+    }
 }
 
 /// Compares two results. The command fails if a check newly fails, or a metric became worse by more than the margin.
@@ -111,7 +121,8 @@ fn compare_point(
     }
     let indices: Vec<[usize; 2]> = pairs.iter().map(|(_, indices)| *indices).collect();
     let (sides, paths) = ([before, after], [&flags.before, &flags.after]);
-    let (mut metrics, mut missing) = (Vec::new(), Vec::new());
+    let (mut metrics, mut missing, mut estimates) = (Vec::new(), Vec::new(), Vec::new());
+    let estimate = |runs: [&MeasuredRuns; 2]| MeasuredRuns::sides(runs, indices.iter().copied());
     for name in names {
         let is_stored = name == FAILED || sides.iter().all(|side| side.columns().contains(name));
         let is_derived = || paired.plans().iter().all(|plan| plan.as_ref().is_some_and(|plan| defines_metric(plan, name)));
@@ -123,10 +134,12 @@ fn compare_point(
             let values = [0, 1].map(|side| indices.iter().map(|pair| columns[side][pair[side]]).collect::<Vec<_>>());
             metrics.push(rules.compare(name, &values[0], &values[1]));
             missing.push(values.map(|values| values.iter().filter(|value| value.is_none()).count()));
+            estimates
+                .push(paired.measure(0, name).ok().zip(paired.measure(1, name).ok()).map(|(old, new)| estimate([&old, &new])));
             continue;
         }
         let measure = |side: usize| {
-            sides[side].measure(loader, settings, paired.plans()[side].as_ref(), name).map_err(|error| match error {
+            paired.measure(side, name).map_err(|error| match error {
                 CliError::Input(_) if !is_stored && sides[1 - side].columns().contains(name) => CliError::Input(format!(
                     "{name} is not a metric of both results: the runs of {} did not measure it",
                     paths[side].to_text()
@@ -138,6 +151,10 @@ fn compare_point(
         let runs = [measure(0)?, measure(1)?];
         metrics.push(MeasuredRuns::compare(runs.each_ref(), &indices, name, rules).map_err(CliError::Input)?);
         missing.push([0, 1].map(|side| indices.iter().filter(|pair| runs[side].lacks_value(pair[side])).count()));
+        estimates.push(Some(estimate(runs.each_ref())));
+    }
+    for (metric, sides) in metrics.iter_mut().zip(&estimates) {
+        sides.iter().for_each(|sides| sides.withhold_win(metric, rules));
     }
     let mut unequal_rounds = Vec::new();
     let is_directed = |name: &String| rules.lower_is_better.contains(name) || rules.higher_is_better.contains(name);
@@ -168,6 +185,7 @@ fn compare_point(
         first_regressed_seed: row_pairs().find(|(old, new)| has_passed(old) && !has_passed(new)).map(|(old, _)| old.seed),
         metrics,
         missing,
+        estimates,
     })
 }
 
@@ -210,8 +228,9 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
     if let undecided @ 1.. = all_metrics().filter(is_undecided).count() {
         counts_by_finding += &format!(", {undecided} undecided");
     }
-    let describe = |metric: &MetricComparison| {
-        let mut text = format!("{}: {}", metric.name, metric.describe());
+    let describe = |point: &PointComparison, metric: &MetricComparison| {
+        let values = point.estimates_of(metric).map_or_else(|| metric.describe(), |sides| sides.describe(metric));
+        let mut text = format!("{}: {values}", metric.name);
         if let Some(Doubt { seeds_needed }) = doubt(metric) {
             text += if metric.finding == Finding::Worse { "; undecided whether it exceeds the margin" } else { "" };
             text.extend(seeds_needed.map(|seeds| format!("; about {seeds} seeds would decide")));
@@ -245,10 +264,12 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         let is_listed = |finding: &Finding| !matches!(finding, Finding::NotSignificant | Finding::Identical);
         for finding in FINDINGS_BY_SEVERITY.into_iter().filter(is_listed) {
             for metric in point.metrics.iter().filter(|metric| metric.finding == finding) {
-                text += &format!("  {:<10} {}\n", finding.name().to_uppercase(), describe(metric));
+                text += &format!("  {:<10} {}\n", finding.name().to_uppercase(), describe(point, metric));
             }
         }
-        text.extend(point.metrics.iter().filter(is_undecided).map(|metric| format!("  undecided  {}\n", describe(metric))));
+        text.extend(
+            point.metrics.iter().filter(is_undecided).map(|metric| format!("  undecided  {}\n", describe(point, metric))),
+        );
         for finding in [Finding::NotSignificant, Finding::Identical] {
             let names: Vec<&str> = point
                 .metrics
@@ -266,17 +287,23 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
         for (metric, [before, after]) in point.metrics.iter().zip(&point.missing) {
             let is_chosen = chosen.contains(&metric.name);
             if is_chosen && metric.finding == Finding::NotSignificant && !is_undecided(&metric) {
-                text += &format!("  {}\n", describe(metric));
+                text += &format!("  {}\n", describe(point, metric));
             }
             if point.unequal_rounds.contains(&metric.name) {
                 text += &format!("  {}: the rounds differ in length, so neither side is better\n", metric.name);
             } else if is_chosen && metric.finding == Finding::Changed {
                 text += &format!("  {}: say with --less or --more which direction is better\n", metric.name);
             }
-            if before + after > 0 && (is_chosen || metric.finding != Finding::Identical) {
-                text += &format!("  {}: runs without a value: {before} before, {after} now\n", metric.name);
+            if is_chosen || metric.finding != Finding::Identical {
+                let remarks = point.estimates_of(metric).map(Sides::remarks).unwrap_or_default();
+                text.extend(remarks.iter().map(|remark| format!("  {remark} ({})\n", metric.name)));
+                if before + after > 0 && remarks.is_empty() {
+                    text += &format!("  {}: runs without a value: {before} before, {after} now\n", metric.name);
+                }
             }
         }
+        let caveats: ChunkSet<String> = point.estimates.iter().flatten().flat_map(Sides::caveats).collect();
+        text.extend(caveats.iter().map(|line| format!("  {}\n", one_line(line))));
     }
     for (kind, names) in [("metrics", &unmatched.columns), ("points", &unmatched.points)] {
         if !names.is_empty() {
@@ -287,13 +314,14 @@ fn text(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
 }
 
 fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) -> Value {
-    let metric = |(metric, [before, after]): (&MetricComparison, &[usize; 2])| {
+    let metric = |((metric, [before, after]), estimates): ((&MetricComparison, &[usize; 2]), &Option<Sides>)| {
         let mut fields = metric.to_json();
         let doubt = Doubt::about(metric, flags.margin);
         fields["verdict"] = json!(doubt.map_or(metric.finding.name(), |_| "undecided"));
         fields["seeds_needed"] = json!(doubt.and_then(|doubt| doubt.seeds_needed));
         fields["missing_before"] = json!(before);
         fields["missing_after"] = json!(after);
+        estimates.iter().for_each(|sides| sides.add_to_json(&mut fields));
         fields
     };
     let violation = |(NewViolation { check, seeds }, replay): &(NewViolation, String)| json!({ "check": check, "runs": seeds.len(), "first_seed": seeds[0], "replay": replay });
@@ -306,7 +334,7 @@ fn json(flags: &DiffFlags, points: &[PointComparison], unmatched: &Unmatched) ->
             "new_violations": point.new_violations.iter().map(violation).collect::<Value>(),
             "unanswered_before": point.unanswered[0].map(Unanswered::share),
             "unanswered_after": point.unanswered[1].map(Unanswered::share),
-            "metrics": point.metrics.iter().zip(&point.missing).map(metric).collect::<Vec<_>>(),
+            "metrics": point.metrics.iter().zip(&point.missing).zip(&point.estimates).map(metric).collect::<Vec<_>>(),
         })
     };
     json!({

@@ -9,7 +9,7 @@ use crate::files::{check_extension, write_file};
 use crate::flags::{TableFlags, TableFormat};
 use crate::loading::table_plan::{LoadedTable, plan_table, select_cell};
 use crate::loading::{Loader, tables};
-use crate::running::table::{default_figure, run_plan};
+use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print, print_json, program};
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
@@ -39,8 +39,8 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
         return print_cell(&plan, cell);
     }
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
-    let report = run_plan(&plan, flags.threads, "runs")?;
-    let report = plan.label(&report);
+    let table = run_plan(&plan, flags.threads, "runs")?;
+    let report = table.labelled(&plan);
     match flags.format {
         TableFormat::Text => print(&format!("{}\n{CELL_HINT}", report.to_text()))?,
         TableFormat::Md => print(&report.to_markdown())?,
@@ -50,7 +50,7 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
     }
     if let Some(file) = &flags.plot {
         let figure = default_figure(&plan, &report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
-        write_file(file, &Figure { width: Width::Double, ..figure }.to_svg())?;
+        write_file(file, &with_caveats(Figure { width: Width::Double, ..figure }, &table, "").to_svg())?;
     }
     Ok(Status::Held)
 }
@@ -79,7 +79,7 @@ fn run_all(loader: &Loader, flags: &TableFlags) -> Result<Status, CliError> {
     for (index, plan) in plans.iter().enumerate() {
         let label = format!("runs of {} ({}/{})", plan.name(), index + 1, plans.len());
         let report = run_plan(plan, flags.threads, &label)?;
-        let report = plan.label(&report);
+        let report = report.labelled(plan);
         let separator = if index == 0 { "" } else { "\n" };
         match flags.format {
             TableFormat::Text => print(&format!("{separator}{}", report.to_text()))?,

@@ -41,7 +41,9 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         return Err(CliError::Input("--values applies only to --to jsonl, and not to programs".to_string()));
     }
     if let Some((folder, encoding)) = output_of_tables(flags)? {
-        let tables = event_tables(&log_seed(&plan, seed).map_err(run_error)?, !flags.no_fields).map_err(CliError::Input)?;
+        let run = log_seed(&plan, seed).map_err(run_error)?;
+        run.caveats.lines().iter().for_each(|line| crate::terminal::print_to_stderr(&format!("warning: {}\n", one_line(line))));
+        let tables = event_tables(&run, !flags.no_fields).map_err(CliError::Input)?;
         return write_tables(folder, encoding, tables).map(|()| Status::Held);
     }
     let (from, until) = (flags.from.map(Time).or(start.filter(|_| flags.until.is_none())), flags.until.map(Time));

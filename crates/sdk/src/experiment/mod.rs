@@ -20,7 +20,7 @@ use crate::terminal::{CliError, PathText};
 use base::Base;
 use quorate_lab::expect::StoppingRule;
 use quorate_lab::internal::{ComparisonVerdict, headline_bounds, relative_bounds, stored_runs};
-use quorate_lab::run::{MultiRunReport, RunAccumulator};
+use quorate_lab::internal::{PlanRuns, RunSummary};
 use quorate_lab::sweep::Sweep;
 use std::path::Path;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl Experiment {
         loader: &Loader,
         threads: Option<u16>,
         out: Option<&Path>,
-    ) -> Result<Vec<(CheckedFile, MultiRunReport<'_>)>, CliError> {
+    ) -> Result<Vec<(CheckedFile, RunSummary<'_>)>, CliError> {
         let results = run_whole(loader, &self.request, self.sweep.clone(), threads, out)?;
         let base = self.base.as_ref().map(|base| base.runs(loader, threads)).transpose()?;
         let mut verdicts =
@@ -86,7 +86,7 @@ impl Experiment {
         Ok(checked)
     }
 
-    fn read_runs(&self, results: &Results, point: u64) -> Result<RunAccumulator<'_>, CliError> {
+    fn read_runs(&self, results: &Results, point: u64) -> Result<PlanRuns<'_>, CliError> {
         let mut runs = spill::accumulator(&self.sweep.plans()[point as usize]);
         let (mut reader, rows) = (results.reader((0..results.manifest.columns.len()).collect()), results.manifest.rows_of(point));
         reader.seek(rows.start);
@@ -94,7 +94,7 @@ impl Experiment {
             let stored = reader.evidence()?.and_then(|evidence| stored_runs(&self.sweep, &block, evidence));
             let stored =
                 stored.ok_or_else(|| CliError::System("the stored runs lack the verdicts of their checks".to_string()))?;
-            stored.into_iter().try_for_each(|run| runs.add_run(run)).map_err(spill::error)?;
+            stored.iter().try_for_each(|run| runs.add_run(run)).map_err(spill::error)?;
         }
         Ok(runs)
     }
@@ -119,9 +119,9 @@ fn compare_with_base(
     before: &StoredResult,
     results: &Results,
     point: &mut CheckedFile,
-    report: &MultiRunReport<'_>,
+    report: &RunSummary<'_>,
     scenario: ScenarioInput<'_>,
-    runs: &RunAccumulator<'_>,
+    runs: &PlanRuns<'_>,
 ) -> Result<Vec<ComparisonVerdict>, CliError> {
     let Some(counterpart) = base.counterpart(scenario.sets) else {
         point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")));

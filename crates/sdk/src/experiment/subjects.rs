@@ -7,8 +7,9 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::running::verdicts::{CheckedFile, check_file};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, print_to_stderr};
+use quorate_lab::internal::RunSummary;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{MultiRunReport, check_with_protocol};
+use quorate_lab::run::check_with_protocol;
 use quorate_lab::text::is_table;
 use std::path::{Path, PathBuf};
 
@@ -30,7 +31,7 @@ impl Subject {
     }
 
     /// Returns one result for each of [`Subject::plans`].
-    pub(crate) fn check(&self, loader: &Loader, flags: &CheckFlags) -> Result<Vec<(CheckedFile, MultiRunReport<'_>)>, CliError> {
+    pub(crate) fn check(&self, loader: &Loader, flags: &CheckFlags) -> Result<Vec<(CheckedFile, RunSummary<'_>)>, CliError> {
         let mut checked = match self {
             Subject::Scenario(file, plan) => vec![check_file(loader, flags, file, plan)?],
             Subject::Experiment(experiment) => experiment.run(loader, flags.threads, None)?,

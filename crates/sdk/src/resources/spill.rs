@@ -1,16 +1,16 @@
 //! Bounds the memory of commands that run many seeds: results beyond a fixed budget go to a temporary file.
 
 use crate::terminal::{CliError, PathText};
+use quorate_lab::internal::PlanRuns;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::RunAccumulator;
 use std::io;
 
 /// Enough for tens of thousands of runs without operations, or hundreds of runs with a thousand operations each.
 pub(crate) const RESULTS_IN_MEMORY_BYTES: usize = 8 << 20;
 
-pub(crate) fn accumulator(plan: &Plan) -> RunAccumulator<'_> {
+pub(crate) fn accumulator(plan: &Plan) -> PlanRuns<'_> {
     // The file is created by the first write. It has no name, so it disappears even if the process is killed.
-    RunAccumulator::new(plan, RESULTS_IN_MEMORY_BYTES, tempfile::spooled_tempfile(0))
+    PlanRuns::new(plan, RESULTS_IN_MEMORY_BYTES, tempfile::spooled_tempfile(0))
 }
 
 pub(crate) fn error(error: io::Error) -> CliError {

@@ -10,10 +10,11 @@ use crate::terminal::{CliError, Status, append_wrapped, labelled_command, print,
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
-use quorate_lab::internal::{FoundOutcomes, OutcomeQuestion, count_with_noun, describe_steps_of_seed};
+use quorate_lab::internal::MARK;
+use quorate_lab::internal::{FoundOutcomes, OutcomeQuestion, RunSummary, count_with_noun, describe_steps_of_seed};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
-use quorate_lab::run::summarise;
+
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::path::Path;
@@ -36,7 +37,7 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
         question.run(&plan, seed).map_err(|failure| scenario.run_error(seed, &failure))
     })?;
     let (values, results): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
-    let summary = summarise(&plan, &results, StoppingRule::FixedSample);
+    let summary = RunSummary::of(&plan, &results, StoppingRule::FixedSample);
     let verdict = if flags.seeds.is_some() { summary.verdict } else { results[0].verdict };
     let mut counts = ChunkMap::new();
     values.iter().zip(&results).for_each(|(value, run)| counts.entry(value).or_insert((0_u64, run.seed)).0 += 1);
@@ -44,13 +45,13 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
     rows.compact_sort_by_key(|(_, (runs, seed))| (Reverse(*runs), *seed));
     let failed = Vec::from_iter(results.iter().filter(|run| run.verdict == VerdictStatus::Failed).map(|run| run.seed));
     let lack = question.explain_lack(&Vec::from_iter(rows.iter().map(|(value, _)| *value)), &plan, first);
-    let notes =
-        Vec::from_iter(lack.into_iter().chain(describe_steps_of_seed(&plan, first).map(|steps| format!("Steps {steps}."))));
+    let steps = describe_steps_of_seed(&plan, first).map(|steps| format!("Steps {steps}."));
+    let notes = Vec::from_iter(lack.into_iter().chain(steps));
     if flags.format == TableFormat::Json {
         let values =
             Vec::from_iter(rows.iter().map(|(value, (runs, seed))| json!({ "value": value, "runs": runs, "seed": seed })));
         print_json(&with_commit(
-            json!({ "seeds": count, "verdict": verdict.name(), "failed_seeds": failed, "notes": notes, "outcomes": { "of": asked, "values": values } }),
+            json!({ "seeds": count, "verdict": verdict.name(), "failed_seeds": failed, "notes": notes, "caveats": summary.caveats.to_json(), "outcomes": { "of": asked, "values": values } }),
         ))?;
     } else {
         let mut text = String::new();
@@ -65,6 +66,7 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
         );
         text += "\nSeeds show what is likely; explore --outcomes lists what is possible.\n";
         notes.iter().for_each(|note| append_wrapped(&mut text, "", note));
+        summary.caveats.lines().iter().for_each(|line| append_wrapped(&mut text, &format!("{MARK} "), line));
         if verdict != VerdictStatus::Held {
             text.push('\n');
             append_wrapped(&mut text, "", &format!("{}: {}", verdict.name().to_uppercase(), summary.overview().reason));

@@ -11,14 +11,15 @@ use quorate_engine::trace::Trace;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::figures::{Chart, RunData, dark_page_css, default_kind};
+use quorate_lab::internal::not_applied;
 use quorate_lab::internal::trace_with_states;
-use quorate_lab::internal::{cases_for_page, not_applied};
+use quorate_lab::internal::{MARK, RunSummary};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use quorate_lab::report::html::{self, Source, verdicts};
 use quorate_lab::report::section::Section;
 use quorate_lab::report::text::describe_setting;
-use quorate_lab::run::{MultiRunReport, RunFailure, RunReport, Verify, run_seed};
+use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed};
 use quorate_playground::internal::default_chart;
 use quorate_trace::internal::narrate_failure;
 use quorate_trace::{RunInfo, selection_for};
@@ -60,13 +61,13 @@ const DRAWN_RUNS_MAX: u64 = 1_000;
 /// Builds the page of a scenario, with a diagram of a failing run or else of the first run.
 pub(crate) fn page(
     plan: &Plan,
-    report: &MultiRunReport<'_>,
+    report: &RunSummary<'_>,
     comparisons: &[Case],
     origin: &ScenarioSource<'_>,
     threads: Option<u16>,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
 ) -> Result<String, CliError> {
-    let cases = [&cases_for_page(report), comparisons].concat();
+    let cases = [&report.cases_for_page(), comparisons].concat();
     let failed_cases = cases.iter().filter(|case| case.standing == VerdictStatus::Failed);
     let failing_run = failed_cases.map(|case| Reproduction::of_case(report, case)).find(|runs| runs.seeds == 1);
     let failing_seed = failing_run.as_ref().map(|run| run.seed);
@@ -100,6 +101,7 @@ pub(crate) fn page(
     results.extend(
         not_applied(plan).iter().map(|entry| format!("<p>Not applied: {}</p>\n", html::escape_markup(&entry.to_string()))),
     );
+    results.extend(report.caveats.lines().iter().map(|line| format!("<p>{MARK} {}</p>\n", html::escape_markup(line))));
     results += &figures_html(&figures);
     let mut sections: String = traced_run.run.sections().iter().map(Section::to_html).collect();
     sections += &format!(

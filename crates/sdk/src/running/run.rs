@@ -24,12 +24,12 @@ use quorate_engine::outcome::Digest;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{RunResults, StoppingRule, VerdictStatus};
 use quorate_lab::guide::Guide;
+use quorate_lab::internal::DiagnosisTally;
 use quorate_lab::internal::entry_of;
-use quorate_lab::internal::{DiagnosisTally, full_text, short_text};
+use quorate_lab::internal::{RunRow, RunSummary, row_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
-    MarkTally, Overloaded, ReportDetail, RunReport, SeedResult, Verify, check_with_protocol, run_seed_with_detail, simulate,
-    summarise,
+    MarkTally, Overloaded, ReportDetail, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate,
 };
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
@@ -103,7 +103,7 @@ pub(crate) fn run_one(
     guide.iter().for_each(|guide| guide.add_to_json(&mut document));
     let (document, doubt) = confirmed_document(plan, document, failure);
     if let Some(path) = &flags.junit {
-        let summary = summarise(plan, &[report.brief()], StoppingRule::FixedSample);
+        let summary = RunSummary::of(plan, &[row_of(&report)], StoppingRule::FixedSample);
         write_junit(path, scenario, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
     }
     if let Some(out) = out {
@@ -191,12 +191,12 @@ fn run_many(
         if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        Ok((report.brief(), history, report.outcome.additions().observations.marks().to_vec(), DiagnosisTally::of(&report)))
+        Ok((row_of(&report), history, report.outcome.additions().observations.marks().to_vec(), DiagnosisTally::of(&report)))
     };
     let mut results = spill::accumulator(plan);
     let mut marks = MarkTally::default();
     let mut diagnoses = DiagnosisTally::default();
-    let add_run = |(result, history, reached, diagnosed): (SeedResult, Option<String>, Vec<_>, _)| {
+    let add_run = |(result, history, reached, diagnosed): (RunRow, Option<String>, Vec<_>, _)| {
         diagnoses.add(diagnosed);
         marks.add_run(&reached);
         if let Some(out) = &out {
@@ -204,31 +204,27 @@ fn run_many(
             out.add_run(&result.to_json(plan))?;
         }
         let is_last = flags.fail_fast && result.verdict == VerdictStatus::Failed;
-        results.add_run(result).map_err(spill::error)?;
+        results.add_run(&result).map_err(spill::error)?;
         Ok(stop_if(is_last))
     };
     stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
-    let summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
+    let mut summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
+    (summary.marks, summary.diagnoses) = (marks, diagnoses);
     if summary.seeds < u64::from(seed_count) {
         print_to_stderr(&format!("note: --fail-fast stopped after {} of {seed_count} seeds\n", summary.seeds));
     }
     let reproduction = Reproduction::of_report(&summary);
     let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
     let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
-    let mut document = summary.to_json();
-    marks.add_to_json(&mut document);
-    document["diagnoses"] = diagnoses.to_json();
-    let (document, doubt) = confirmed_document(plan, document, failure);
+    let (document, doubt) = confirmed_document(plan, summary.to_json(), failure);
     if let Some(out) = out {
         out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
     }
     flags.junit.iter().try_for_each(|path| write_junit(path, scenario, &summary, &digest_of, doubt.as_deref()))?;
     let text = || match flags.full {
-        true => {
-            full_text(&summary, report_style(), &marks, &diagnoses, &|_| run_command(scenario, flags, &reproduction).join(" "))
-        }
+        true => summary.full_text(report_style(), &|_| run_command(scenario, flags, &reproduction).join(" ")),
         false => {
-            short_text(&summary, report_style(), &marks, &diagnoses)
+            summary.short_text(report_style())
                 + &next_steps(scenario, flags, plan, summary.verdict, &reproduction)
                 + &latency_step(scenario, plan, &summary.expectations, first_seed, false)
         }

@@ -6,13 +6,11 @@ use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::{PlanRuns, RunRow, RunSummary, Runner, add_to_stopping_test, run_seed_row};
 
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{
-    MultiRunReport, ReportDetail, RunAccumulator, RunFailure, RunReport, SeedResult, StoppingTest, Verify, run_seed_result,
-    run_seed_with_detail,
-};
-use quorate_lab::search::Simulator;
+use quorate_lab::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify, run_seed_with_detail};
+
 use quorate_lab::text::Override;
 
 use std::path::Path;
@@ -32,7 +30,7 @@ pub(crate) fn run_seeds<'p>(
     stops_at_failure: bool,
     file: &Path,
     run_error: &(impl Fn(u64, &RunFailure) -> CliError + Sync),
-) -> Result<(MultiRunReport<'p>, RunAccumulator<'p>), CliError> {
+) -> Result<(RunSummary<'p>, PlanRuns<'p>), CliError> {
     let (Seeds::All(seed_budget) | Seeds::UntilDecided(seed_budget)) = seeds;
     if plan.seed.checked_add(seed_budget - 1).is_none() {
         return Err(CliError::Input(format!(
@@ -44,11 +42,11 @@ pub(crate) fn run_seeds<'p>(
     // Results are added in seed order, so the stopping point does not depend on the number of threads.
     let mut stopping = StoppingTest::new(plan, seed_budget, matches!(seeds, Seeds::All(_)));
     let mut runs = spill::accumulator(plan);
-    let run = |index: u64| run_seed_result(plan, plan.seed + index).map_err(|failure| run_error(plan.seed + index, &failure));
-    let add_run = |run: SeedResult| {
-        stopping.add_run(&run);
+    let run = |index: u64| run_seed_row(plan, plan.seed + index).map_err(|failure| run_error(plan.seed + index, &failure));
+    let add_run = |run: RunRow| {
+        add_to_stopping_test(&mut stopping, &run);
         let is_last = stopping.is_decided() || stops_at_failure && run.verdict == VerdictStatus::Failed;
-        runs.add_run(run).map_err(spill::error)?;
+        runs.add_run(&run).map_err(spill::error)?;
         Ok(stop_if(is_last))
     };
     run_in_order(seed_budget, RESULTS_PER_THREAD, run, add_run)?;
@@ -87,7 +85,7 @@ pub(crate) struct PoolSimulator<'a> {
     pub(crate) progress: ProgressBar,
 }
 
-impl Simulator for PoolSimulator<'_> {
+impl Runner for PoolSimulator<'_> {
     fn load(&self, setting: &[Override]) -> Result<Plan, String> {
         (self.load)(setting).map_err(|error| match &error {
             CliError::InvalidFile(errors, _) if !errors.problems.is_empty() => {
@@ -97,10 +95,10 @@ impl Simulator for PoolSimulator<'_> {
         })
     }
 
-    fn run(&self, jobs: &[(&Plan, u64)]) -> Vec<Result<SeedResult, RunFailure>> {
+    fn run(&self, jobs: &[(&Plan, u64)]) -> Vec<Result<RunRow, RunFailure>> {
         executor::map(jobs.len() as u64, |index| {
             let (plan, seed) = jobs[index as usize];
-            let result = run_seed_result(plan, seed);
+            let result = run_seed_row(plan, seed);
             self.progress.inc(1);
             result
         })

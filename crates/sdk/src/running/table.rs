@@ -7,9 +7,10 @@ use crate::loading::table_plan::LoadedTable;
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
-use quorate_lab::figures::{Figure, comparison_figure, costs_figure, labelled_claims_figure};
-use quorate_lab::run::{RunFailure, SeedResult};
-use quorate_lab::search::{SearchError, Tuning, tune};
+use quorate_lab::figures::{Chart, Figure, comparison_figure, costs_figure, labelled_claims_figure};
+use quorate_lab::internal::{MeasuredTable, RunRow, report_of_table, run_table_job, tune_with};
+use quorate_lab::run::RunFailure;
+use quorate_lab::search::{SearchError, Tuning};
 use quorate_lab::table::{Job, TablePlan, TableReport, TableSearch};
 use quorate_lab::text::Override;
 use std::path::Path;
@@ -20,15 +21,14 @@ const SHRINKING_RUNS_MIN: u64 = 20_000;
 
 /// Runs all jobs of the table. For a table of known bugs, also shrinks the first run that found each bug. `label` follows
 /// the number of runs in the progress bar.
-pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<TableReport, CliError> {
+pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<MeasuredTable, CliError> {
     let jobs = plan.jobs();
-    let results: Vec<SeedResult> = run_jobs(threads, jobs.len() as u64, label, |index| {
+    let results: Vec<RunRow> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
-        plan.run(job).map_err(|failure| run_error(plan, job, &failure))
+        run_table_job(plan, job).map_err(|failure| run_error(plan, job, &failure))
     })?;
-    let mut report = plan.report(&results);
-    let should_shrink = results.len() as u64 >= SHRINKING_RUNS_MIN;
-    let bugs = if should_shrink { plan.bugs_found(&results) } else { Vec::new() };
+    let (mut report, estimates, mut bugs) = report_of_table(plan, &results);
+    bugs.retain(|_| results.len() as u64 >= SHRINKING_RUNS_MIN);
     let shrunk_faults = hide_caught_panics(|| {
         run_jobs(threads, bugs.len() as u64, "bugs", |index| {
             plan.shrink(bugs[index as usize]).map_err(|failure| CliError::Input(format!("{}: {failure}", plan.name())))
@@ -47,7 +47,7 @@ pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) ->
         let results = run_jobs(threads, searches.len() as u64, "searches", |index| run_search(plan, &searches[index as usize]))?;
         plan.add_searches(&mut report, &results);
     }
-    Ok(report)
+    Ok(MeasuredTable::new(plan, report, estimates))
 }
 
 fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, CliError> {
@@ -59,7 +59,7 @@ fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, C
         let overrides = [&scenario.overrides, setting].concat();
         Parser { loader: &table.loader, path: &path, overrides: &overrides, override_folder }.parse_and_check(texts.clone())
     };
-    tune(&search.question, search.budget, &PoolSimulator { load: &load, progress: ProgressBar::hidden() }).map_err(|error| {
+    tune_with(&search.question, search.budget, &PoolSimulator { load: &load, progress: ProgressBar::hidden() }).map_err(|error| {
         let message = format!("{}: {}: {error}", table.name(), scenario.path);
         if matches!(error, SearchError::Panic(..)) { CliError::System(message) } else { CliError::Input(message) }
     })
@@ -77,4 +77,11 @@ pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter
         None if report.has_growth() => costs_figure(plan, report, name_filter),
         None => labelled_claims_figure(plan.label(report), name_filter),
     }
+}
+
+/// Adds to a figure of the rows whose names contain `name_filter` what is amiss with their values.
+pub(crate) fn with_caveats(figure: Figure, table: &MeasuredTable, name_filter: &str) -> Chart {
+    let mut chart = Chart::from(figure);
+    chart.add_caveats(table.caveats(name_filter));
+    chart
 }

@@ -7,7 +7,7 @@ use super::varied_set_args;
 use crate::loading::Loader;
 use crate::terminal::{CliError, warn_once};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_lab::internal::{CASE, ComparisonVerdict, Pair, RelativeBound, relative_bounds};
+use quorate_lab::internal::{CASE, ComparisonVerdict, MeasuredRuns, Pair, RelativeBound, relative_bounds};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::PointVerdict;
 use std::cell::OnceCell;
@@ -73,13 +73,14 @@ impl<'a> PairedRuns<'a> {
         checks.into_iter().filter_map(violation).collect()
     }
 
+    pub(crate) fn measure(&self, side: usize, text: &str) -> Result<MeasuredRuns, CliError> {
+        let (result, point) = &self.sides[side];
+        result.measure(self.loader, point, &self.rows[side], self.plans()[side].as_ref(), text)
+    }
+
     /// A measure that one side lacks leaves the comparison undecided.
     pub(crate) fn judge(&self, bound: &RelativeBound) -> Result<ComparisonVerdict, CliError> {
-        let measure = |side: usize, text: &str| {
-            let (result, point) = &self.sides[side];
-            result.measure(self.loader, point, self.plans()[side].as_ref(), text)
-        };
-        let (before, after) = match (measure(0, &bound.reference_measure), measure(1, &bound.measure)?) {
+        let (before, after) = match (self.measure(0, &bound.reference_measure), self.measure(1, &bound.measure)?) {
             (Err(CliError::Input(reason)), _) => {
                 return Ok(bound.undecided(format!("no value before: {}", reason.lines().next().unwrap_or_default())));
             }

@@ -3,7 +3,8 @@
 use super::read::Results;
 use super::{replay_command, varied_set_args};
 use crate::terminal::CliError;
-use quorate_lab::report::escape::{self, one_line};
+use quorate_lab::internal::Grid;
+use quorate_lab::report::escape::one_line;
 use quorate_lab::sweep::{FailureGroup, FailureGroups};
 use serde_json::{Value, json};
 
@@ -41,16 +42,14 @@ pub(super) fn to_text(results: &Results, failures: &FailureGroups) -> String {
 
 /// A section of `summary.md`. It has no commands, because they depend on how quorate was called.
 pub(super) fn to_markdown(results: &Results, failures: &FailureGroups) -> String {
-    let row = |group: &FailureGroup| {
+    let mut grid = Grid::new(["check", "verdict", "runs", "first run", "its message"]).with_numbers_in([2]);
+    for group in failures.sorted() {
         let (point, seed) = results.manifest.point_and_seed(group.first_row);
         let run = [vec![format!("seed {seed}")], varied_set_args(&results.manifest, point)].concat().join(", ");
         let runs = if group.is_mixed { format!("{}, {MIXED}", group.run_count) } else { group.run_count.to_string() };
-        let cells = [&group.check, group.verdict.name(), &runs, &run, first_line(group)];
-        format!("| {} |\n", cells.map(escape::markdown).join(" | "))
-    };
-    let rows: String = failures.sorted().into_iter().map(row).collect();
-    let head = "\n## Runs by check and message\n\n| check | verdict | runs | first run | its message |\n|---|---|---:|---|---|\n";
-    if rows.is_empty() { rows } else { format!("{head}{rows}") }
+        grid.add_row([&group.check, group.verdict.name(), &runs, &run, first_line(group)]);
+    }
+    if grid.rows.is_empty() { String::new() } else { format!("\n## Runs by check and message\n\n{}", grid.to_markdown()) }
 }
 
 pub(super) fn to_json(results: &Results, failures: &FailureGroups) -> Value {

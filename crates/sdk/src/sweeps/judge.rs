@@ -4,6 +4,7 @@ use super::read::{Reader, Results};
 use crate::resources::spill;
 use crate::terminal::CliError;
 use quorate_lab::expect::{Expectation, VerdictStatus};
+use quorate_lab::internal::add_to_judge;
 use quorate_lab::sweep::{PointJudge, PointVerdict};
 
 /// Returns the expectations at a point, and moves `reader` to its first row. The parts of earlier releases have no evidence, so
@@ -45,11 +46,6 @@ pub(crate) fn add_probes(results: &Results, probes: &[Expectation], verdicts: &m
 
 fn judge_point(results: &Results, point: u64, expectations: &[Expectation]) -> Result<PointVerdict, CliError> {
     let mut judge = point_judge(results, point, expectations);
-    let (columns, rows) = (judge.columns().to_vec(), results.manifest.rows_of(point));
-    let mut reader = results.reader(columns.clone());
-    reader.seek(rows.start);
-    while let Some(block) = reader.next(rows.end)? {
-        judge.add_rows(&block, &columns, reader.evidence()?).map_err(spill::error)?;
-    }
+    results.reader(judge.columns().to_vec()).read_point(point, |block| add_to_judge(&mut judge, block))?;
     judge.finish().map_err(spill::error)
 }

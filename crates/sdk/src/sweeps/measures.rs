@@ -1,16 +1,19 @@
-//! Summarises the columns that a figure or a table shows.
+//! Estimates the measures that a figure or a table shows.
 
 use super::judge;
-use super::read::Results;
+use super::read::{Reader, Results};
 use crate::resources::parallel::progress_bar;
+use crate::resources::spill;
 use crate::terminal::CliError;
 use quorate_lab::figures::{Chart, SweepChart, SweepMeasure};
-use quorate_lab::internal::{PointTable, SweepSource, measure_table, sweep_table};
-use quorate_lab::sweep::{PointSummary, PointVerdict};
+use quorate_lab::internal::{
+    Estimate, PointEstimator, PointMeasures, PointTable, SweepSource, draw_sweep, measure_table, sweep_table,
+};
+use quorate_lab::sweep::PointVerdict;
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
-pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<Chart, CliError> {
-    figure.draw(verdicts, |measure| summarise_measure(results, measure, figure.points()))
+pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<[Chart; 2], CliError> {
+    draw_sweep(figure, verdicts, |measures| estimate_measures(results, measures, figure.points()))
 }
 
 /// `verdicts` are those on all points, or empty if they are unknown.
@@ -20,35 +23,39 @@ pub(crate) fn tabulate(results: &Results, columns: &[String], verdicts: &[PointV
     let (probes, table) = sweep_table(source, columns).map_err(CliError::Input)?;
     let (points, mut verdicts) = (Vec::from_iter(0..results.manifest.points()), verdicts.to_vec());
     judge::add_probes(results, &probes, &mut verdicts)?;
-    measure_table(&table, &verdicts, |measure| summarise_measure(results, measure, &points))
+    measure_table(&table, &verdicts, |measures| estimate_measures(results, measures, &points))
 }
 
-/// Summarises one metric at each of the points.
-pub(crate) fn summarise_measure(
-    results: &Results,
-    measure: &SweepMeasure,
-    points: &[u64],
-) -> Result<Vec<PointSummary>, CliError> {
+/// The estimates of each measure at each of the points.
+fn estimate_measures(results: &Results, measures: &[&SweepMeasure], points: &[u64]) -> Result<Vec<Vec<Estimate>>, CliError> {
     let progress = progress_bar(points.len() as u64, "points");
-    let (mut summariser, mut summaries) = (measure.summariser(), Vec::new());
-    let mut reader = results.reader(measure.source_columns());
-    for &point in points {
-        let rows = results.manifest.rows_of(point);
-        reader.seek(rows.start);
-        summariser.start_point(&measure.manifest, point);
-        while let Some(block) = reader.next(rows.end)? {
-            summariser.add_rows(&measure.manifest, &measure.evaluate(point, block));
-        }
-        // The quantiles of very many runs take further passes.
-        while !summariser.end_pass().is_empty() {
-            reader.seek(rows.start);
-            while let Some(block) = reader.next(rows.end)? {
-                summariser.add_columns(&measure.evaluate(point, block).values, &[0]);
-            }
-        }
-        summaries.push(summariser.finish());
+    let measures_at = |point: &u64| PointMeasures::of(measures, *point);
+    let mut reader = results.reader(PointMeasures::columns(&results.manifest, points.iter().map(measures_at)));
+    let mut lists = vec![Vec::new(); measures.len()];
+    for measures in points.iter().map(measures_at) {
+        let estimates = read_point(results, &mut reader, measures)?.estimates().map_err(spill::error)?;
+        lists.iter_mut().zip(estimates).for_each(|(list, estimate)| list.push(estimate));
         progress.inc(1);
     }
     progress.finish_and_clear();
-    Ok(summaries)
+    Ok(lists)
+}
+
+/// Measures again the metrics that are unfinished or qualified in some run, because their summaries count only numbers.
+pub(super) fn add_distributions(results: &Results, verdicts: &mut [PointVerdict]) -> Result<(), CliError> {
+    let measures_at = |verdict: &PointVerdict| PointMeasures::qualified_in(&results.manifest, verdict);
+    let mut reader = results.reader(PointMeasures::columns(&results.manifest, verdicts.iter().filter_map(measures_at)));
+    for verdict in verdicts {
+        if let Some(measures) = measures_at(verdict) {
+            read_point(results, &mut reader, measures)?.add_distributions_to(verdict).map_err(spill::error)?;
+        }
+    }
+    Ok(())
+}
+
+fn read_point(results: &Results, reader: &mut Reader<'_>, measures: PointMeasures) -> Result<PointEstimator, CliError> {
+    let point = measures.point();
+    let mut estimator = measures.into_estimator(&results.manifest, spill::RESULTS_IN_MEMORY_BYTES, tempfile::spooled_tempfile(0));
+    reader.read_point(point, |block| estimator.add_block(block))?;
+    Ok(estimator)
 }

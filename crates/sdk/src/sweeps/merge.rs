@@ -2,6 +2,7 @@
 //! (combination of parameter values). The summary files are written only after all parts have been read.
 
 use super::comparisons::add_comparisons;
+use super::measures::add_distributions;
 use super::read::Results;
 use super::request::key_of;
 use super::{failures, judge, replay_command, run_command, varied_set_args};
@@ -11,11 +12,11 @@ use crate::resources::spill;
 use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{CASE, ComparisonVerdict};
+use quorate_lab::internal::{CASE, ComparisonVerdict, add_to_judge, to_csv_with_verdicts};
 use quorate_lab::sweep::{
     FailureGroups, PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note,
 };
-use quorate_lab::sweep::{rows_agree, to_csv, to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text};
+use quorate_lab::sweep::{rows_agree, to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -41,7 +42,7 @@ pub(crate) fn merge_results(results: Results) -> Result<Merged, CliError> {
     results.folder.refuse_foreign_summaries()?;
     let merged = summarise_points(results)?;
     let Merged { results: results @ Results { manifest, folder, .. }, digest, points, verdicts, failures, .. } = &merged;
-    let csv = folder.write_text("summary.csv", &to_csv(manifest, points))?;
+    let csv = folder.write_text("summary.csv", &to_csv_with_verdicts(manifest, points, verdicts))?;
     let markdown = to_markdown_with_verdicts(manifest, points, verdicts, &digest.to_string());
     let markdown = folder.write_text("summary.md", &(markdown + &failures::to_markdown(results, failures)))?;
     let mut summary_paths = vec![csv, markdown];
@@ -66,7 +67,7 @@ pub(crate) fn summarise_points(whole: Results) -> Result<Merged, CliError> {
     let progress = progress_bar(manifest.rows(), "rows");
     let mut reader = results.reader((0..manifest.columns.len()).collect());
     let (mut digest, mut part_digest) = (RowDigest::EMPTY, RowDigest::EMPTY);
-    let all_columns: Vec<usize> = (0..manifest.columns.len()).collect();
+
     let mut summariser = PointSummariser::new(manifest, 0);
     let (mut points, mut verdicts, mut failures) = (Vec::new(), Vec::new(), FailureGroups::default());
     for point in 0..manifest.points() {
@@ -77,7 +78,7 @@ pub(crate) fn summarise_points(whole: Results) -> Result<Merged, CliError> {
             summariser.add_rows(manifest, &block);
             failures.add_rows(manifest, &block, reader.evidence()?);
             if let Some(judge) = &mut judge {
-                judge.add_rows(&block, &all_columns, reader.evidence()?).map_err(spill::error)?;
+                add_to_judge(judge, reader.stored(&block)?).map_err(spill::error)?;
             }
             part_digest.add(manifest, &block);
             let part = manifest.partitioning.part_of(block.first);
@@ -88,7 +89,7 @@ pub(crate) fn summarise_points(whole: Results) -> Result<Merged, CliError> {
                 digest.merge(&complete_digest);
             }
         }
-        let summary = finish_summary(results, &mut summariser, point, &all_columns)?;
+        let summary = finish_summary(results, &mut summariser, point)?;
         let verdict = judge.map(|judge| judge.finish()).transpose().map_err(spill::error)?;
         verdicts.push(verdict.map(|verdict| verdict.with_unanswered(manifest, &summary)));
         points.push(summary);
@@ -96,6 +97,7 @@ pub(crate) fn summarise_points(whole: Results) -> Result<Merged, CliError> {
     }
     progress.finish_and_clear();
     let mut verdicts: Vec<PointVerdict> = verdicts.into_iter().collect::<Option<_>>().unwrap_or_default();
+    add_distributions(results, &mut verdicts)?;
     let comparisons = add_comparisons(results, &mut verdicts)?;
     Ok(Merged {
         digest: digest.finish(manifest),
@@ -139,20 +141,15 @@ pub(crate) fn first_failure(results: &Results, points: &[PointSummary], verdicts
 }
 
 /// Completes the summary of a point after the first pass over its rows. Columns with many distinct values need further passes
-/// until their quantiles are exact. `columns` maps the summariser's column indices to those of the sweep.
-pub(crate) fn finish_summary(
-    results: &Results,
-    summariser: &mut PointSummariser,
-    point: u64,
-    columns: &[usize],
-) -> Result<PointSummary, CliError> {
+/// until their quantiles are exact.
+fn finish_summary(results: &Results, summariser: &mut PointSummariser, point: u64) -> Result<PointSummary, CliError> {
     let rows = results.manifest.rows_of(point);
     loop {
         let columns_left = summariser.end_pass();
         if columns_left.is_empty() {
             return Ok(summariser.finish());
         }
-        let mut reader = results.reader(columns_left.iter().map(|column| columns[*column]).collect());
+        let mut reader = results.reader(columns_left.clone());
         reader.seek(rows.start);
         while let Some(values) = reader.values(rows.end)? {
             summariser.add_columns(&values, &columns_left);

@@ -19,6 +19,7 @@ use parquet::schema::types::{ColumnPath, Type, TypePtr};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::Hasher64;
 use quorate_harness::hosted::intern;
+use quorate_lab::internal::CAVEATS_COLUMN;
 use quorate_lab::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, QuantityColumn, RowDigest, Rows};
 use std::hash::Hasher;
 use std::iter::repeat_n;
@@ -33,18 +34,20 @@ const EVIDENCE_KEY: &str = "quorate.evidence";
 
 pub(super) use super::part_error::PartError;
 
-/// Encodes a part. `rows` are all of its rows.
+/// Encodes a part. `rows` are all of its rows, and `caveats` are its [`quorate_lab::internal::caveat_cells`].
 pub(crate) fn encode(
     manifest: &Manifest,
     quantities: &[QuantityColumn],
     part: u64,
     rows: &Rows,
     evidence: &Evidence,
+    caveats: Option<&[(Vec<String>, &[usize])]>,
 ) -> ParquetResult<Vec<u8>> {
     let properties = writer_properties(manifest, quantities, rows);
-    let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest, quantities)?, Arc::new(properties))?;
+    let mut file = SerializedFileWriter::new(Vec::new(), schema(manifest, quantities, caveats.is_some())?, Arc::new(properties))?;
     let mut group = file.next_row_group()?;
     write_columns(&mut group, manifest, quantities, rows)?;
+    caveats.into_iter().try_for_each(|points| write_caveats(&mut group, points))?;
     group.close()?;
     let evidence_start = file.bytes_written();
     file.write_all(&evidence.to_bytes())?;
@@ -104,6 +107,17 @@ fn write_columns(
         .try_for_each(|column| write_cells(group, &indices_on(column.axis).map(|index| column.values[index]).collect()))
 }
 
+/// A run without a caveat has a null.
+fn write_caveats(group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, points: &[(Vec<String>, &[usize])]) -> ParquetResult<()> {
+    let (mut values, mut levels) = (Vec::new(), Vec::new());
+    for (names, runs) in points {
+        let texts: Vec<ByteArray> = names.iter().map(|names| ByteArray::from(names.as_str())).collect();
+        levels.extend(runs.iter().map(|index| i16::from(!names[*index].is_empty())));
+        values.extend(runs.iter().filter(|index| !names[**index].is_empty()).map(|index| texts[*index].clone()));
+    }
+    write_column::<ByteArrayType>(group, &values, Some(&levels))
+}
+
 fn write_cells(group: &mut SerializedRowGroupWriter<'_, Vec<u8>>, cells: &Cells) -> ParquetResult<()> {
     let level = |cell: &Cell| i16::from(*cell != Cell::MISSING);
     let (values, levels): (Vec<f64>, Vec<i16>) = match cells {
@@ -129,8 +143,8 @@ fn part_metadata(manifest: &Manifest, part: u64, rows: &Rows) -> [(&'static str,
     ]
 }
 
-/// The columns: varied keys, seed, digest, verdict, metrics, and quantities. Only the last two may be missing in a row.
-fn schema(manifest: &Manifest, quantities: &[QuantityColumn]) -> ParquetResult<TypePtr> {
+/// The columns: varied keys, seed, digest, verdict, metrics, quantities, and caveats. Only the last three may be missing in a row.
+fn schema(manifest: &Manifest, quantities: &[QuantityColumn], has_caveats: bool) -> ParquetResult<TypePtr> {
     let text = |name: &str| column_schema(name, Physical::BYTE_ARRAY, Repetition::REQUIRED, Some(LogicalType::String));
     let mut columns = Vec::new();
     for axis in &manifest.axes {
@@ -144,6 +158,9 @@ fn schema(manifest: &Manifest, quantities: &[QuantityColumn]) -> ParquetResult<T
     columns.push(text("verdict")?);
     for name in manifest.columns.iter().map(|metric| &metric.name).chain(quantities.iter().map(|quantity| &quantity.name)) {
         columns.push(column_schema(name, Physical::DOUBLE, Repetition::OPTIONAL, None)?);
+    }
+    if has_caveats {
+        columns.push(column_schema(CAVEATS_COLUMN, Physical::BYTE_ARRAY, Repetition::OPTIONAL, Some(LogicalType::String))?);
     }
     Type::group_type_builder("rows").with_fields(columns).build().map(Arc::new)
 }
@@ -288,7 +305,7 @@ mod tests {
     use quorate_lab::sweep::{Axis, Column, Partitioning};
 
     fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
-        super::encode(manifest, &[], part, rows, &Evidence::default())
+        super::encode(manifest, &[], part, rows, &Evidence::default(), None)
     }
 
     fn manifest() -> Manifest {

@@ -24,6 +24,7 @@ pub(crate) fn encode(
     _part: u64,
     rows: &Rows,
     evidence: &Evidence,
+    _caveats: Option<&[(Vec<String>, &[usize])]>,
 ) -> FormatResult<Vec<u8>> {
     let mut digest = RowDigest::EMPTY;
     digest.add(manifest, rows);

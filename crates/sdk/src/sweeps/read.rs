@@ -8,16 +8,18 @@ use super::part::{self, Part, PartError};
 use super::part_rows::PartRows;
 use super::{resume_command, scenario_copy};
 use crate::loading::Loader;
+use crate::resources::spill;
 use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_engine::outcome::Digest;
-use quorate_lab::internal::Design;
+use quorate_lab::internal::{Design, RunNotes, StoredBlock, stored_notes};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Cells, Evidence, Manifest, Rows, Sweep, format_ranges};
 use quorate_lab::text::Source;
 use quorate_program::internal::TemporaryFolder;
 use std::fmt::Display;
+use std::io;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 const BLOCK_ROWS_MAX: u64 = 4_096;
 
@@ -108,7 +110,7 @@ impl Results {
 
     /// Creates a reader at row 0. `columns` are indices into the manifest's columns.
     pub(crate) fn reader(&self, columns: Vec<usize>) -> Reader<'_> {
-        Reader { results: self, columns, row: 0, part: None }
+        Reader { results: self, columns, row: 0, part: None, assumed_notes: None }
     }
 
     /// Reads a part, and fails if it is missing or damaged.
@@ -132,6 +134,8 @@ pub(crate) struct Reader<'r> {
     columns: Vec<usize>,
     row: u64,
     part: Option<OpenPart>,
+    /// A point, and what stands in for the notes that an earlier release did not store there.
+    assumed_notes: Option<(u64, RunNotes)>,
 }
 
 struct OpenPart {
@@ -181,6 +185,41 @@ impl Reader<'_> {
             open.evidence = open.file.evidence().map_err(|error| self.results.unreadable_part(open.part_index, &error))?;
         }
         Ok(open.evidence.as_ref())
+    }
+
+    /// Adds to the last block what turns its rows back into runs.
+    pub(crate) fn stored<'b>(&'b mut self, rows: &'b Rows) -> Result<StoredBlock<'b>, CliError> {
+        static UNUSED: LazyLock<RunNotes> = LazyLock::new(RunNotes::default);
+        let (point, _) = self.results.manifest.point_and_seed(rows.first);
+        let has_notes = self.evidence()?.is_some_and(|evidence| stored_notes(evidence, point, rows.first).is_some());
+        if !has_notes && self.assumed_notes.as_ref().is_none_or(|(known, _)| *known != point) {
+            self.assumed_notes = Some((point, RunNotes::of_earlier_release(self.results.plan(point).as_ref())));
+        }
+        let evidence = self.part.as_ref().and_then(|open| open.evidence.as_ref());
+        let assumed_notes = self.assumed_notes.as_ref().map_or(&*UNUSED, |(_, notes)| notes);
+        Ok(StoredBlock { rows, columns: &self.columns, evidence, assumed_notes })
+    }
+
+    /// The notes of each row of the last block.
+    pub(crate) fn notes<'b>(&'b mut self, rows: &'b Rows) -> Result<Vec<&'b RunNotes>, CliError> {
+        let (point, _) = self.results.manifest.point_and_seed(rows.first);
+        let StoredBlock { evidence, assumed_notes, .. } = self.stored(rows)?;
+        let notes_of = |row| evidence.and_then(|evidence| stored_notes(evidence, point, row)).unwrap_or(assumed_notes);
+        Ok((rows.first..).take(rows.len()).map(notes_of).collect())
+    }
+
+    /// Passes the rows of a point to `add`, whose errors are those of a temporary file.
+    pub(crate) fn read_point(
+        &mut self,
+        point: u64,
+        mut add: impl FnMut(StoredBlock<'_>) -> io::Result<()>,
+    ) -> Result<(), CliError> {
+        let rows = self.results.manifest.rows_of(point);
+        self.seek(rows.start);
+        while let Some(block) = self.next(rows.end)? {
+            add(self.stored(&block)?).map_err(spill::error)?;
+        }
+        Ok(())
     }
 
     /// Reads up to the end of the point, of the part or of the block, whichever comes first. Opens the part if necessary, and

@@ -5,7 +5,7 @@ use super::varied_set_args;
 use crate::loading::{Loader, RunResult};
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
-use quorate_lab::internal::{MeasuredRuns, violated_checks};
+use quorate_lab::internal::{MeasuredRuns, RunNotes, stored_notes, violated_checks};
 use quorate_lab::metrics;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::Unanswered;
@@ -36,6 +36,8 @@ pub(crate) struct Row {
     pub(crate) verdict: String,
     /// The violated checks. The sweeps of the first release do not have them.
     pub(crate) violated: Option<Vec<String>>,
+    /// `None` if an earlier release stored the run.
+    pub(crate) notes: Option<RunNotes>,
 }
 
 impl Row {
@@ -114,8 +116,10 @@ impl StoredResult {
                     for (index, (digest, verdict)) in block.digests.iter().zip(&block.verdicts).enumerate() {
                         let row = block.first + index as u64;
                         let (number, seed) = results.manifest.point_and_seed(row);
-                        let violated = reader.evidence()?.and_then(|evidence| violated_checks(evidence, number, row));
-                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), violated });
+                        let evidence = reader.evidence()?;
+                        let violated = evidence.and_then(|evidence| violated_checks(evidence, number, row));
+                        let notes = evidence.and_then(|evidence| stored_notes(evidence, number, row)).cloned();
+                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), violated, notes });
                     }
                 }
                 Ok(rows)
@@ -141,11 +145,12 @@ impl StoredResult {
         }
     }
 
-    /// Parses a measure, and reads what it needs of the runs of a point.
+    /// Parses a measure, and reads what it needs of the runs of a point, which are `rows`.
     pub(crate) fn measure(
         &self,
         loader: &Loader,
         point: &str,
+        rows: &[Row],
         plan: Option<&Plan>,
         text: &str,
     ) -> Result<MeasuredRuns, CliError> {
@@ -155,8 +160,10 @@ impl StoredResult {
         };
         let columns = self.columns().iter().enumerate().map(|(index, name)| (name.clone(), unit_of(index, name))).collect();
         let mut runs = MeasuredRuns::new(text, columns, plan).map_err(CliError::Input)?;
-        for (name, values) in &mut runs.columns {
-            *values = self.column(point, name)?;
+        let columns = runs.columns.iter().map(|name| self.column(point, name)).collect::<Result<Vec<_>, _>>()?;
+        let assumed_notes = RunNotes::of_earlier_release(plan);
+        for (index, row) in rows.iter().enumerate() {
+            runs.add_run(row.seed, row.notes.as_ref().unwrap_or(&assumed_notes), columns.iter().map(|values| values[index]));
         }
         if runs.needs_latencies() {
             let not_stored =
@@ -165,7 +172,9 @@ impl StoredResult {
             let ((mut reader, end), number) = (reader(results, point, Vec::new()), point_number(results, point));
             while let Some(block) = reader.next(end)? {
                 let evidence = reader.evidence()?.ok_or_else(not_stored)?;
-                (block.first..).take(block.verdicts.len()).for_each(|row| runs.add_latencies(evidence, number, row));
+                (block.first..)
+                    .take(block.verdicts.len())
+                    .for_each(|row| runs.add_latencies((row % results.manifest.seeds) as usize, evidence, number, row));
             }
         }
         Ok(runs)
@@ -251,7 +260,7 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
                 .collect(),
             _ => None,
         };
-        rows.push(Row { seed, digest, verdict, violated });
+        rows.push(Row { seed, digest, verdict, violated, notes: RunNotes::from_json(&document) });
     }
     if rows.is_empty() {
         return Err(CliError::Input(format!("{}: the file contains no runs", path.to_text())));

@@ -8,6 +8,7 @@ use crate::resources::executor::run_in_order;
 use crate::terminal::CliError;
 use indicatif::ProgressBar;
 use quorate_engine::collections::ChunkMap;
+use quorate_lab::internal::caveat_cells;
 use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Evidence, Rows, Sweep};
 use std::ops::ControlFlow;
@@ -83,6 +84,7 @@ fn encode(sweep: &Sweep, part: u64, blocks: Blocks) -> Result<Vec<u8>, CliError>
         part_rows.append(rows);
         part_evidence.append(evidence);
     }
-    part::encode(&sweep.manifest, sweep.quantity_columns(), part, &part_rows, &part_evidence)
+    let caveats = caveat_cells(sweep, &part_evidence);
+    part::encode(&sweep.manifest, sweep.quantity_columns(), part, &part_rows, &part_evidence, caveats.as_deref())
         .map_err(|error| CliError::System(format!("cannot encode part {part}: {error}")))
 }

@@ -2,17 +2,20 @@
 
 use super::keys::{describe_briefly, describe_for_legend, describe_point, key_axis};
 use super::layout::{Layout, find_key};
-use super::measure::{Read, SweepMeasure, describe_methods, overloaded_points, refused_points, unanswered_points};
+use super::measure::{Read, SweepMeasure, describe_methods, from_summaries};
 use super::plots::{Drawing, group_by_axis};
-use super::shown::{Shown, Values, comparison, find_expectation};
+use super::shown::{Shown, comparison, find_expectation};
 use super::source::SweepSource;
+use super::values::Values;
 use super::verdicts::describe_verdicts;
 use super::{MEASURE_DEFAULT, SweepFigureOptions};
 use crate::escape::one_line;
 use crate::expect::{Expectation, Subject};
 use crate::figures::{Appearance, format_seed_count, labels, latency};
+use crate::measure::{Estimate, MARK};
 use crate::metrics::Unit;
-use crate::numbers::{count_with_noun, format_count};
+use crate::numbers::count_with_noun;
+use crate::report::grid::Footnotes;
 use crate::suggest::did_you_mean;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
 use quorate_engine::collections::CompactSort;
@@ -149,26 +152,40 @@ impl SweepChart {
     pub fn draw<E>(
         &self,
         verdicts: &[PointVerdict],
-        mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
+        read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
     ) -> Result<Chart, E> {
-        let mut values = |shown: &Shown| shown.values(self.points().len(), &self.manifest, verdicts, &mut read);
-        let x = self.x.as_ref().map(&mut values).transpose()?;
-        let y: Vec<Values> = self.y.iter().map(values).collect::<Result<_, E>>()?;
-        let overloaded = overloaded_points(&self.manifest, &mut read)?;
+        self.draw_with_data(verdicts, &mut from_summaries(read)).map(|[chart, _]| chart)
+    }
+
+    /// The figure, and the one whose CSV has the values of the released fields.
+    pub(crate) fn draw_with_data<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<[Chart; 2], E> {
+        let values =
+            Values::read(&self.manifest, &Vec::from_iter(self.y.iter().chain(&self.x)), self.points().len(), verdicts, read)?;
+        Ok([false, true].map(|is_for_csv| self.draw_values(&values, verdicts, is_for_csv)))
+    }
+
+    fn draw_values(&self, values: &Values, verdicts: &[PointVerdict], is_for_csv: bool) -> Chart {
+        let (y, x) = values.estimates.split_at(self.y.len());
         let key_axis = self.layout.along.as_ref().map(|key| key_axis(key, self.must_x_be_numeric));
-        let drawing = Drawing { chart: self, key_axis, x: x.as_ref(), y: &y, overloaded: &overloaded, verdicts };
+        let drawing = Drawing {
+            chart: self,
+            key_axis,
+            x: x.first().map(Vec::as_slice),
+            y,
+            is_for_csv,
+            overloaded: &values.overloaded,
+            verdicts,
+        };
         let plots = drawing.plots();
-        let note = self.unanswered_note(&mut read)?
-            + &self.refusals_note(&mut read)?
-            + &self.note(&drawing)
-            + &describe_verdicts(verdicts);
+        let note =
+            self.operations_note(values) + &self.note(&drawing) + &describe_verdicts(verdicts) + &self.caveats_note(values);
         let mut chart = Chart::new(format!("{} by {}", self.subject(), plots[0].x.axis.label), note, plots);
         // `--legend` still finds the entries under their plain names.
         for line in 0..self.layout.line_count() as u64 {
             let [plain, shown] = [describe_briefly, describe_for_legend].map(|describe| describe(&self.layout.line_keys, line));
             chart.renamed.extend((plain != shown).then_some((plain, shown)));
         }
-        Ok(chart)
+        chart
     }
 
     /// The start of the title.
@@ -198,30 +215,15 @@ impl SweepChart {
         let mut levels: Vec<String> = self.y.iter().chain(&self.x).map(|shown| shown.confidence_percent().to_string()).collect();
         levels.dedup();
         let (seeds, levels) = (format_seed_count(self.manifest.seeds), levels.join(" and "));
-        let all_values = || drawing.y.iter().chain(drawing.x);
-        let exception = describe_methods(all_values().flat_map(|values| &values.estimates).flatten());
-        let has_bars = all_values().flat_map(|values| &values.estimates).flatten().any(|one| one.interval.is_some());
+        let estimates = drawing.y.iter().flatten().chain(drawing.x.into_iter().flatten());
+        let (exception, has_bars) = (describe_methods(estimates.clone()), estimates.clone().any(|one| one.error_bar().is_some()));
         let bars =
             if self.manifest.seeds > 1 || has_bars { format!("; bars: {levels} % intervals{exception}") } else { String::new() };
         let mut note = format!("Scenario {}: {names}, {seeds} per point{bars}.", self.manifest.scenario);
         if self.x.is_none() && drawing.is_ordered() && drawing.key_axis.as_ref().is_some_and(|(axis, _)| axis.has_names()) {
             note += " The horizontal axis is not to scale.";
         }
-        if let Some(missing) = all_values().map(|values| values.runs_without_value()).max().filter(|missing| *missing > 0) {
-            let runs = self.manifest.seeds * self.points().len() as u64;
-            let most = all_values().map(|values| values.most_without_value()).max().unwrap_or(0);
-            note += &format!(" {} of {} runs have no value.", format_count(missing), format_count(runs));
-            note += &format!(" They are left out, up to {} at one point.", format_count(most));
-        }
-        if let Some(count) = all_values().map(|values| values.incomplete_runs).max().filter(|count| *count > 0) {
-            note += &format!(" Counted although a metric has no value: {}.", count_with_noun(count, "run"));
-        }
-        if drawing
-            .x
-            .iter()
-            .flat_map(|values| &values.estimates)
-            .any(|estimate| estimate.is_none_or(|estimate| !estimate.value.is_finite()))
-        {
+        if drawing.x.into_iter().flatten().any(|estimate| drawing.position_of(estimate).is_none()) {
             note += " Points without a finite x are not drawn.";
         }
         match drawing.overloaded.iter().filter(|is_overloaded| **is_overloaded).count() as u64 {
@@ -230,28 +232,39 @@ impl SweepChart {
         }
     }
 
-    /// If the figure shows a latency, names the point with the most refusals, if they are many.
-    fn refusals_note<E>(&self, read: Read<'_, E>) -> Result<String, E> {
-        if self.y.iter().chain(&self.x).all(|shown| shown.latency_metric().is_none()) {
-            return Ok(String::new());
+    /// Names the values that fall on an unfinished run, and explains the marks.
+    fn caveats_note(&self, values: &Values) -> String {
+        let (mut unfinished, mut footnotes) = (Vec::new(), Footnotes::default());
+        for (shown, estimates) in self.y.iter().chain(&self.x).zip(&values.estimates) {
+            let name = if values.estimates.len() > 1 { shown.heading() } else { String::new() };
+            for (estimate, point) in estimates.iter().zip(self.points()).filter(|(estimate, _)| estimate.reading().is_never()) {
+                let place = describe_point(&self.manifest.axes, *point);
+                unfinished.push(format!("{name} {} at {place}", estimate.text()).trim_start().to_string());
+            }
+            if estimates.iter().any(|estimate| !estimate.notes_on_runs().is_empty()) {
+                Estimate::pooled_notes(estimates).into_iter().for_each(|note| footnotes.add(&name, note));
+            }
         }
-        let points = self.points().iter().zip(refused_points(&self.manifest, read)?);
-        let worst = points.filter_map(|(point, percent)| Some((*point, percent?))).max_by(|one, other| one.1.total_cmp(&other.1));
-        Ok(worst.map_or_else(String::new, |(point, percent)| {
-            format!("Latency includes refusals: up to {percent} %, at {}. ", describe_point(&self.manifest.axes, point))
-        }))
+        let unfinished =
+            (!unfinished.is_empty()).then(|| format!(" Beyond the end of the run: {}.", latency::list_places(&unfinished)));
+        unfinished.into_iter().chain(footnotes.lines().iter().map(|line| format!(" {MARK}\u{a0}{line}."))).collect()
     }
 
-    /// If the figure shows a latency, names the points with a large share of unanswered operations.
-    fn unanswered_note<E>(&self, read: Read<'_, E>) -> Result<String, E> {
-        let Some(metric) = self.y.iter().chain(&self.x).find_map(Shown::latency_metric) else { return Ok(String::new()) };
-        let points = self.points().iter().zip(unanswered_points(&self.manifest, metric, read)?);
-        let mut points: Vec<_> = points.filter_map(|(point, unanswered)| Some((*point, unanswered?))).collect();
-        points.compact_sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
-        let places = points
-            .iter()
-            .map(|(point, share)| format!("{} at {}", share.percentage(), describe_point(&self.manifest.axes, *point)));
-        Ok(latency::describe_omissions(&places.collect::<Vec<_>>()))
+    /// If the figure shows a latency, names the points with many unanswered operations, and the one with the most refusals.
+    fn operations_note(&self, values: &Values) -> String {
+        let place = |point: &u64| describe_point(&self.manifest.axes, *point);
+        let mut unanswered: Vec<_> =
+            self.points().iter().zip(&values.unanswered).filter_map(|(point, share)| Some((point, (*share)?))).collect();
+        unanswered.compact_sort_by(|(_, one), (_, other)| other.share().total_cmp(&one.share()));
+        let places = unanswered.iter().map(|(point, share)| format!("{} at {}", share.percentage(), place(point)));
+        let mut note = latency::describe_omissions(&places.collect::<Vec<_>>());
+        let refused = self.points().iter().zip(&values.refused).filter_map(|(point, percent)| Some((point, (*percent)?)));
+        if let Some((point, percent)) = refused.max_by(|one, other| one.1.total_cmp(&other.1))
+            && self.y.iter().chain(&self.x).any(|shown| shown.latency_metric().is_some())
+        {
+            note += &format!("Latency includes refusals: up to {percent} %, at {}. ", place(point));
+        }
+        if note.is_empty() { note } else { format!("{MARK} {note}") }
     }
 }
 

@@ -1,8 +1,8 @@
 //! A measure that is computed from the stored rows of a sweep, such as `messages.total / nodes`.
 
 use super::keys::{Amount, amounts};
-use crate::expect::{Infinite, MetricRef, dimension_of, dimension_per_second};
-use crate::measure::{Measure, Refusal, StoredNames};
+use crate::expect::{Infinite, MetricRef, RunResults, dimension_of, dimension_per_second};
+use crate::measure::{Measure, Refusal, RunRow, StoredNames};
 use crate::metrics::Unit;
 use crate::plan::Plan;
 use crate::sweep::{Cells, Manifest, Rows};
@@ -18,8 +18,6 @@ pub(super) struct Expression {
     /// The name and the index of each column that is read.
     pub(super) columns: Vec<(String, usize)>,
     keys: Vec<Key>,
-    /// Whether the value is instead 1 for a run that has a value although it lacks a metric, and otherwise 0.
-    pub(super) counts_incomplete_runs: bool,
 }
 
 /// A number that the sweep varies.
@@ -42,7 +40,8 @@ fn numeric_keys(manifest: &Manifest) -> Vec<Key> {
 
 impl Expression {
     pub(super) fn parse(manifest: &Manifest, text: &str, plan_at: PlanAt<'_>) -> Result<Expression, Refusal> {
-        let (mut names, keys) = (StoredNames::new(&manifest.columns), numeric_keys(manifest));
+        let (mut names, keys) =
+            (StoredNames::new(manifest.columns.iter().map(|column| (column.name.as_str(), column.unit))), numeric_keys(manifest));
         for Key { name, values, .. } in &keys {
             let unit =
                 [Unit::Seconds, Unit::Bytes].into_iter().find(|unit| values[0].unit == (*unit).into()).unwrap_or(Unit::Count);
@@ -58,7 +57,7 @@ impl Expression {
             |name: &str| measures.iter().flatten().flat_map(|measure| &measure.inputs).any(|input| *input.name == *name);
         let columns =
             manifest.columns.iter().map(|column| column.name.clone()).zip(0..).filter(|(name, _)| is_read(name)).collect();
-        Ok(Expression { measures, columns, keys, counts_incomplete_runs: false })
+        Ok(Expression { measures, columns, keys })
     }
 
     /// The measure at the first point that has one. The others have the same statistic and dimension.
@@ -66,22 +65,23 @@ impl Expression {
         self.measures.iter().flatten().next().expect("parsing fails if no point has the measure")
     }
 
+    pub(super) fn measure_at(&self, point: u64) -> Option<&Measure> {
+        self.measures.get(point as usize).unwrap_or(&self.measures[0]).as_ref()
+    }
+
+    pub(super) fn keys_at(&self, manifest: &Manifest, point: u64) -> Vec<(&'static str, Option<f64>)> {
+        let value_indices = manifest.value_indices(point);
+        self.keys.iter().map(|key| (key.name, Some(key.values[value_indices[key.axis]].value))).collect()
+    }
+
     /// The value in each row, whose values are those of [`Expression::columns`].
     pub(super) fn values(&self, manifest: &Manifest, point: u64, rows: &Rows) -> Cells {
-        let (measure, value_indices) =
-            (self.measures.get(point as usize).unwrap_or(&self.measures[0]), manifest.value_indices(point));
+        let (measure, keys) = (self.measure_at(point), self.keys_at(manifest, point));
+        let slices = self.columns.iter().map(|(name, _)| (name.as_str().into(), None)).collect();
+        let mut run = RunRow { metrics: keys, slices, ..RunRow::default() };
         let value_in = |row: usize| {
-            let metric_of = |name: &str| match self.columns.iter().position(|(column, _)| column == name) {
-                Some(index) => rows.values[index].value(row),
-                None => self.keys.iter().find(|key| key.name == name).map(|key| key.values[value_indices[key.axis]].value),
-            };
-            let Measure { formula, inputs, .. } = measure.as_ref()?;
-            let value = formula.value(Infinite::Times, &metric_of)?;
-            Some(if self.counts_incomplete_runs {
-                f64::from(inputs.iter().any(|input| metric_of(&input.name).is_none()))
-            } else {
-                value
-            })
+            run.slices.iter_mut().zip(&rows.values).for_each(|((_, value), cells)| *value = cells.value(row));
+            measure?.formula.value(Infinite::Times, &|name| run.metric(name))
         };
         (0..rows.len()).map(value_in).collect()
     }

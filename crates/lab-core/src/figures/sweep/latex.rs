@@ -1,13 +1,14 @@
 //! Typesets the table of a sweep for LaTeX.
 
 use super::keys::describe_value;
-use super::measure::{Estimate, describe_methods};
+use super::measure::describe_methods;
 use super::point_table::PointTable;
-use super::shown::{Shown, Values};
+use super::shown::Shown;
 use super::source::ADDED_MEASURE;
 use super::verdicts::culprits;
 use crate::expect::VerdictStatus;
 use crate::figures::{format_seed_count, labels};
+use crate::measure::{Estimate, MARK};
 use crate::metrics::Unit;
 use crate::numbers::time_unit;
 use crate::report::latex::{Column, Document, Tabular, Text};
@@ -25,7 +26,7 @@ impl PointTable {
         let mut columns = self.key_columns();
         columns.extend((!marks.is_empty()).then(|| Column::new("", false, (0..count).map(|point| Text::plain(&signs(point))))));
         let key_count = columns.len();
-        columns.extend(measures.iter().map(|(shown, values)| measure_column(shown, &values.estimates)));
+        columns.extend(measures.iter().map(|(shown, estimates)| measure_column(shown, estimates)));
         // A gap separates the values of the first key.
         let group_length = manifest.axes.first().map_or(1, |axis| count / axis.values.len());
         let headings = (0..count).step_by(group_length).filter(|_| group_length > 1).map(|row| (row, String::new())).collect();
@@ -46,11 +47,12 @@ impl PointTable {
         Document { name: manifest.scenario.clone(), caption, tabulars: vec![tabular], notes }.to_latex()
     }
 
-    fn describe_measures(&self, measures: &[(Shown, Values)]) -> Vec<String> {
+    fn describe_measures(&self, measures: &[(Shown, Vec<Estimate>)]) -> Vec<String> {
         let names = measures.iter().map(|(shown, _)| shown.name()).collect::<Vec<_>>().join("; ");
-        let exception = describe_methods(measures.iter().flat_map(|(_, values)| &values.estimates).flatten());
+        let exception = describe_methods(measures.iter().flat_map(|(_, estimates)| estimates));
         let mut notes = vec![format!("Columns: {names}. Brackets hold 95 % confidence intervals{exception}.")];
-        notes.extend(measures.iter().flat_map(|(shown, values)| self.notes_on(shown, values)));
+        notes.extend(measures.iter().flat_map(|(shown, _)| self.notes_on(shown)));
+        notes.extend(self.footnotes(measures.len()).iter().map(|line| format!("{MARK} {line}.")));
         notes
     }
 
@@ -119,8 +121,9 @@ fn marks(PointTable { overloaded, unanswered, refused, verdicts, .. }: &PointTab
 }
 
 /// Typesets the values in one unit, which suits their median, each followed by its interval.
-fn measure_column(shown: &Shown, estimates: &[Option<Estimate>]) -> Column {
-    let magnitudes = estimates.iter().flatten().map(|estimate| estimate.value.abs());
+fn measure_column(shown: &Shown, estimates: &[Estimate]) -> Column {
+    let number_of = |estimate: &Estimate| estimate.reading().number().or(estimate.coverage.exceeded);
+    let magnitudes = estimates.iter().filter_map(number_of).map(f64::abs);
     let mut magnitudes: Vec<f64> = magnitudes.filter(|value| value.is_finite() && *value > 0.0).collect();
     magnitudes.compact_sort_by(f64::total_cmp);
     let typical = magnitudes.get(magnitudes.len().saturating_sub(1) / 2).copied().unwrap_or(1.0);
@@ -143,18 +146,23 @@ fn measure_column(shown: &Shown, estimates: &[Option<Estimate>]) -> Column {
     let is_whole = shown.unit() == Unit::Count && magnitudes.iter().all(|value| *value == libm::trunc(*value));
     // Three significant digits for the typical value, and at least two for each.
     let format = |estimate: &Estimate, number: f64| {
-        let places = decimal_places(typical * factor, 3).max(decimal_places(estimate.value * factor, 2));
-        let places = if is_whole && (number == estimate.value || estimate.value.abs() >= 10.0) { 0 } else { places };
+        let value = number_of(estimate).unwrap_or(0.0);
+        let places = decimal_places(typical * factor, 3).max(decimal_places(value * factor, 2));
+        let places = if is_whole && (number == value || value.abs() >= 10.0) { 0 } else { places };
         number.is_finite().then(|| format!("{:.places$}", number * factor))
     };
-    let interval = |estimate: &Option<Estimate>| {
-        let (estimate, (low, high)) = estimate.as_ref().and_then(|estimate| Some((estimate, estimate.interval?)))?;
-        Some(Text::plain("\u{a0}").then(&Text::interval(format(estimate, low), format(estimate, high))))
+    let interval = |estimate: &Estimate| {
+        let bar = estimate.error_bar().map(|(low, high)| Text::interval(format(estimate, low), format(estimate, high)));
+        let suffix = Text::plain(&estimate.suffix().replace(' ', "\u{a0}"));
+        bar.map_or(suffix.clone(), |bar| suffix.then(&Text::plain("\u{a0}")).then(&bar))
     };
-    let intervals: Vec<Text> = estimates.iter().map(|estimate| interval(estimate).unwrap_or_default()).collect();
+    let intervals: Vec<Text> = estimates.iter().map(interval).collect();
     let interval_width = Text::width_max(&intervals);
-    let cell = |(estimate, interval): (&Option<Estimate>, &Text)| {
-        let value = estimate.as_ref().map(|estimate| format(estimate, estimate.value).unwrap_or_else(|| "infinite".to_string()));
+    let cell = |(estimate, interval): (&Estimate, &Text)| {
+        let value = estimate
+            .statistics
+            .value
+            .map(|_| estimate.value_text(|number| format(estimate, number).unwrap_or("infinite".to_string())));
         Text::quantity(value.as_deref().unwrap_or("–")).then(&interval.padded_to(interval_width))
     };
     let header = if unit.is_empty() { shown.label() } else { format!("{} ({unit})", shown.label()) };

@@ -2,16 +2,12 @@
 
 use super::expression::{Expression, PlanAt};
 use crate::expect::{Aggregate, MetricRef, Statistic};
-use crate::figures::{OVERLOADED_METRIC, is_overloaded, labels};
-use crate::measure::{Measure, Refusal};
+use crate::figures::labels;
+use crate::measure::{Estimate, Measure, Refusal, Statistics};
 use crate::metrics::{self, Unit};
-use crate::run::Unanswered;
-use crate::run::refused_percent;
-use crate::statistics::{MeanMethod, Quantile, Support, error_bar, share_interval};
+use crate::statistics::{MeanMethod, Quantile, Support, share_interval};
+use crate::sweep::point_measures::{FAILED, PointMeasures};
 use crate::sweep::{Column, Manifest, PointSummariser, PointSummary, Rows};
-
-/// A pseudo-metric: the fraction of runs that failed.
-pub(super) const FAILED: &str = "failed";
 
 /// A statistic of one metric of a sweep, with what the caller needs to summarise it.
 #[derive(Clone, PartialEq, Debug)]
@@ -21,28 +17,33 @@ pub struct SweepMeasure {
     /// The original index of that column. `None` for the fraction of failed runs, and for an expression.
     pub column: Option<usize>,
     pub(super) statistic: Statistic,
+    /// Whether the name says what is taken over the runs, as `rate(x < 1)` and `max(x) / 2` do.
+    pub(super) is_named_whole: bool,
     pub(super) expression: Option<Expression>,
 }
 
-/// A value with its 95 % interval, whose ends may be infinite.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) struct Estimate {
-    pub(super) value: f64,
-    pub(super) interval: Option<(f64, f64)>,
-    /// Whether this is the mean of several equal values. Its interval would depend only on their number, so it has none.
-    pub(super) is_constant: bool,
-    /// `None` unless this is a mean with an interval.
-    pub(super) method: Option<MeanMethod>,
-}
+/// Estimates measures at each point that is shown, in one pass. The result has a list for each measure.
+pub(super) type Read<'r, E> = &'r mut dyn FnMut(&[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, E>;
 
-impl Estimate {
-    pub(super) fn new(value: f64, interval: Option<(f64, f64)>) -> Estimate {
-        Estimate { value, interval, is_constant: false, method: None }
+/// Adapts the reader that released functions take. Its summaries do not say why a run has no value.
+pub(super) fn from_summaries<E>(
+    mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
+) -> impl FnMut(&[&SweepMeasure]) -> Result<Vec<Vec<Estimate>>, E> {
+    move |measures| {
+        measures.iter().map(|measure| Ok(read(measure)?.iter().map(|summary| measure.estimate(summary)).collect())).collect()
     }
 }
 
-/// Summarises a measure at each point that is shown.
-pub(super) type Read<'r, E> = &'r mut dyn FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>;
+impl PointMeasures {
+    pub fn of(measures: &[&SweepMeasure], point: u64) -> PointMeasures {
+        let keys = measures.iter().find_map(|measure| Some(measure.expression.as_ref()?.keys_at(&measure.manifest, point)));
+        PointMeasures {
+            point,
+            measures: measures.iter().map(|measure| measure.at(point)).collect(),
+            keys: keys.unwrap_or_default(),
+        }
+    }
+}
 
 impl SweepMeasure {
     /// Parses a text such as `p99(op.latency)`. A metric alone stands for its mean.
@@ -52,16 +53,22 @@ impl SweepMeasure {
         with_failed.columns.push(Column { name: FAILED.to_string(), unit: Unit::Ratio });
         let expression = Expression::parse(&with_failed, text, plan_at)?;
         let (measure, statistic) = (expression.measure(), expression.measure().statistic());
-        let is_stored = |metric: &MetricRef| !metric.is_derived() && matches!(measure.aggregate, Aggregate::Statistic(_));
+        let is_stored = |metric: &MetricRef| {
+            !metric.is_derived() && (matches!(measure.aggregate, Aggregate::Statistic(_)) || metric.check().is_some())
+        };
         match (measure.formula.metric().is_some_and(is_stored), &expression.columns[..]) {
             (true, []) => Err(format!("{} is a varied key, and not a metric", measure.formula.text).into()),
             (true, [.., (_, column)]) if *column == failed => Ok(SweepMeasure::new(manifest, None, Statistic::Mean)),
             (true, [(_, column)]) => Ok(SweepMeasure::new(manifest, Some(*column), statistic)),
             (_, [.., (_, column)]) if *column == failed => Err(format!("{FAILED} cannot be part of an expression").into()),
             _ => {
-                let name = if measure.aggregate == Aggregate::Share { text } else { &measure.formula.text };
+                let is_plain_extreme = without_spaces(text) == without_spaces(&format!("{statistic}({})", measure.formula.text));
+                let has_inner_extreme =
+                    matches!(statistic, Statistic::Min | Statistic::Max) && text.contains('(') && !is_plain_extreme;
+                let is_named_whole = has_inner_extreme || matches!(measure.aggregate, Aggregate::Share | Aggregate::Combined);
+                let name = if is_named_whole { text } else { &measure.formula.text };
                 let manifest = Manifest { columns: vec![Column { name: name.to_string(), unit: measure.unit }], ..with_failed };
-                Ok(SweepMeasure { manifest, column: None, statistic, expression: Some(expression) })
+                Ok(SweepMeasure { manifest, column: None, statistic, is_named_whole, expression: Some(expression) })
             }
         }
     }
@@ -75,16 +82,28 @@ impl SweepMeasure {
         self.parsed().is_none_or(|measure| matches!(measure.aggregate, Aggregate::Statistic(_)))
     }
 
-    /// The number of runs that count for or against a condition although they lack one of its metrics.
-    pub(super) fn incomplete_runs<E>(&self, read: Read<'_, E>) -> Result<u64, E> {
-        let mut counter = self.clone();
-        match &mut counter.expression {
-            Some(expression) if expression.measure().formula.parts().any(|part| part.is_condition) => {
-                expression.counts_incomplete_runs = true
-            }
-            _ => return Ok(0),
+    fn at(&self, point: u64) -> Measure {
+        let of_metric = |name: &str| Measure::of_metric(self.statistic, &MetricRef::stored(name, self.unit()), None);
+        match &self.expression {
+            // No run has a metric without a name.
+            Some(expression) => expression.measure_at(point).cloned().unwrap_or_else(|| of_metric("")),
+            None if self.counts_failures() => of_metric(FAILED).into_share(),
+            None => of_metric(self.metric()),
         }
-        Ok(libm::round(read(&counter)?.iter().map(total).sum()) as u64)
+    }
+
+    /// The mean of a column; `None` if the sweep lacks it.
+    pub(super) fn of_column(manifest: &Manifest, name: &str) -> Option<SweepMeasure> {
+        let column = manifest.columns.iter().position(|column| column.name == name)?;
+        Some(SweepMeasure::new(manifest, Some(column), Statistic::Mean))
+    }
+
+    /// The condition, if this is the share of the runs in which it holds.
+    pub(super) fn condition(&self) -> Option<String> {
+        let measure = self.parsed().cloned().unwrap_or_else(|| self.at(0));
+        let check = measure.formula.metric().and_then(MetricRef::check);
+        (measure.aggregate == Aggregate::Share)
+            .then(|| check.map_or(measure.formula.text.clone(), |check| format!("{check} holds")))
     }
 
     /// Whether this is an expression of the varied keys alone, such as a formula from a paper.
@@ -94,7 +113,13 @@ impl SweepMeasure {
 
     fn new(manifest: &Manifest, column: Option<usize>, statistic: Statistic) -> SweepMeasure {
         let columns = column.map(|index| manifest.columns[index].clone()).into_iter().collect();
-        SweepMeasure { manifest: Manifest { columns, ..manifest.clone() }, column, statistic, expression: None }
+        SweepMeasure {
+            manifest: Manifest { columns, ..manifest.clone() },
+            column,
+            statistic,
+            is_named_whole: false,
+            expression: None,
+        }
     }
 
     /// The indices of the sweep's columns that the measure needs.
@@ -132,29 +157,33 @@ impl SweepMeasure {
         self.manifest.columns.first().map_or(Unit::Ratio, |column| column.unit)
     }
 
-    /// Returns `None` if no run has the metric.
-    pub(super) fn estimate(&self, summary: &PointSummary) -> Option<Estimate> {
-        if self.counts_failures() {
-            let interval = error_bar(share_interval(summary.failed, summary.runs, 0.95), Support::Share);
-            return Some(Estimate::new(summary.failed as f64 / summary.runs as f64, interval));
-        }
-        let metric = summary.metrics.first()?.as_ref()?;
-        let may_be_negative =
-            self.unit() != Unit::Ratio && (metric.min < 0.0 || self.parsed().is_some_and(|measure| measure.formula.is_signed()));
-        let support = if may_be_negative { Support::Real } else { metrics::support(self.metric(), self.unit()) };
-        let (value, interval) = match self.statistic {
-            Statistic::Mean => (metric.mean, error_bar(metric.interval, support)),
-            Statistic::Min => (metric.min, None),
-            Statistic::Max => (metric.max, None),
-            Statistic::StandardDeviation => (metric.stddev?, None),
-            Statistic::Quantile(_) => (metric.quantiles[0].0, error_bar(metric.quantiles[0].1, support)),
+    fn estimate(&self, summary: &PointSummary) -> Estimate {
+        let metric = summary.metrics.first().and_then(Option::as_ref);
+        let is_signed =
+            metric.is_some_and(|metric| metric.min < 0.0) || self.parsed().is_some_and(|measure| measure.formula.is_signed());
+        let support =
+            if is_signed && self.unit() != Unit::Ratio { Support::Real } else { metrics::support(self.metric(), self.unit()) };
+        let (value, interval) = match (metric, self.statistic) {
+            _ if self.counts_failures() => return share_of_runs(summary.failed, summary.runs),
+            (None, _) => (None, None),
+            // The rows give only the value of each run, and not the statistics that such an expression combines.
+            _ if self.parsed().is_some_and(|measure| measure.aggregate == Aggregate::Combined) => (None, None),
+            (Some(metric), Statistic::Mean) => (Some(metric.mean), Some(metric.interval)),
+            (Some(metric), Statistic::Min) => (Some(metric.min), None),
+            (Some(metric), Statistic::Max) => (Some(metric.max), None),
+            (Some(metric), Statistic::StandardDeviation) => (metric.stddev, None),
+            (Some(metric), Statistic::Quantile(_)) => (Some(metric.quantiles[0].0), Some(metric.quantiles[0].1)),
         };
-        let is_mean = self.statistic == Statistic::Mean;
-        // A condition that held in no run may still be rare, and the interval says how rare.
-        let is_share_of_runs = self.parsed().is_some_and(|measure| measure.aggregate == Aggregate::Share);
-        let is_constant = is_mean && !is_share_of_runs && metric.values > 1 && metric.min == metric.max;
-        let interval = interval.filter(|_| !is_constant);
-        Some(Estimate { value, interval, is_constant, method: metric.method().filter(|_| is_mean && interval.is_some()) })
+        let mean = metric.filter(|_| self.statistic == Statistic::Mean);
+        let is_constant = !self.is_named_whole && mean.is_some_and(|mean| mean.values > 1 && mean.min == mean.max);
+        let (method, count) = (mean.and_then(|mean| mean.method()), metric.map_or(0, |metric| metric.values));
+        let mut estimate = Estimate::of(
+            Statistics { value, interval, method, count, is_constant, ..Statistics::default() },
+            self.unit(),
+            support,
+        );
+        (estimate.coverage.runs, estimate.coverage.undefined) = (summary.runs, summary.runs - count);
+        estimate
     }
 
     pub(super) fn statistic_name(&self) -> String {
@@ -187,54 +216,20 @@ pub(super) fn without_spaces(text: &str) -> String {
     text.split_whitespace().collect()
 }
 
-fn total(summary: &PointSummary) -> f64 {
-    summary.metrics.iter().flatten().map(|metric| metric.mean * metric.values as f64).sum()
-}
-
-pub(super) fn missing_count(summary: &PointSummary) -> u64 {
-    summary.runs - summary.metrics.iter().flatten().map(|metric| metric.values).sum::<u64>()
-}
-
-/// The number of runs without a value of a metric.
-pub(super) fn runs_without<E>(manifest: &Manifest, metric: &str, read: Read<'_, E>) -> Result<u64, E> {
-    let Some(column) = manifest.columns.iter().position(|column| column.name == metric) else { return Ok(0) };
-    Ok(read(&SweepMeasure::new(manifest, Some(column), Statistic::Mean))?.iter().map(missing_count).sum())
-}
-
-/// The sum of a metric over the runs of each point. Empty if the sweep lacks the metric.
-pub(super) fn totals<E>(manifest: &Manifest, metric: &str, read: Read<'_, E>) -> Result<Vec<f64>, E> {
-    let Some(column) = manifest.columns.iter().position(|column| column.name == metric) else { return Ok(Vec::new()) };
-    Ok(read(&SweepMeasure::new(manifest, Some(column), Statistic::Mean))?.iter().map(total).collect())
-}
-
-/// Whether each point is overloaded. Empty if the sweep does not record it.
-pub(super) fn overloaded_points<E>(manifest: &Manifest, read: Read<'_, E>) -> Result<Vec<bool>, E> {
-    let counts = totals(manifest, OVERLOADED_METRIC, read)?;
-    Ok(counts.into_iter().map(|count| is_overloaded(libm::round(count) as u64, manifest.seeds)).collect())
-}
-
-/// The operations at each point that the latencies of `metric` omit, if their share is large.
-pub(super) fn unanswered_points<E>(manifest: &Manifest, metric: &str, read: Read<'_, E>) -> Result<Vec<Option<Unanswered>>, E> {
-    if metric.starts_with("window.") {
-        let counts = totals(manifest, "window.unknown", read)?.into_iter().zip(totals(manifest, "window.answered", read)?);
-        return Ok(counts.map(|(unknown, answered)| Unanswered::from_totals([unknown, answered, 0.0])).collect());
-    }
-    let [unknown, ok, refused] = Unanswered::METRICS.map(|metric| totals(manifest, metric, read));
-    let totals = unknown?.into_iter().zip(ok?).zip(refused?);
-    Ok(totals.map(|((unknown, ok), refused)| Unanswered::from_totals([unknown, ok, refused])).collect())
-}
-
-/// The percentage of refusals among the answers at each point, if it is large.
-pub(super) fn refused_points<E>(manifest: &Manifest, read: Read<'_, E>) -> Result<Vec<Option<f64>>, E> {
-    let (counts, runs) =
-        (totals(manifest, "ops.ok", read)?.into_iter().zip(totals(manifest, "ops.refused", read)?), manifest.seeds as f64);
-    Ok(counts.map(|(ok, refused)| refused_percent(ok / runs, refused / runs)).collect())
+pub(super) fn share_of_runs(count: u64, runs: u64) -> Estimate {
+    let (value, interval) = (Some(count as f64 / runs as f64), Some(share_interval(count, runs, 0.95)));
+    Estimate::of(Statistics { value, interval, count: runs, ..Statistics::default() }, Unit::Ratio, Support::Share)
 }
 
 /// Says which intervals are missing, rough or not Student's, as the end of a sentence about 95 % intervals.
 pub(super) fn describe_methods<'e>(estimates: impl Iterator<Item = &'e Estimate> + Clone) -> String {
-    let total = estimates.clone().filter(|estimate| estimate.interval.is_some()).count();
-    let describe = |(method, name): (MeanMethod, &str)| match estimates.clone().filter(|one| one.method == Some(method)).count() {
+    let with_bars = estimates.clone().filter(|estimate| estimate.error_bar().is_some());
+    let total = with_bars.clone().count();
+    let describe = |(method, name): (MeanMethod, &str)| match with_bars
+        .clone()
+        .filter(|one| one.statistics.method == Some(method))
+        .count()
+    {
         0 => None,
         count if count == total => Some(name.to_string()),
         count => Some(format!("{count} by {name}")),
@@ -247,5 +242,5 @@ pub(super) fn describe_methods<'e>(estimates: impl Iterator<Item = &'e Estimate>
     ];
     let names: Vec<String> = methods.into_iter().filter_map(describe).collect();
     let names = if names.is_empty() { String::new() } else { format!(" ({})", names.join("; ")) };
-    names + if estimates.clone().any(|estimate| estimate.is_constant) { ", unless all runs agree" } else { "" }
+    names + if estimates.clone().any(|estimate| estimate.statistics.is_constant) { ", unless all runs agree" } else { "" }
 }

@@ -2,15 +2,16 @@
 
 use super::SweepChart;
 use super::keys::{amounts, describe_briefly, describe_point};
-use super::measure::Estimate;
-use super::shown::{Shown, Values, bounded_metric, comparison, finding};
+use super::shown::{Shown, bounded_metric, comparison, finding};
 use super::verdicts::{culprits, verdict_marks};
 use crate::escape::one_line;
 use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
+use crate::measure::Estimate;
 use crate::metrics::Unit;
+use crate::reading::Reading;
 use crate::sweep::PointVerdict;
-use quorate_figure::{Axis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
+use quorate_figure::{Axis, Basis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
 
 /// Times that differ by more than this factor may get a logarithmic axis.
 const LINEAR_RATIO_MAX: f64 = 12.0;
@@ -20,8 +21,10 @@ pub(super) struct Drawing<'d> {
     pub(super) chart: &'d SweepChart,
     /// The axis of the key that varies along the lines, with the position of each value.
     pub(super) key_axis: Option<(PlotAxis, Vec<f64>)>,
-    pub(super) x: Option<&'d Values>,
-    pub(super) y: &'d [Values],
+    pub(super) x: Option<&'d [Estimate]>,
+    pub(super) y: &'d [Vec<Estimate>],
+    /// Whether the points have the values of the released fields of the CSV.
+    pub(super) is_for_csv: bool,
     pub(super) overloaded: &'d [bool],
     pub(super) verdicts: &'d [PointVerdict],
 }
@@ -97,15 +100,15 @@ impl Drawing<'_> {
         let sample = |index: usize| {
             let (line, step) = (index / layout.line_length(), index % layout.line_length());
             let (x, x_interval) = match self.x {
-                Some(values) => values.estimates[index].filter(|x| x.value.is_finite()).map(|x| (x.value, x.interval))?,
+                Some(values) => self.position_of(&values[index])?,
                 None => {
                     // Between names, offset the marks of each curve, so that they do not overlap.
                     let slot = ((line * group_size + rank) as f64 + 0.5) / (layout.line_count() * group_size) as f64;
                     (self.key_axis.as_ref()?.1[step] + if is_ordered { 0.0 } else { slot * 0.6 - 0.3 }, None)
                 }
             };
-            let y = self.y[measure].estimates[index].filter(|y| y.value.is_finite()).unwrap_or(Estimate::new(f64::NAN, None));
-            let mut sample = Sample::from(Point { x, y: y.value, interval: y.interval });
+            let (y, interval) = self.position_of(&self.y[measure][index]).unwrap_or((f64::NAN, None));
+            let mut sample = Sample::from(Point { x, y, interval });
             sample.x_interval = x_interval;
             sample.is_overloaded = self.overloaded.get(index) == Some(&true);
             sample.varied =
@@ -113,6 +116,26 @@ impl Drawing<'_> {
             Some(sample)
         };
         (0..layout.points.len()).map(sample).collect()
+    }
+
+    /// The finite coordinate of a value, with its bar. That of an unfinished run starts at what it exceeds, and has no end.
+    pub(super) fn position_of(&self, estimate: &Estimate) -> Option<(f64, Option<(f64, f64)>)> {
+        let position = match estimate.reading() {
+            _ if self.is_for_csv => (estimate.released.value?, estimate.released.error_bar(estimate.support)),
+            Reading::Number(number) => (number, estimate.error_bar()),
+            Reading::Never(Some(exceeded)) => (exceeded, Some((exceeded, f64::INFINITY))),
+            Reading::Never(None) | Reading::Undefined | Reading::NoTime => return None,
+        };
+        position.0.is_finite().then_some(position)
+    }
+
+    fn basis(&self, measure: usize, index: usize) -> Basis {
+        let (estimate, mut basis) = (&self.y[measure][index], Basis::default());
+        let axis = measured_axis(&self.chart.y[measure], None);
+        basis.label.extend(estimate.reading().is_never().then(|| estimate.value_text(|value| axis.format_value(value))));
+        basis.label += self.x.map(|x| x[index].mark()).filter(|mark| !mark.is_empty()).unwrap_or(estimate.mark());
+        (basis.runs, basis.cells, basis.caveats) = (estimate.coverage.runs, estimate.csv_fields(), estimate.notes());
+        basis
     }
 
     /// Draws the measures of one group.
@@ -137,9 +160,12 @@ impl Drawing<'_> {
                         (format!("{line_name}: {name}"), format!("{line_label}, {measure_label}"), style, None)
                     }
                 };
-                let (present, missing): (Vec<Sample>, Vec<Sample>) = samples.iter().flatten().copied().partition(has_value);
-                let mut curve = Curve::new(name, style, mark, present);
-                curve.missing = missing.iter().map(|sample| sample.point.x).collect();
+                let placed =
+                    samples.iter().zip(line * layout.line_length()..).filter_map(|(sample, index)| Some(((*sample)?, index)));
+                let (present, missing): (Vec<_>, Vec<_>) = placed.partition(|(sample, _)| has_value(sample));
+                let mut curve = Curve::new(name, style, mark, present.iter().map(|(sample, _)| *sample).collect());
+                curve.missing = missing.iter().map(|(sample, _)| sample.point.x).collect();
+                curve.bases = present.iter().chain(&missing).map(|(_, index)| self.basis(measure, *index)).collect();
                 curves.push(curve.with_legend(Some(label)).with_dashes(dashes));
             }
             if has_lines && rank.is_some() && mark == Mark::Line {
@@ -156,7 +182,11 @@ impl Drawing<'_> {
             plot.y.axis.scale = scale_near_saturation(&plot);
         }
         if self.chart.fits_laws {
-            fit_laws(&mut plot, has_lines, self.y.iter().all(|values| values.runs_without_value() == 0));
+            fit_laws(
+                &mut plot,
+                has_lines,
+                self.y.iter().flatten().all(|estimate| estimate.coverage.never + estimate.coverage.undefined == 0),
+            );
         }
         plot
     }

@@ -1,24 +1,29 @@
 //! The measured table of a sweep, with a row for each point, as text, Markdown, CSV and JSON.
 
 use super::keys::unquoted;
-use super::measure::{Estimate, describe_methods};
-use super::shown::{Shown, Values};
+use super::measure::describe_methods;
+use super::shown::Shown;
 use super::verdicts::culprits;
-use crate::escape::csv;
+use crate::measure::Estimate;
+use crate::sweep::print::place_of;
+
 use crate::expect::VerdictStatus;
 use crate::metrics::Unit;
-use crate::numbers::{format_count, format_value};
-use crate::report::grid::Grid;
+
+use crate::report::grid::{Footnotes, Grid};
 use crate::report::json::number_json;
 use crate::run::Unanswered;
 use crate::run::reservations::STARTS_AT_REPLICA;
 use crate::sweep::{Manifest, PointVerdict, missing_evidence_note};
 use serde_json::{Map, Value, json};
 
+/// With more footnotes, those of all points are pooled.
+const FOOTNOTES_MAX: usize = 12;
+
 /// Each list has an entry for every point, or is empty if the sweep does not tell.
 pub struct PointTable {
     pub(super) manifest: Manifest,
-    pub(super) measures: Vec<(Shown, Values)>,
+    pub(super) measures: Vec<(Shown, Vec<Estimate>)>,
     /// Whether the user has chosen no measures.
     pub(super) is_default: bool,
     pub(super) verdicts: Vec<PointVerdict>,
@@ -74,61 +79,51 @@ impl PointTable {
         verdict.into_iter().chain(self.remarks(point)).collect::<Vec<_>>().join("; ")
     }
 
-    /// The values are aligned on their right, before their intervals.
-    fn cells(&self, shown: &Shown, values: &Values) -> Vec<String> {
-        let format = |value: f64| format_value(value, shown.unit()) + shown.period();
-        let end = |value: f64| if value.is_finite() { format(value) } else { "…".to_string() };
-        let numbers: Vec<String> =
-            values.estimates.iter().map(|one| one.map_or("-".to_string(), |one| format(one.value))).collect();
-        let width = numbers.iter().map(|number| number.chars().count()).max().unwrap_or(0);
-        let cell = |(point, number): (usize, &String)| {
-            let mut cell = format!("{number:>width$}");
-            if let Some(Estimate { interval: Some((low, high)), .. }) = values.estimates[point] {
-                cell += &format!(" [{}, {}]", end(low), end(high));
-            }
-            let runs = self.runs_with_value(values, point);
-            if (1..self.manifest.seeds).contains(&runs) {
-                cell += &format!(", in {} of {} runs", format_count(runs), format_count(self.manifest.seeds));
-            }
-            cell
-        };
-        numbers.iter().enumerate().map(cell).collect()
+    fn cells(estimates: &[Estimate]) -> Vec<String> {
+        let width_of = |estimate: &Estimate| estimate.value_text(|value| estimate.format(value)).chars().count();
+        let width = estimates.iter().map(width_of).max().unwrap_or(0);
+        estimates.iter().map(|estimate| " ".repeat(width - width_of(estimate)) + &estimate.text_with_interval()).collect()
     }
 
-    fn runs_with_value(&self, values: &Values, point: usize) -> u64 {
-        values.estimates[point].map_or(0, |_| self.manifest.seeds - values.without_value.get(point).unwrap_or(&0))
+    /// The lines that explain the marks of the first `count` measures.
+    pub(super) fn footnotes(&self, count: usize) -> Vec<String> {
+        let (mut of_points, mut pooled) = (Footnotes::default(), Footnotes::default());
+        for (shown, estimates) in &self.measures[..count] {
+            for (estimate, place) in estimates.iter().zip((0..).map(|point| place_of(&self.manifest, point))) {
+                let cell = if place.is_empty() { shown.heading() } else { format!("{} at {place}", shown.heading()) };
+                estimate.remarks().into_iter().for_each(|remark| of_points.add(&cell, remark));
+                estimate.caveats.lines().into_iter().for_each(|line| of_points.add(&place, line));
+            }
+            Estimate::pooled_notes(estimates)
+                .into_iter()
+                .for_each(|note| pooled.add(&shown.heading(), format!("over all points, {note}")));
+        }
+        Some(of_points.lines()).filter(|lines| lines.len() <= FOOTNOTES_MAX).unwrap_or_else(|| pooled.lines())
     }
 
     pub fn grid(&self) -> Grid {
         let headings = self.keys().chain(self.measures.iter().map(|(shown, _)| shown.heading()));
-        let mut grid = Grid::new(headings.chain(["verdict".to_string()]).collect());
-        let columns: Vec<Vec<String>> = self.measures.iter().map(|(shown, values)| self.cells(shown, values)).collect();
+        let mut grid = Grid::new(headings.chain(["verdict".to_string()]));
+        let columns: Vec<Vec<String>> = self.measures.iter().map(|(_, estimates)| PointTable::cells(estimates)).collect();
         for point in self.points() {
             let cells = self.settings(point).chain(columns.iter().map(|column| column[point].clone()));
-            grid.rows.push(cells.chain([self.describe_verdict(point)]).collect());
+            grid.add_row(cells.chain([self.describe_verdict(point)]));
         }
+        grid.add_footnotes(self.footnotes(self.measures.len()));
         if self.manifest.seeds > 1 {
-            let methods = describe_methods(self.measures.iter().flat_map(|(_, values)| &values.estimates).flatten());
+            let methods = describe_methods(self.measures.iter().flat_map(|(_, estimates)| estimates));
             grid.add_note(format!(
                 "A metric stands for its mean over the runs. Brackets hold 95 % confidence intervals{methods}."
             ));
         }
-        let notes = self.measures.iter().flat_map(|(shown, values)| self.notes_on(shown, values));
+        let notes = self.measures.iter().flat_map(|(shown, _)| self.notes_on(shown));
         let notes = notes.chain(crate::sweep::not_applied_note(&self.verdicts));
         notes.chain(missing_evidence_note(&self.verdicts).map(str::to_string)).for_each(|note| grid.add_note(note));
-        grid
+        grid.without_empty_columns()
     }
 
-    pub(super) fn notes_on(&self, shown: &Shown, values: &Values) -> Vec<String> {
-        let (mut notes, runs) = (Vec::new(), format_count(self.manifest.rows()));
-        if values.runs_without_value() > 0 {
-            let missing = format_count(values.runs_without_value());
-            notes.push(format!("{missing} of {runs} runs have no value for the {}.", shown.name()));
-        }
-        if values.incomplete_runs > 0 {
-            let count = format_count(values.incomplete_runs);
-            notes.push(format!("{count} of {runs} runs count for the {} although a metric has no value.", shown.name()));
-        }
+    pub(super) fn notes_on(&self, shown: &Shown) -> Vec<String> {
+        let mut notes = Vec::new();
         let may_compare_protocols = self.keys().any(|key| ["case", "protocol", "protocol.use"].contains(&key.as_str()));
         if let Some(metric @ ("spread()" | "convergence.time")) =
             shown.metric().filter(|_| may_compare_protocols && !self.is_default)
@@ -143,27 +138,35 @@ impl PointTable {
 
     /// Times are in seconds, and sizes in bytes.
     pub fn to_csv(&self) -> String {
-        let names = self.measures.iter().flat_map(|(shown, _)| ["", " low", " high", " runs"].map(|end| shown.heading() + end));
-        let mut lines =
-            vec![self.keys().chain(names).map(|name| csv(&name)).chain(["verdict,because,remarks".to_string()]).collect()];
+        let headings = |ends: [&'static str; 4]| {
+            self.measures
+                .iter()
+                .flat_map(move |(shown, _)| ends.map(|end| format!("{} {end}", shown.heading()).trim_end().to_string()))
+        };
+        let released =
+            self.keys().chain(headings(["", "low", "high", "runs"])).chain(["verdict", "because", "remarks"].map(String::from));
+        let mut grid = Grid::new(released.chain(headings(Estimate::CSV_FIELDS)).chain(["caveats".to_string()]));
         for point in self.points() {
-            let mut cells: Vec<String> = self.settings(point).map(|value| csv(&value)).collect();
-            for (_, values) in &self.measures {
-                let estimate = values.estimates[point];
-                let (low, high) = estimate.and_then(|estimate| estimate.interval).unzip();
-                cells.extend([estimate.map(|one| one.value), low, high].map(|it| it.map_or(String::new(), |it| it.to_string())));
-                cells.push(self.runs_with_value(values, point).to_string());
+            let (mut cells, mut caveats): (Vec<String>, _) = (self.settings(point).collect(), Footnotes::default());
+            for Estimate { released, support, .. } in self.measures.iter().map(|(_, estimates)| &estimates[point]) {
+                let (low, high) = released.error_bar(*support).unzip();
+                cells.extend([released.value, low, high].map(|it| it.map_or(String::new(), |it| it.to_string())));
+                cells.push(released.value.map_or(0, |_| released.count).to_string());
             }
             cells.push(self.verdicts.get(point).map_or("", |judged| judged.verdict.name()).to_string());
-            cells.push(csv(&self.culprits(point)));
-            cells.push(csv(&self.remarks(point).join("; ")));
-            lines.push(cells);
+            cells.extend([self.culprits(point), self.remarks(point).join("; ")]);
+            for (shown, estimates) in &self.measures {
+                cells.extend(estimates[point].csv_fields());
+                estimates[point].remarks().into_iter().for_each(|remark| caveats.add(&shown.heading(), remark));
+                estimates[point].caveats.lines().into_iter().for_each(|line| caveats.add("", line));
+            }
+            grid.add_row(cells.into_iter().chain([caveats.lines().join("; ")]));
         }
-        lines.iter().map(|cells: &Vec<String>| cells.join(",") + "\n").collect()
+        grid.to_csv()
     }
 
     pub fn to_json(&self) -> Value {
-        let column = |(shown, _): &(Shown, Values)| {
+        let column = |(shown, _): &(Shown, Vec<Estimate>)| {
             let unit = match shown.unit() {
                 Unit::Seconds => "s",
                 Unit::Bytes => "bytes",
@@ -173,11 +176,11 @@ impl PointTable {
             json!({ "name": shown.heading(), "unit": format!("{unit}{}", shown.period()) })
         };
         let row = |point: usize| {
-            let cell = |(shown, values): &(Shown, Values)| {
-                let estimate = values.estimates[point];
-                let interval = estimate.and_then(|estimate| estimate.interval).map(|(low, high)| [low, high].map(number_json));
-                let value = estimate.map(|estimate| number_json(estimate.value));
-                (shown.heading(), json!({ "value": value, "interval": interval, "runs": self.runs_with_value(values, point) }))
+            let cell = |(shown, estimates): &(Shown, Vec<Estimate>)| {
+                let estimate @ Estimate { released, support, .. } = &estimates[point];
+                let interval = released.error_bar(*support).map(|(low, high)| [low, high].map(number_json));
+                let (value, runs) = (released.value.map(number_json), released.value.map_or(0, |_| released.count));
+                (shown.heading(), json!({ "value": value, "interval": interval, "runs": runs, "estimate": estimate.to_json() }))
             };
             json!({
                 "vary": self.manifest.settings(point as u64).iter().map(|(key, value)| format!("{key}={value}")).collect::<Value>(),

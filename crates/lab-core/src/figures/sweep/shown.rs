@@ -1,39 +1,19 @@
 //! A value that a figure or a table shows at each point of a sweep, and its names: a measure, or the value that an expectation
 //! judges.
 
-use super::measure::{Estimate, FAILED, Read, SweepMeasure, missing_count, runs_without, statistic_name};
+use super::measure::{SweepMeasure, statistic_name};
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::figures::labels;
-use crate::metrics::{self, Unit};
+use crate::metrics::Unit;
 use crate::run::Unanswered;
-use crate::statistics::{Quantile, Support, error_bar, share_interval};
+use crate::statistics::Quantile;
+use crate::sweep::point_measures::FAILED;
 use crate::sweep::{Finding, Manifest, PointVerdict};
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Shown {
     Measure(Box<SweepMeasure>),
     Expectation(Expectation),
-}
-
-/// The values of something shown.
-pub(super) struct Values {
-    /// One for each point; `None` if no run has a value.
-    pub(super) estimates: Vec<Option<Estimate>>,
-    /// The number of runs that are left out at each point. May be empty if there are none.
-    pub(super) without_value: Vec<u64>,
-    /// The runs that lack a metric, but are not left out.
-    pub(super) incomplete_runs: u64,
-}
-
-impl Values {
-    pub(super) fn runs_without_value(&self) -> u64 {
-        self.without_value.iter().sum()
-    }
-
-    /// The most such runs at one point.
-    pub(super) fn most_without_value(&self) -> u64 {
-        self.without_value.iter().copied().max().unwrap_or(0)
-    }
 }
 
 impl Shown {
@@ -45,39 +25,6 @@ impl Shown {
             }
             _ => Shown::Expectation(expectation.clone()),
         }
-    }
-
-    /// Reads the values at `count` points, on which `verdicts` are the verdicts if it is not empty.
-    pub(super) fn values<E>(
-        &self,
-        count: usize,
-        manifest: &Manifest,
-        verdicts: &[PointVerdict],
-        read: Read<'_, E>,
-    ) -> Result<Values, E> {
-        let mut without_value = Vec::new();
-        let mut estimates: Vec<Option<Estimate>> = match self {
-            Shown::Measure(measure) => {
-                let summaries = read(measure)?;
-                without_value.extend(summaries.iter().filter(|_| !measure.counts_failures()).map(missing_count));
-                summaries.iter().map(|summary| measure.estimate(summary)).collect()
-            }
-            Shown::Expectation(expectation) => {
-                let value_at = |point: &PointVerdict| {
-                    let only_measured = point.only_measured.iter().find(|finding| finding.expectation.name == expectation.name);
-                    judged_value(finding(point, &expectation.name).or(only_measured)?, manifest.seeds)
-                };
-                verdicts.iter().map(value_at).collect()
-            }
-        };
-        estimates.resize(count, None);
-        let incomplete_runs = match self {
-            Shown::Measure(measure) => measure.incomplete_runs(read)?,
-            Shown::Expectation(expectation) => {
-                expectation.reading().map_or(Ok(0), |metric| runs_without(manifest, &metric.name, read))?
-            }
-        };
-        Ok(Values { estimates, without_value, incomplete_runs })
     }
 
     /// The metric whose values are shown. There is none for a share of the runs.
@@ -139,7 +86,9 @@ impl Shown {
     /// The name as the user would type it, such as `p90(convergence.time)`.
     pub(super) fn heading(&self) -> String {
         match self {
-            Shown::Measure(measure) if measure.statistic == Statistic::Mean => measure.metric().to_string(),
+            Shown::Measure(measure) if measure.statistic == Statistic::Mean || measure.is_named_whole => {
+                measure.metric().to_string()
+            }
             Shown::Measure(measure) => format!("{}({})", measure.statistic, measure.metric()),
             Shown::Expectation(_) => self.name(),
         }
@@ -149,7 +98,13 @@ impl Shown {
     pub(super) fn name(&self) -> String {
         let expectation = match self {
             Shown::Measure(measure) if measure.counts_failures() => return "the fraction of runs that fail alone".to_string(),
-            Shown::Measure(measure) => return format!("{} of {}", measure.statistic_name(), measure.metric()),
+            Shown::Measure(measure) => {
+                return match measure.condition() {
+                    Some(condition) => format!("share of the runs in which {condition}"),
+                    _ if measure.is_named_whole => measure.metric().to_string(),
+                    _ => format!("{} of {}", measure.statistic_name(), measure.metric()),
+                };
+            }
             Shown::Expectation(expectation) => expectation,
         };
         let subject = subject_text(expectation).split_whitespace().collect::<Vec<_>>().join(" ");
@@ -193,6 +148,7 @@ impl Shown {
         let (metric, is_mean) = (measure.metric(), measure.statistic == Statistic::Mean);
         match labels::latency_statistic(metric) {
             Some(statistic) if is_mean => (labels::LATENCY.to_string(), Some(statistic)),
+            _ if measure.is_named_whole => (measure.quantity_label(), None),
             _ if is_mean && (metric == FAILED || self.per_second().is_some() || measure.needs_no_statistic()) => {
                 (measure.quantity_label(), None)
             }
@@ -224,19 +180,6 @@ pub(super) fn comparison(expectation: &Expectation) -> Option<&Comparison> {
 /// The metric whose values an expectation bounds.
 pub(super) fn bounded_metric(expectation: &Expectation) -> Option<&str> {
     comparison(expectation).filter(|claim| !matches!(claim.subject, Subject::Rate(_))).map(|claim| claim.subject.name())
-}
-
-/// The value of a check is the share of the runs that violate it.
-fn judged_value(Finding { expectation, verdict, .. }: &Finding, runs: u64) -> Option<Estimate> {
-    let Some(Comparison { subject, .. }) = comparison(expectation) else {
-        let interval = error_bar(share_interval(verdict.failed, runs, 0.95), Support::Share);
-        return Some(Estimate::new(verdict.failed as f64 / runs as f64, interval));
-    };
-    let support = match subject {
-        Subject::EachRun(metric) | Subject::Statistic(_, metric) => metric.support(),
-        _ => metrics::support(subject.name(), subject.unit()),
-    };
-    Some(Estimate::new(verdict.value?, verdict.interval.and_then(|interval| error_bar(interval, support))))
 }
 
 /// The text of an expectation without its bound, such as `rate(convergence.time <= 3s)`.

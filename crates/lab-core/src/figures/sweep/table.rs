@@ -1,10 +1,12 @@
 //! Chooses the columns of a sweep's table, and reads their values at each point.
 
-use super::measure::{Read, SweepMeasure, overloaded_points, refused_points, totals, unanswered_points};
+use super::measure::{Read, SweepMeasure, from_summaries};
 use super::point_table::PointTable;
-use super::shown::{Shown, Values, comparison};
+use super::shown::{Shown, comparison};
 use super::source::SweepSource;
+use super::values::Values;
 use crate::expect::Expectation;
+use crate::measure::Estimate;
 use crate::metrics::LOAD_OPERATIONS_MIN;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
 use quorate_engine::collections::CompactSort;
@@ -52,45 +54,29 @@ impl SweepTable {
         verdicts: &[PointVerdict],
         read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
     ) -> Result<String, E> {
-        self.measure(verdicts, read).map(|table| table.to_latex())
+        self.measure(verdicts, &mut from_summaries(read)).map(|table| table.to_latex())
     }
 
-    pub(crate) fn measure<E>(
-        &self,
-        verdicts: &[PointVerdict],
-        mut read: impl FnMut(&SweepMeasure) -> Result<Vec<PointSummary>, E>,
-    ) -> Result<PointTable, E> {
-        let manifest = &self.manifest;
-        let count = manifest.points() as usize;
-        let is_default = self.chosen.is_empty();
-        let mut measures: Vec<(Shown, Values)> = Vec::new();
-        for shown in if is_default { self.default_measures(&mut read)? } else { self.chosen.clone() } {
-            let values = shown.values(count, manifest, verdicts, &mut read)?;
-            if !is_default || (measures.len() < DEFAULT_COLUMNS_MAX && values.estimates.iter().any(Option::is_some)) {
-                measures.push((shown, values));
-            }
+    pub(crate) fn measure<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<PointTable, E> {
+        let (manifest, is_default) = (self.manifest.clone(), self.chosen.is_empty());
+        let candidates = if is_default { self.default_measures(read)? } else { self.chosen.clone() };
+        let values = Values::read(&manifest, &Vec::from_iter(&candidates), manifest.points() as usize, verdicts, read)?;
+        let Values { estimates, overloaded, mut unanswered, refused } = values;
+        let mut measures: Vec<(Shown, Vec<Estimate>)> = candidates.into_iter().zip(estimates).collect();
+        if is_default {
+            measures.retain(|(_, estimates)| estimates.iter().any(|estimate| estimate.released.value.is_some()));
+            measures.truncate(DEFAULT_COLUMNS_MAX);
         }
-        let unanswered = match measures.iter().find_map(|(shown, _)| shown.latency_metric()) {
-            Some(metric) => unanswered_points(manifest, metric, &mut read)?,
-            None => Vec::new(),
-        };
-        let overloaded = overloaded_points(manifest, &mut read)?;
-        let refused = refused_points(manifest, &mut read)?;
-        Ok(PointTable {
-            manifest: manifest.clone(),
-            measures,
-            is_default,
-            verdicts: verdicts.to_vec(),
-            overloaded,
-            unanswered,
-            refused,
-        })
+        if measures.iter().all(|(shown, _)| shown.latency_metric().is_none()) {
+            unanswered.clear();
+        }
+        Ok(PointTable { manifest, measures, is_default, verdicts: verdicts.to_vec(), overloaded, unanswered, refused })
     }
 
     /// The values that the scenario's expectations bound, then the usual measures, which keep their order even if they are expected.
     fn default_measures<E>(&self, read: Read<'_, E>) -> Result<Vec<Shown>, E> {
-        let has_load =
-            totals(&self.manifest, "ops.ok", read)?.iter().any(|ok| *ok >= LOAD_OPERATIONS_MIN * self.manifest.seeds as f64);
+        let answered = read(&Vec::from_iter(&SweepMeasure::of_column(&self.manifest, "ops.ok")))?;
+        let has_load = answered.iter().flatten().any(|ok| ok.released.value >= Some(LOAD_OPERATIONS_MIN));
         let usual = if has_load { CLIENT_MEASURES } else { REPLICA_MEASURES };
         let usual: Vec<Shown> =
             usual.iter().filter_map(|text| SweepSource::without_plans(&self.manifest, &[]).parse("", text).ok()).collect();

@@ -5,26 +5,51 @@ mod monitoring;
 mod single_run;
 
 use crate::expect::{Expectation, ExpectationVerdict, NotApplied};
+use crate::measure::{Estimate, RunRow};
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
-use crate::run::{Caveat, CheckSummary, MultiRunReport, OperationLatencies, Overloaded, SeedResult};
-use crate::statistics::{Interval, Summary};
+use crate::run::{Caveat, CheckSummary, MultiRunReport, OperationLatencies, Overloaded, RunSummary, SeedResult};
+use crate::statistics::Summary;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
+
+pub(crate) use crate::numbers::{interval_json, number_json};
 
 pub const SCHEMA: u32 = 1;
 
 impl SeedResult {
     pub fn to_json(&self, plan: &Plan) -> Value {
+        self.clone().into_row().to_json(plan)
+    }
+}
+
+impl RunRow {
+    pub fn to_json(&self, plan: &Plan) -> Value {
         let checks: Map<String, Value> =
             self.checks.iter().map(|(name, verdict)| (name.to_string(), verdict.name().into())).collect();
-        json!({
-            "seed": self.seed,
-            "digest": self.digest.to_string(),
-            "verdict": self.verdict.name(),
-            "checks": checks,
-            "metrics": metrics_json(plan, &self.metrics, &self.slices),
-        })
+        let mut run = json!({ "seed": self.seed,
+                    "digest": self.digest.to_string(),
+                    "verdict": self.verdict.name(),
+                    "checks": checks,
+                    "metrics": metrics_json(plan, &self.metrics, &self.slices),
+        });
+        self.notes.add_to_json(&mut run);
+        run
+    }
+}
+
+impl RunSummary<'_> {
+    pub fn to_json(&self) -> Value {
+        let mut report = self.report.to_json();
+        self.marks.add_to_json(&mut report);
+        report["diagnoses"] = self.diagnoses.to_json();
+        for (index, estimate) in self.estimates.iter().enumerate() {
+            report["expectations"][index]["estimate"] = estimate.as_ref().map(Estimate::to_json).into();
+        }
+        let estimates = self.distributions.iter().map(|distribution| (distribution.name.clone(), distribution.to_json()));
+        report["estimates"] = estimates.collect::<Map<_, _>>().into();
+        report["caveats"] = self.caveats.to_json();
+        report
     }
 }
 
@@ -133,16 +158,6 @@ fn summary_json(summary: &Summary) -> Value {
         "ci95_method": summary.method().map(crate::statistics::MeanMethod::name),
         "doubtful_below": summary.runs_needed,
     })
-}
-
-pub(crate) fn interval_json(interval: Interval) -> Value {
-    json!([number_json(interval.low), number_json(interval.high)])
-}
-
-/// Writes whole numbers up to 2^53 without a decimal point. JSON cannot represent infinity, which becomes null.
-pub(crate) fn number_json(value: f64) -> Value {
-    const EXACT_INTEGER_MAX: f64 = (1u64 << 53) as f64;
-    if value.abs() <= EXACT_INTEGER_MAX && value == libm::trunc(value) { (value as i64).into() } else { value.into() }
 }
 
 /// Maps metric names to values. `counts` holds the filtered counts, such as `messages(kind = append)`. Whole counts and

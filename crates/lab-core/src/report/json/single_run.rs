@@ -64,7 +64,7 @@ impl RunReport<'_> {
             "clock_bounds": clock_bounds_json(&outcome.clock_bounds),
             "changes": changes.collect::<Vec<_>>(),
             "evidence": self.evidence,
-            "ended": { "at": outcome.ended.seconds(), "because": outcome.stopped.name(), "events": outcome.events },
+            "ended": { "at": self.ending().at.seconds(), "because": self.ending().cause(), "events": outcome.events },
             "verified": { "digests": outcome.verified, "wrong": outcome.mismatches.len() },
         });
         if !plan.drawn_values().is_empty() {
@@ -81,6 +81,7 @@ impl RunReport<'_> {
         }
         report["workload"] = crate::report::workload::workload_json(plan).into();
         crate::report::data_files::add_to_json(plan, &mut report);
+        self.row().notes.add_to_json(&mut report);
         report
     }
 }

@@ -1,6 +1,7 @@
 //! Turns text and numbers into LaTeX that pdfLaTeX accepts with any font encoding and no package, and estimates their width.
 
 use crate::escape::is_hidden;
+use crate::measure::MARK;
 
 /// The letters beyond ASCII that LaTeX can compose in its default font encoding.
 const COMPOSED_LETTERS: &str = "ÀÁÂÃÄÅÆÇÈÉÊËÌÍÎÏÑÒÓÔÕÖØÙÚÛÜÝßàáâãäåæçèéêëìíîïñòóôõöøùúûüýÿ\
@@ -67,6 +68,12 @@ impl Text {
     pub(crate) fn quantity(text: &str) -> Text {
         if let Some((value, remark)) = text.split_once(" (") {
             return Text::quantity(value).then(&Text::plain(&format!("\u{a0}({remark}")));
+        }
+        if let Some(value) = text.strip_suffix(MARK) {
+            return Text::quantity(value).then(&Text::plain(MARK));
+        }
+        if let Some(value) = text.strip_prefix("> ") {
+            return Text::plain(">\u{a0}").then(&Text::quantity(value));
         }
         let (sign, rest) = text.strip_prefix('-').map_or(("", text), |rest| ("−", rest));
         if rest == "infinite" {

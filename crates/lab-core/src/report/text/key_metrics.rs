@@ -162,15 +162,10 @@ pub(super) fn harm_fact(
 /// The short report lists at most this many derived metrics.
 const MEASURES_MAX: usize = 8;
 
-/// Lists the named measures and the expressions that are expected. `value_of` gives a value, and the number of runs that it omits.
-pub(super) fn measures_fact(plan: &Plan, value_of: impl Fn(&str) -> Option<(f64, u64)>) -> Option<(&'static str, String)> {
+/// Lists the named measures and the expressions that are expected. `text_of` gives the value of one.
+pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<String>) -> Option<(&'static str, String)> {
     let is_named = |metric: &MetricRef| plan.additions().measures.iter().any(|measure| *measure.name == *metric.name);
-    let describe = |metric: &MetricRef| {
-        let Some((value, missing)) = value_of(&metric.name) else { return format!("{} has no value", metric.name) };
-        let omitted =
-            if missing > 0 { format!(" (no value in {})", numbers::count_with_noun(missing, "run")) } else { String::new() };
-        format!("{} {}{}{omitted}", metric.name, numbers::format_value(value, metric.unit), metric.period_suffix())
-    };
+    let describe = |metric: &MetricRef| format!("{} {}", metric.name, text_of(metric).as_deref().unwrap_or("has no value"));
     let shown = plan.slices.iter().filter(|metric| metric.is_derived() && (is_named(metric) || !metric.is_condition()));
     let mut items: Vec<String> = shown.map(describe).collect();
     if items.len() > MEASURES_MAX {

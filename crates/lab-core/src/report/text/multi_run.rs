@@ -8,11 +8,12 @@ use super::{
 };
 use crate::escape::one_line;
 use crate::expect::VerdictStatus;
+use crate::measure::{Distribution, MARK};
 use crate::metrics::{self, Unit};
 use crate::numbers::{self, count_with_noun, format_count};
 use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
-use crate::run::{CheckSummary, DiagnosisTally, MarkTally, MultiRunReport};
+use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary};
 use crate::statistics::{Interval, MeanMethod, Summary};
 
 impl MultiRunReport<'_> {
@@ -23,23 +24,26 @@ impl MultiRunReport<'_> {
 
     /// Like [`MultiRunReport::to_text`], with a section on the marks of the runs.
     pub fn to_text_with_marks(&self, style: Style, marks: &MarkTally, replay_command: impl Fn(u64) -> String) -> String {
-        self.full_text(style, marks, &DiagnosisTally::default(), &replay_command)
+        RunSummary { marks: marks.clone(), ..RunSummary::without_notes(self.clone()) }.full_text(style, &replay_command)
     }
 
-    pub(crate) fn full_text(
-        &self,
-        style: Style,
-        marks: &MarkTally,
-        diagnoses: &DiagnosisTally,
-        replay_command: &dyn Fn(u64) -> String,
-    ) -> String {
+    /// Builds the "Metrics" section: statistics of each metric across runs, and the pooled operation latencies.
+    pub fn metrics(&self) -> Section {
+        RunSummary::without_notes(self.clone()).metrics()
+    }
+}
+
+impl RunSummary<'_> {
+    /// Like [`MultiRunReport::to_text`].
+    pub fn full_text(&self, style: Style, replay_command: &dyn Fn(u64) -> String) -> String {
         let mut text = qualified_headline(style, self.verdict, self.caveat(), &self.subject(), &self.reason());
         text += &scenario_lines(self.plan, None);
+        text.extend(self.caveats.lines().iter().map(|line| paragraph(&format!("  {MARK} "), line)));
         text += &self.verdicts(style);
         text.extend(self.draws_section().map(|section| section.to_text(style)));
         text.extend(crate::report::data_files::section(self.plan).map(|section| section.to_text(style)));
-        text.extend(marks.section().map(|section| section.to_text(style)));
-        text.extend(self.cost(diagnoses).map(|section| section.to_text(style)));
+        text.extend(self.marks.section().map(|section| section.to_text(style)));
+        text.extend(self.cost().map(|section| section.to_text(style)));
         text += &self.metrics().to_text(style);
         text += &format!("\ndigest {} over all runs in seed order\n", self.digest);
         if let Some(seed) = self.first_failed_seed {
@@ -53,13 +57,18 @@ impl MultiRunReport<'_> {
         text
     }
 
-    fn cost(&self, diagnoses: &DiagnosisTally) -> Option<Section> {
+    fn cost(&self) -> Option<Section> {
         let mut section = Section::new("Cost");
         if !self.plan.entry().capabilities.is_opaque {
             describe_split(|name| Some(self.summary_of(name)?.mean)).into_iter().for_each(|split| section.add_text(split));
         }
-        diagnoses.0.iter().for_each(|runs| section.add_fact(runs.fact(self.seeds)));
+        self.diagnoses.0.iter().for_each(|runs| section.add_fact(runs.fact(self.seeds)));
         (!section.parts.is_empty()).then_some(section)
+    }
+
+    /// The mark of a metric that only the caveats of the runs concern.
+    pub(super) fn mark(&self) -> &'static str {
+        if self.caveats.concerning(false).is_empty() { "" } else { MARK }
     }
 
     /// Names the scenario and the seed range for the headline.
@@ -130,41 +139,34 @@ impl MultiRunReport<'_> {
         }
     }
 
-    /// Builds the "Metrics" section: statistics of each metric across runs, and the pooled operation latencies.
+    /// Like [`MultiRunReport::metrics`].
     pub fn metrics(&self) -> Section {
         let mut rows = vec![["", "mean", "95 % of mean", "p50", "p90", "p99"].map(String::from).to_vec()];
         let mut missing_notes = Vec::new();
         let is_measured = |name: &str| self.metrics.iter().any(|(metric, summary)| *metric == name && summary.is_some());
         // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = is_measured("reads.availability") && is_measured("writes.availability");
+        let mut remarks = Vec::new();
+        let mut row_of = |name: &str, summary: &Option<Summary>, unit: Unit| {
+            if let Some(distribution) = self.distribution_of(name) {
+                remarks.push(format!("{MARK} {name}: {}", distribution.remark()));
+                return Some(qualified_row(distribution));
+            }
+            match summary.map(|summary| self.seeds - summary.count) {
+                Some(0) => {}
+                missing => missing_notes.push(format!("{name} ({})", missing.map_or("all".to_string(), format_count))),
+            }
+            summary.as_ref().map(|summary| metric_row(name, summary, unit, self.mark()))
+        };
         for (metric, (name, summary)) in metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics) {
-            if !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) || window::is_redundant(self.plan, name) {
-                continue;
-            }
-            match summary {
-                Some(summary) if is_unused_feature(name, Some(summary.max)) => {}
-                Some(summary) => {
-                    rows.push(metric_row(name, summary, Unit::of_metric(metric)));
-                    if summary.count < self.seeds {
-                        missing_notes.push(format!("{name} ({})", format_count(self.seeds - summary.count)));
-                    }
-                }
-                None if is_unused_feature(name, None) => {}
-                None => missing_notes.push(format!("{name} (all)")),
+            let is_redundant =
+                !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) || window::is_redundant(self.plan, name);
+            if !is_redundant && !is_unused_feature(name, summary.map(|summary| summary.max)) {
+                rows.extend(row_of(name, summary, Unit::of_metric(metric)));
             }
         }
-        let mut message_count_rows = Vec::new();
-        for (message_count, summary) in self.plan.slices.iter().zip(&self.slices) {
-            match summary {
-                Some(summary) => {
-                    message_count_rows.push(metric_row(&message_count.name, summary, message_count.unit));
-                    if summary.count < self.seeds {
-                        missing_notes.push(format!("{} ({})", message_count.name, format_count(self.seeds - summary.count)));
-                    }
-                }
-                None => missing_notes.push(format!("{} (all)", message_count.name)),
-            }
-        }
+        let slices = self.plan.slices.iter().zip(&self.slices);
+        let message_count_rows = Vec::from_iter(slices.filter_map(|(slice, summary)| row_of(&slice.name, summary, slice.unit)));
         let is_shown = |marker: &str| rows.iter().chain(&message_count_rows).skip(1).any(|row| row[2].ends_with(marker));
         let shown_markers = INTERVAL_MARKERS.into_iter().filter(|(marker, _)| is_shown(marker));
         let footnotes: Vec<&str> = shown_markers.map(|(_, footnote)| footnote).collect();
@@ -177,6 +179,7 @@ impl MultiRunReport<'_> {
         if !footnotes.is_empty() {
             section.add_text(footnotes.join("; "));
         }
+        remarks.into_iter().for_each(|remark| section.add_text(remark));
         if !missing_notes.is_empty() {
             section.add_text(format!("runs without a value: {}", missing_notes.join(", ")));
         }
@@ -193,9 +196,23 @@ const INTERVAL_MARKERS: [(&str, &str); 4] = [
     ("Hoeffding", "Hoeffding: a wider bound, because a few runs lie far from the others"),
 ];
 
-fn metric_row(name: &str, summary: &Summary, unit: Unit) -> Vec<String> {
-    let Interval { low, high } = summary.ci95;
-    let (margin_below, margin_above) = (summary.mean - low, high - summary.mean);
+fn metric_row(name: &str, summary: &Summary, unit: Unit, mark: &str) -> Vec<String> {
+    let [mean, p50, p90, p99] =
+        [summary.mean, summary.p50, summary.p90, summary.p99].map(|value| numbers::format_value(value, unit));
+    vec![name.to_string(), mean + mark, margin_text(summary.mean, summary.ci95, summary.method(), unit), p50, p90, p99]
+}
+
+fn qualified_row(Distribution { name, mean, ranks: [_, p50, p90, p99, _] }: &Distribution) -> Vec<String> {
+    let statistics = mean.statistics;
+    let interval = statistics.interval.unwrap_or(Interval::UNBOUNDED);
+    let margin = margin_text(statistics.value.unwrap_or(f64::NAN), interval, statistics.method, mean.unit);
+    let [mean, p50, p90, p99] =
+        [mean, p50, p90, p99].map(|estimate| estimate.value_text(|value| numbers::format_value(value, estimate.unit)));
+    vec![name.clone(), mean + MARK, margin, p50, p90, p99]
+}
+
+fn margin_text(mean: f64, Interval { low, high }: Interval, method: Option<MeanMethod>, unit: Unit) -> String {
+    let (margin_below, margin_above) = (mean - low, high - mean);
     // The confidence interval of a proportion is asymmetric, so show its wider side.
     let sign = match (margin_below > 0.0, margin_above > 0.0) {
         (true, false) => "-",
@@ -203,12 +220,8 @@ fn metric_row(name: &str, summary: &Summary, unit: Unit) -> Vec<String> {
         _ => "+-",
     };
     let margin = margin_below.max(margin_above);
-    let interval = match summary.method().filter(|method| *method != MeanMethod::EqualValues && margin.is_finite()) {
+    match method.filter(|method| *method != MeanMethod::EqualValues && margin.is_finite()) {
         Some(method) => format!("{sign}{}{}", numbers::format_value(margin, unit), method.mark()),
         None => "-".to_string(),
-    };
-    let percentiles = [summary.p50, summary.p90, summary.p99].map(|value| numbers::format_value(value, unit));
-    let mut row = vec![name.to_string(), numbers::format_value(summary.mean, unit), interval];
-    row.extend(percentiles);
-    row
+    }
 }

@@ -48,7 +48,7 @@ impl RunReport<'_> {
         text += &self.metrics().to_text(style);
         text += &evidence_section(style, &self.evidence);
         let outcome = &self.outcome;
-        let (ended, reason) = (numbers::format_seconds(outcome.ended.seconds()), outcome.stopped.name());
+        let (ended, reason) = (numbers::format_seconds(self.ending().at.seconds()), self.ending().cause());
         let events = count_with_noun(outcome.events, "event");
         text += &format!("\nThe run ended at {ended} ({reason}) after {events}.\ndigest {}\n", outcome.digest);
         text + &replay_line(replay_command)

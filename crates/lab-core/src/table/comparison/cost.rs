@@ -6,8 +6,9 @@
 
 use super::probe::WINDOW_MS;
 use super::{Mechanism, QuantityKind, TRAFFIC_CLASSES};
+use crate::measure::RunRow;
 use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, SeedResult, Verify, run_seed_with_detail, simulate};
+use crate::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
 use crate::table::counted::{CountedMessages, MeasuredPart};
 use crate::why::bill::{BillSubject, ConvergenceStart};
 use quorate_engine::OpId;
@@ -78,10 +79,10 @@ impl Traffic {
 }
 
 /// Runs the cost experiment for one seed. The result has no metrics if the change did not succeed within [`WINDOW_MS`].
-pub(super) fn run(plan: &Plan, seed: u64, mechanism: &Mechanism) -> Result<SeedResult, RunFailure> {
+pub(super) fn run(plan: &Plan, seed: u64, mechanism: &Mechanism) -> Result<RunRow, RunFailure> {
     let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
     let metrics = measure(plan, seed, mechanism, &report.outcome)?;
-    Ok(SeedResult { metrics: metrics.into_iter().map(|(name, value)| (name, Some(value))).collect(), ..report.brief() })
+    Ok(RunRow { metrics: metrics.into_iter().map(|(name, value)| (name, Some(value))).collect(), ..report.row() })
 }
 
 const WINDOW: Nanos = WINDOW_MS as Nanos * MILLISECOND;

@@ -4,9 +4,10 @@
 use super::probe::{Cluster, OBSERVED_MS, Probe};
 use super::quantity::ClientGroup;
 use super::{Guarantee, QuantityKind};
+use crate::measure::RunRow;
 use crate::plan::Plan;
 use crate::run::sides::{Reachability, Sides};
-use crate::run::{ReportDetail, RunFailure, RunReport, SeedResult, Verify, run_seed_with_detail};
+use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_check::Verdict;
 use quorate_check::budget::Budget;
 use quorate_check::checks::find_check;
@@ -56,7 +57,7 @@ pub(super) fn run(
     probe: Probe,
     cluster: &Cluster,
     guarantees: &[Guarantee],
-) -> Result<SeedResult, RunFailure> {
+) -> Result<RunRow, RunFailure> {
     let report = run_seed_with_detail(plan, seed, Verify::IfExpected, ReportDetail::History)?;
     let mut metrics = Vec::new();
     for access in [Access::Read, Access::Write] {
@@ -91,7 +92,7 @@ pub(super) fn run(
     }
     let weakest_violated = all_check_names(guarantees).iter().rposition(|name| verdicts.get(name) == Some(&Some(false)));
     metrics.push((QuantityKind::ViolatedCheck.name(), weakest_violated.map(|index| index as f64)));
-    Ok(SeedResult { metrics, ..report.brief() })
+    Ok(RunRow { metrics, ..report.row() })
 }
 
 /// Rates the availability that clients saw during [`OBSERVED_MS`]. `includes_home` selects the clients by their home (nearest)

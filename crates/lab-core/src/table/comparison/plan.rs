@@ -4,8 +4,9 @@
 use super::probe::{Cluster, Probe};
 use super::{ClaimTest, Comparison, NODES_MAX, NODES_MIN, QuantityColumn, QuantityKind, cost, faults, find_declared};
 use crate::expect::{dimension_of, in_unit};
+use crate::measure::RunRow;
 use crate::plan::{Plan, PlanScope};
-use crate::run::{RunFailure, SeedResult};
+use crate::run::RunFailure;
 use crate::suggest::did_you_mean;
 use crate::table::counted::MeasuredPart;
 use crate::table::parse::UnparsedValue;
@@ -215,7 +216,7 @@ impl Comparison {
         closed.iter().find(|(kind, _)| *kind == self.quantities[column].kind).map(|(_, formula)| formula)
     }
 
-    pub(in crate::table) fn run(&self, plan: &Plan, job: Job) -> Result<SeedResult, RunFailure> {
+    pub(in crate::table) fn run(&self, plan: &Plan, job: Job) -> Result<RunRow, RunFailure> {
         let PlannedProbe { probe, mechanism, cluster } = &self.planned.probes[job.scenario];
         let mechanism = &self.mechanisms[*mechanism];
         let result = match probe {

@@ -5,6 +5,7 @@ use super::grid::{TextColumn, format_cell};
 use super::{ComparisonReport, QuantityReport};
 use crate::escape::{markdown, one_line};
 use crate::numbers::count_with_noun;
+use crate::report::grid::Grid;
 use crate::report::html::escape_markup;
 use crate::report::text::layout::{WIDTH, paragraph};
 use crate::table::{Basis, TableReport};
@@ -61,14 +62,13 @@ impl ComparisonReport {
         let mut text = format!("**{}**: {}\n", report.name, markdown(report.question.as_ref().unwrap_or(&report.summary)));
         for block in &self.blocks {
             text.extend(block.heading.iter().map(|heading| format!("\n{}\n", markdown(heading))));
-            let line = |first: &str, cell: &dyn Fn(&TextColumn) -> String| {
-                format!("| {first} | {} |\n", block.columns.iter().map(cell).collect::<Vec<_>>().join(" | "))
-            };
-            text += &format!("\n{}", line("mechanism", &|column| markdown(&column.name)));
-            text += &line("---", &|column| if column.is_numeric { "---:" } else { "---" }.to_string());
+            let numeric = block.columns.iter().zip(1..).filter(|(column, _)| column.is_numeric).map(|(_, index)| index);
+            let mut grid = Grid::new(["mechanism"].into_iter().chain(block.columns.iter().map(|column| &*column.name)))
+                .with_numbers_in(numeric);
             for (index, row) in report.rows.iter().enumerate() {
-                text += &line(&markdown(&row.name), &|column| markdown(&column.cells[index]));
+                grid.add_row([&row.name].into_iter().chain(block.columns.iter().map(|column| &column.cells[index])));
             }
+            text += &format!("\n{}", grid.to_markdown());
         }
         text.push('\n');
         for claim in &self.claims {

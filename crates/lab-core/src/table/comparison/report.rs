@@ -9,8 +9,8 @@ use super::plan::CellIndex;
 use super::probe::Probe;
 use super::{Comparison, QuantityColumn, QuantityKind};
 use crate::expect::RunResults;
+use crate::measure::RunRow;
 use crate::numbers::count_with_noun;
-use crate::run::SeedResult;
 use crate::statistics::{Interval, Moments, Support, mean};
 use crate::table::plan::Margin;
 use crate::table::report::provenance_cell;
@@ -55,7 +55,7 @@ pub(super) type Cells = ChunkMap<CellIndex, RankedCell>;
 
 impl Comparison {
     /// Fills in the report's `columns`, `rows` and `comparison`.
-    pub(in crate::table) fn fill_report(&self, plan: &TablePlan, runs: &[&[SeedResult]], report: &mut TableReport) {
+    pub(in crate::table) fn fill_report(&self, plan: &TablePlan, runs: &[&[RunRow]], report: &mut TableReport) {
         let mut cells: Cells = self.planned.cells.keys().map(|&cell| (cell, self.measure(cell, plan, runs))).collect();
         let rows: Vec<usize> = self.rows.iter().filter_map(|name| self.mechanism_index(name).ok()).collect();
         let quantity = |column: &QuantityColumn| QuantityReport {
@@ -91,10 +91,10 @@ impl Comparison {
         });
     }
 
-    fn measure(&self, index: CellIndex, plan: &TablePlan, runs_by_scenario: &[&[SeedResult]]) -> RankedCell {
+    fn measure(&self, index: CellIndex, plan: &TablePlan, runs_by_scenario: &[&[RunRow]]) -> RankedCell {
         let column = &self.quantities[index.1];
         let mut cell = Cell::default();
-        let (mut runs, mut liar_runs): (Vec<&SeedResult>, Vec<&SeedResult>) = (Vec::new(), Vec::new());
+        let (mut runs, mut liar_runs): (Vec<&RunRow>, Vec<&RunRow>) = (Vec::new(), Vec::new());
         for cell_runs in &self.planned.cells[&index] {
             let results = &runs_by_scenario[cell_runs.scenario][..cell_runs.seeds as usize];
             let probe_cell = provenance_cell(&plan.scenarios[cell_runs.scenario], results);
@@ -108,7 +108,7 @@ impl Comparison {
             cell.notes.extend(probe_cell.notes);
             cell.failed_checks.extend(probe_cell.failed_checks);
         }
-        let indices_in = |runs: &[&SeedResult]| -> Vec<usize> {
+        let indices_in = |runs: &[&RunRow]| -> Vec<usize> {
             runs.iter().filter_map(|run| run.metric(column.kind.name())).map(|index| index as usize).collect()
         };
         let (rank, word) = match column.kind {
@@ -137,8 +137,8 @@ impl Comparison {
 
     /// Returns the index of the strongest guarantee that every run met. A guarantee that requires tolerating a liar is granted
     /// only if there are runs with a liar and all of them met it too.
-    fn combine_guarantees(&self, runs: &[&SeedResult], liar_runs: &[&SeedResult]) -> usize {
-        let weakest = |runs: &[&SeedResult], metric: &str| {
+    fn combine_guarantees(&self, runs: &[&RunRow], liar_runs: &[&RunRow]) -> usize {
+        let weakest = |runs: &[&RunRow], metric: &str| {
             runs.iter().filter_map(|run| run.metric(metric)).map(|index| index as usize).max().unwrap_or(self.guarantees.len())
         };
         let met_by_all = weakest(runs, QuantityKind::Guarantee.name());
@@ -150,7 +150,7 @@ impl Comparison {
         }
     }
 
-    fn measure_number(&self, index: CellIndex, runs: &[&SeedResult], cell: &mut Cell) {
+    fn measure_number(&self, index: CellIndex, runs: &[&RunRow], cell: &mut Cell) {
         let column = &self.quantities[index.1];
         let values: Vec<f64> = runs.iter().filter_map(|run| self.value_in(run, column)).collect();
         let failed = runs.iter().filter(|run| run.metrics.is_empty()).count();
@@ -179,7 +179,7 @@ impl Comparison {
         }
     }
 
-    fn value_in(&self, run: &SeedResult, column: &QuantityColumn) -> Option<f64> {
+    fn value_in(&self, run: &RunRow, column: &QuantityColumn) -> Option<f64> {
         let Some(price_file) = self.price_file_of(column) else { return run.metric(column.kind.name()) };
         let mut bytes = CHANGE_BYTES.map(|_| 0.0);
         for (class, bytes) in bytes.iter_mut().enumerate() {

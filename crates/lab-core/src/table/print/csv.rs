@@ -1,8 +1,9 @@
 //! Formats a table's report as CSV, with one line per cell. Values are in the unit of their metric; missing values are empty.
 
 use super::verdict_name;
-use crate::escape;
+use crate::measure::Estimate;
 use crate::metrics::unit_name;
+use crate::report::grid::{Grid, finite_cell};
 use crate::table::{Cell, LabelledReport};
 
 const HEADER: &str =
@@ -10,35 +11,35 @@ const HEADER: &str =
 
 impl LabelledReport<'_> {
     pub fn to_csv(&self) -> String {
-        let mut text = format!("{HEADER}\n");
-        for row in &self.rows {
-            for (column, cell) in self.named_cells(row) {
-                let names = [&*self.name, &row.name, column].map(escape::csv);
-                let basis = self.cell_basis(row, cell).name().to_string();
-                let line: Vec<String> = names.into_iter().chain(cell_fields(cell)).chain([basis]).collect();
-                text += &format!("{}\n", line.join(","));
+        let mut grid = Grid::new(HEADER.split(',').chain(Estimate::CSV_FIELDS).chain(["caveats"]));
+        for row in &self.released.rows {
+            for (index, (column, cell)) in self.named_cells(row).enumerate() {
+                let names = [&*self.name, &row.name, column].map(String::from);
+                let (basis, estimate) = (self.cell_basis(row, cell).name().to_string(), self.estimate(row, index));
+                let unified = estimate.map(Estimate::csv_fields).unwrap_or_default();
+                let caveats = estimate.map(|estimate| estimate.notes().join("; ")).unwrap_or_default();
+                grid.add_row(names.into_iter().chain(cell_fields(cell)).chain([basis]).chain(unified).chain([caveats]));
             }
         }
-        text
+        grid.to_csv()
     }
 }
 
 /// The fields of a cell after the names of its table, row and column.
 fn cell_fields(cell: &Cell) -> [String; 12] {
-    let number = |value: Option<f64>| value.filter(|value| value.is_finite()).map(|value| value.to_string()).unwrap_or_default();
     let provenance = cell.provenance.as_ref();
     [
-        number(cell.claimed.as_ref().map(|(value, _)| *value)),
-        number(cell.closed_form),
-        cell.word.as_deref().map_or_else(|| number(cell.measured), escape::csv),
-        number(cell.interval.map(|interval| interval.low)),
-        number(cell.interval.map(|interval| interval.high)),
+        finite_cell(cell.claimed.as_ref().map(|(value, _)| *value)),
+        finite_cell(cell.closed_form),
+        cell.word.clone().unwrap_or_else(|| finite_cell(cell.measured)),
+        finite_cell(cell.interval.map(|interval| interval.low)),
+        finite_cell(cell.interval.map(|interval| interval.high)),
         cell.unit.map_or("", unit_name).to_string(),
-        cell.tolerance.as_deref().map(escape::csv).unwrap_or_default(),
+        cell.tolerance.clone().unwrap_or_default(),
         verdict_name(cell).to_string(),
         provenance.map(|runs| runs.seeds.to_string()).unwrap_or_default(),
         provenance.map(|runs| runs.first_seed.to_string()).unwrap_or_default(),
         provenance.map(|runs| runs.digest.to_string()).unwrap_or_default(),
-        escape::csv(&cell.notes.join("; ")),
+        cell.notes.join("; "),
     ]
 }

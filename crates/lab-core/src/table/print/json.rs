@@ -13,20 +13,23 @@ impl LabelledReport<'_> {
             "table": self.name,
             "summary": self.summary,
             "question": self.question,
-            "answer": self.answer,
+            "answer": self.released.answer,
             "source": self.source,
             "word": self.source_kind.name(),
             "note": self.note,
             "runs": self.runs,
             "columns": self.columns,
-            "rows": self.rows.iter().map(|row| self.row_json(row)).collect::<Vec<Value>>(),
+            "rows": self.released.rows.iter().map(|row| self.row_json(row)).collect::<Vec<Value>>(),
         });
         self.comparison.iter().for_each(|comparison| comparison.extend_json(self, &mut document));
         document
     }
 
     fn row_json(&self, row: &RowReport) -> Value {
-        let cells: Vec<Value> = row.cells.iter().map(cell_json).collect();
+        let mut cells: Vec<Value> = row.cells.iter().map(cell_json).collect();
+        for (column, cell) in cells.iter_mut().enumerate() {
+            self.estimate(row, column).into_iter().for_each(|estimate| cell["estimate"] = estimate.to_json());
+        }
         let mut json = json!({ "name": row.name, "measure": row.measure, "note": row.note, "cells": cells });
         json["basis"] = json!(self.row_basis(row).name());
         if let Some(fit) = &row.growth {

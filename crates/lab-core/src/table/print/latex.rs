@@ -2,6 +2,7 @@
 
 use super::{CellText, DisplayUnit, text, verdict_name};
 use crate::numbers::count_with_noun;
+use crate::report::grid::Grid;
 use crate::report::latex::{Column, Document, Tabular, Text};
 use crate::table::{Cell, GrowthFit, GrowthOrder, LabelledReport, RowReport};
 
@@ -61,12 +62,12 @@ impl LabelledReport<'_> {
     }
 
     fn bugs_tabular(&self) -> Tabular {
-        let lines = self.bug_lines();
+        let Grid { headings, rows, .. } = self.bugs_grid();
         let column = |index: usize| {
             let text = if index == 0 { Text::plain } else { Text::quantity };
-            Column::new(&lines[0][index], index > 0, lines[1..].iter().map(|line| text(&line[index])))
+            Column::new(&headings[index], index > 0, rows.iter().map(|line| text(&line[index])))
         };
-        Tabular { title: None, columns: (0..lines[0].len()).map(column).collect(), key_count: 1, headings: Vec::new() }
+        Tabular { title: None, columns: (0..headings.len()).map(column).collect(), key_count: 1, headings: Vec::new() }
     }
 
     /// Like [`LabelledReport::notes`], but a note that several cells of a row share appears once.
@@ -75,7 +76,11 @@ impl LabelledReport<'_> {
         for row in &self.rows {
             let of_row = row.note.iter().chain(row.growth.iter().flat_map(|fit| &fit.cell.notes));
             notes.extend(of_row.map(|note| format!("{}: {note}", row.name)));
-            notes.extend(text::notes(self, row).into_iter().map(|(columns, note)| format!("{}, {columns}: {note}", row.name)));
+            notes.extend(
+                text::notes(self, row)
+                    .into_iter()
+                    .map(|(columns, note)| format!("{}{}, {columns}: {note}", self.mark_before(row, &note), row.name)),
+            );
         }
         notes
     }

@@ -2,6 +2,8 @@
 
 use super::{CellText, verdict_name};
 use crate::escape;
+use crate::measure::MARK;
+use crate::report::grid::Grid;
 use crate::table::LabelledReport;
 
 impl LabelledReport<'_> {
@@ -12,28 +14,26 @@ impl LabelledReport<'_> {
         let mut text =
             format!("**{}**: {}\n\nSource: {}\n\n", self.name, escape::markdown(&self.summary), escape::markdown(&self.source));
         if self.is_museum {
-            return text + &self.bugs_to_markdown();
+            return text + &self.bugs_grid().to_markdown();
         }
-        text += &format!(
-            "| row | column | {} | closed form | measured | 95 % interval | verdict | basis |\n",
-            self.claimed_heading()
-        );
-        text += "|---|---|---:|---:|---:|---:|---|---|\n";
+        let headings = ["row", "column", self.claimed_heading(), "closed form", "measured", "95 % interval", "verdict", "basis"];
+        let mut grid = Grid::new(headings).with_numbers_in(2..6);
         for row in &self.rows {
             for (column, cell) in self.named_cells(row) {
                 let CellText { claimed, closed_form, measured, interval } = CellText::of(cell);
                 let basis = self.cell_basis(row, cell).label();
-                let line = [&*row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell), basis];
-                text += &format!("| {} |\n", line.map(escape::markdown).join(" | "));
+                grid.add_row([&*row.name, column, &claimed, &closed_form, &measured, &interval, verdict_name(cell), basis]);
             }
         }
+        text += &grid.to_markdown();
         let notes = self.notes();
         if !notes.is_empty() {
             text.push('\n');
         }
         for note in notes {
             let line = note.split_whitespace().collect::<Vec<_>>().join(" ");
-            text += &format!("- {}\n", escape::markdown(&line));
+            // A mark would begin a nested list.
+            text += &format!("- {}{}\n", if line.starts_with(MARK) { "\\" } else { "" }, escape::markdown(&line));
         }
         text
     }
@@ -44,7 +44,9 @@ impl LabelledReport<'_> {
         for row in &self.rows {
             notes.extend(row.note.iter().map(|note| format!("{}: {note}", row.name)));
             for (column, cell) in self.named_cells(row) {
-                notes.extend(cell.notes.iter().map(|note| format!("{}, {column}: {note}", row.name)));
+                notes.extend(
+                    cell.notes.iter().map(|note| format!("{}{}, {column}: {note}", self.mark_before(row, note), row.name)),
+                );
             }
         }
         notes

@@ -10,6 +10,7 @@ mod museum;
 mod text;
 
 use super::{Cell, LabelledReport, TableReport};
+use crate::measure::Estimate;
 use crate::metrics::Unit;
 use crate::numbers::{format_interval, time_unit};
 use crate::statistics::Interval;
@@ -46,7 +47,7 @@ impl TableReport {
 }
 
 /// The values of a cell as text, in the same unit as the claimed value.
-struct CellText {
+pub(super) struct CellText {
     claimed: String,
     closed_form: String,
     measured: String,
@@ -54,13 +55,19 @@ struct CellText {
 }
 
 impl CellText {
+    pub(super) fn of_estimate(cell: &Cell, estimate: &Estimate) -> String {
+        let unit = DisplayUnit::of(&Cell { measured: cell.measured.or(estimate.coverage.exceeded), ..cell.clone() });
+        estimate.value_text(|value| unit.format_value(value)) + &estimate.suffix()
+    }
+
     fn of(cell: &Cell) -> CellText {
         let unit = DisplayUnit::of(cell);
         let format = |value: Option<f64>| value.map(|value| unit.format_value(value)).unwrap_or_default();
         CellText {
             claimed: cell.claimed.as_ref().map(|(_, shown)| shown.clone()).unwrap_or_default(),
             closed_form: format(cell.closed_form),
-            measured: format(cell.measured) + if cell.is_overloaded() { " (overloaded)" } else { "" },
+            measured: cell.word.clone().unwrap_or_else(|| format(cell.measured))
+                + if cell.is_overloaded() { " (overloaded)" } else { "" },
             interval: cell.interval.map(|interval| unit.format_interval(interval)).unwrap_or_default(),
         }
     }

@@ -1,44 +1,18 @@
-//! Formats a *museum*, a table of published bugs, as text or Markdown, with one line per bug.
+//! Formats a *museum*, a table of published bugs,  with one line per bug.
 
 use super::CellText;
-use crate::escape::{markdown, one_line};
 use crate::numbers::count_with_noun;
+use crate::report::grid::Grid;
 use crate::table::museum::COLUMNS;
-use crate::table::report::RowReport;
+
 use crate::table::{Cell, TableReport};
 
 impl TableReport {
-    /// Returns the fields of the header line and of each bug's line. Omits columns without any value.
-    pub(super) fn bug_lines(&self) -> Vec<Vec<String>> {
-        let is_shown = |column: usize| self.rows.iter().any(|row| !cell_text(&row.cells[column]).is_empty());
-        let shown: Vec<usize> = (0..COLUMNS.len()).filter(|&column| is_shown(column)).collect();
-        let headings = shown.iter().map(|&column| COLUMNS[column].1.to_string());
-        let bug_line = |row: &RowReport| {
-            let values = shown.iter().map(|&column| cell_text(&row.cells[column]));
-            [one_line(&row.name).into_owned()].into_iter().chain(values).collect()
-        };
-        [["bug".to_string()].into_iter().chain(headings).collect()].into_iter().chain(self.rows.iter().map(bug_line)).collect()
-    }
-
-    pub(super) fn format_bugs(&self) -> String {
-        let lines = self.bug_lines();
-        let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
-        let widths: Vec<usize> = (0..lines[0].len()).map(width).collect();
-        let format_line = |line: &Vec<String>| {
-            let values = line.iter().zip(&widths).skip(1).map(|(value, &width)| format!("  {value:>width$}"));
-            format!("{:width$}{}\n", line[0], values.collect::<String>(), width = widths[0])
-        };
-        lines.iter().map(format_line).collect()
-    }
-
-    pub(super) fn bugs_to_markdown(&self) -> String {
-        let lines = self.bug_lines();
-        let format_line = |line: &Vec<String>| {
-            let cells: Vec<String> = line.iter().map(|cell| markdown(cell)).collect();
-            format!("| {} |\n", cells.join(" | "))
-        };
-        let (headings, bugs) = (format_line(&lines[0]), lines[1..].iter().map(format_line).collect::<String>());
-        format!("{headings}|---|{}\n{bugs}", "---:|".repeat(lines[0].len() - 1))
+    pub(super) fn bugs_grid(&self) -> Grid {
+        let mut grid =
+            Grid::new(["bug"].into_iter().chain(COLUMNS.map(|(_, heading)| heading))).with_numbers_in(1..=COLUMNS.len());
+        self.rows.iter().for_each(|row| grid.add_row([row.name.clone()].into_iter().chain(row.cells.iter().map(cell_text))));
+        grid.without_empty_columns()
     }
 }
 

@@ -16,7 +16,7 @@ impl LabelledReport<'_> {
         text += &paragraph("Source: ", &self.source);
         text += &self.note.as_ref().map_or_else(String::new, |note| paragraph("Note: ", note));
         if self.is_museum {
-            return format!("{text}\n{}", self.format_bugs());
+            return format!("{text}\n{}", self.bugs_grid().to_text_after(""));
         }
         for row in &self.rows {
             text.push('\n');
@@ -51,7 +51,7 @@ impl LabelledReport<'_> {
         text += &paragraph("  ", &details.collect::<Vec<_>>().join(", "));
         text += &format_cells(self, row);
         for (columns, note) in notes(self, row) {
-            text += &paragraph(&format!("  {columns}: "), &note);
+            text += &paragraph(&format!("  {}{columns}: ", self.mark_before(row, &note)), &note);
         }
         text += &row.note.as_ref().map_or_else(String::new, |note| paragraph("  Note: ", note));
         text

@@ -11,7 +11,8 @@ use crate::loading::Loader;
 use crate::loading::subject::{self, Subject};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, Status, print};
-use quorate_lab::figures::Width;
+use quorate_engine::outcome::Digest;
+use quorate_lab::figures::{Chart, Width};
 use std::io::IsTerminal;
 
 /// Only the figure of a sweep can draw the bound of an expectation.
@@ -20,10 +21,17 @@ const NAMED_BOUND: &str = "--bound with a name instead of a value";
 /// Default number of seeds for each point of a sweep, and for each curve of a distribution.
 const SEEDS_DEFAULT: u64 = 100;
 
+struct Drawn {
+    chart: Chart,
+    /// The source of the CSV, whose released columns may hold other values than the figure shows.
+    data: Option<Chart>,
+    digest: Digest,
+}
+
 /// Draws a figure of the scenario, result, sweep or table that the argument names. Writes it as SVG and, if requested, as CSV.
 pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status, CliError> {
     check_output(flags)?;
-    let (mut chart, digest) = match Subject::find(&flags.input)? {
+    let Drawn { mut chart, data, digest } = match Subject::find(&flags.input)? {
         Subject::Result(report) => runs::draw_result(loader, flags, &report)?,
         Subject::Table(path) => table::draw_table(loader, flags, &path)?,
         Subject::Scenario(path) => match SweepRequest::read(&path, &flags.set, &flags.vary, &flags.y)? {
@@ -40,9 +48,10 @@ pub(crate) fn write_figure(loader: &Loader, flags: &PlotFlags) -> Result<Status,
         PlotWidth::Double => Width::Double,
     };
     let appearance = flags.appearance.appearance();
-    appearance.add_bounds(&mut chart).map_err(CliError::Input)?;
+    let mut data = data.unwrap_or_else(|| chart.clone());
+    [&mut chart, &mut data].into_iter().try_for_each(|chart| appearance.add_bounds(chart)).map_err(CliError::Input)?;
     // The data keeps its own names and units, whatever the labels say.
-    let csv = chart.to_csv();
+    let csv = data.to_csv();
     appearance.restyle(&mut chart).map_err(CliError::Input)?;
     if let Some(data) = &flags.data {
         write_file(data, &csv)?;

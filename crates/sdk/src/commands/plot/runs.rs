@@ -1,7 +1,7 @@
 //! Draws figures of runs. A stored result lacks some of the data that figures need, so its runs are repeated and verified against
 //! the stored digest.
 
-use super::{NAMED_BOUND, reject_flags};
+use super::{Drawn, NAMED_BOUND, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::{Loader, RunResult, ScenarioInput, scenario_file};
 use crate::running::seeds::{RunError, extract_from_seeds};
@@ -10,7 +10,7 @@ use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::RunResults;
 use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw};
-use quorate_lab::internal::distribution_figure;
+use quorate_lab::internal::{RunNotes, caveats_of_run, caveats_of_runs, distribution_figure};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::RunReport;
 use quorate_lab::sweep::{grid, settings};
@@ -21,7 +21,7 @@ use std::path::Path;
 const LINES_MAX: u64 = 6;
 
 /// Runs a scenario for each value of the varied keys, and draws the runs.
-pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepRequest) -> Result<(Chart, Digest), CliError> {
+pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepRequest) -> Result<Drawn, CliError> {
     let path = &request.file;
     reject_sweep_flags(flags, "no key is varied (--vary KEY=A,B,C)")?;
     let axes = grid(&request.vary, &scenario_file::overrides(&flags.set)?).map_err(CliError::Input)?;
@@ -40,6 +40,7 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepR
             name: describe_point(&axes, point),
             first_seed: flags.seed.unwrap_or(plan.seed),
             seeds: flags.seeds.map(u64::from),
+            notes: Vec::new(),
             plan,
             run_error: Box::new(move |seed, failure| ScenarioInput::new(loader, path, &sets).run_error(seed, failure)),
         });
@@ -48,7 +49,7 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: &SweepR
 }
 
 /// Repeats the runs of a result and draws them.
-pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<(Chart, Digest), CliError> {
+pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Result<Drawn, CliError> {
     reject_flags(flags, "this is a stored result", &["--seeds", "--seed", "--set", "--vary"])?;
     reject_sweep_flags(flags, "this is a stored result")?;
     let result = RunResult::read(loader, path)?;
@@ -60,11 +61,12 @@ pub(super) fn draw_result(loader: &Loader, flags: &PlotFlags, path: &Path) -> Re
         plan: result.plan.clone(),
         first_seed: result.first_seed,
         seeds: result.seeds,
+        notes: Vec::new(),
         run_error: Box::new(|seed, failure| result.run_error(seed, failure)),
     };
-    let (chart, digest) = draw_groups(flags, &mut [group])?;
-    result.check_digest(digest)?;
-    Ok((chart, digest))
+    let drawn = draw_groups(flags, &mut [group])?;
+    result.check_digest(drawn.digest)?;
+    Ok(drawn)
 }
 
 fn reject_sweep_flags(flags: &PlotFlags, reason: &str) -> Result<(), CliError> {
@@ -88,18 +90,29 @@ struct Group<'a> {
     /// `None` for a single run.
     seeds: Option<u64>,
     run_error: Box<RunError<'a>>,
+    /// Those of each run, once it has run.
+    notes: Vec<RunNotes>,
 }
 
 impl Group<'_> {
     fn run<T: Send>(
-        &self,
+        &mut self,
         flags: &PlotFlags,
         extract: impl Fn(&RunReport<'_>) -> T + Sync,
     ) -> Result<(String, Vec<T>), CliError> {
+        let extract = |report: &RunReport<'_>| (extract(report), caveats_of_run(report));
         let runs =
             extract_from_seeds(&self.plan, self.first_seed, self.seeds.unwrap_or(1), flags.threads, &self.run_error, extract)?;
+        let (runs, notes) = runs.into_iter().unzip();
+        self.notes = notes;
         Ok((self.name.clone(), runs))
     }
+}
+
+/// `text` is the value that the chart shows, if the user wrote one.
+fn with_caveats(mut chart: Chart, groups: &[Group<'_>], text: &str, digest: Digest) -> Drawn {
+    chart.add_caveats(caveats_of_runs(groups.iter().flat_map(|group| &group.notes), text));
+    Drawn { chart, data: None, digest }
 }
 
 /// Computes the digest as `quorate run` prints it: combined for `--seeds` or several runs, and otherwise that of the single run.
@@ -109,7 +122,7 @@ fn result_digest<T>(groups: &[(String, Vec<T>)], digest_of: fn(&T) -> Digest, is
 }
 
 /// Runs the groups, and draws the kind of figure that `--kind` selects, or else the default for these runs.
-fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Digest), CliError> {
+fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, CliError> {
     let kind = match flags.kind {
         None if groups[0].plan.settings().monitoring.is_none() => None,
         None | Some(PlotKind::Metrics) => return draw_metrics(flags, groups, &flags.y),
@@ -125,7 +138,7 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Di
             return Err(CliError::Input("--kind: only tables have claims and costs; see quorate list tables".to_string()));
         }
     };
-    let runs = groups.iter().map(|group| group.run(flags, RunData::of)).collect::<Result<Vec<_>, _>>()?;
+    let runs = groups.iter_mut().map(|group| group.run(flags, RunData::of)).collect::<Result<Vec<_>, _>>()?;
     let chart = match kind {
         Some(kind) => draw(kind, &groups[0].plan, &runs).map_err(|reason| no_figure(flags, &reason))?.into(),
         None => match default_chart(&groups[0].plan, &runs) {
@@ -134,34 +147,34 @@ fn draw_groups(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Di
             Err(_) => return draw_metrics(flags, groups, &["rate(messages.total)".to_string()]),
         },
     };
-    Ok((chart, result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
+    Ok(with_caveats(chart, groups, "", result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
 }
 
-fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<(Chart, Digest), CliError> {
+fn draw_distribution(flags: &PlotFlags, groups: &mut [Group<'_>]) -> Result<Drawn, CliError> {
     let text = super::distributed_metric(flags)?;
     let figures: Vec<_> = groups.iter_mut().map(|group| distribution_figure(&mut group.plan, text)).collect();
     let figure = figures[0].as_ref().map_err(|reason| CliError::Input(format!("--y {text}: {reason}")))?;
     groups.iter_mut().for_each(|group| _ = group.seeds.get_or_insert(super::SEEDS_DEFAULT));
-    let runs = groups.iter().zip(&figures).map(|(group, own)| {
+    let runs = groups.iter_mut().zip(&figures).map(|(group, own)| {
         // Another protocol may lack the metric.
         group.run(flags, |report| (report.outcome.digest, own.as_ref().ok().and_then(|own| report.metric(own.metric()))))
     });
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
     let values: Vec<_> = runs.iter().map(|(name, runs)| (name.clone(), runs.iter().map(|(_, value)| *value).collect())).collect();
     let figure = figure.draw(&groups[0].plan, &values).map_err(|reason| no_figure(flags, &reason))?;
-    Ok((figure.into(), result_digest(&runs, |(digest, _)| *digest, true)))
+    Ok(with_caveats(figure.into(), groups, text, result_digest(&runs, |(digest, _)| *digest, true)))
 }
 
-fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) -> Result<(Chart, Digest), CliError> {
+fn draw_metrics(flags: &PlotFlags, groups: &mut [Group<'_>], chosen: &[String]) -> Result<Drawn, CliError> {
     let figures = groups.iter_mut().map(|group| MetricsFigure::new(&mut group.plan, chosen));
     let figures = figures.collect::<Result<Vec<_>, _>>().map_err(|reason| CliError::Input(format!("--y: {reason}")))?;
     if !figures.iter().all(|figure| figure.has_same_panels(&figures[0])) {
         return Err(no_figure(flags, "--vary changes the metrics or the alerts; choose common ones with --y"));
     }
-    let runs = groups.iter().zip(&figures).map(|(group, figure)| group.run(flags, |report| figure.measure(report)));
+    let runs = groups.iter_mut().zip(&figures).map(|(group, figure)| group.run(flags, |report| figure.measure(report)));
     let runs = runs.collect::<Result<Vec<_>, _>>()?;
     let chart = figures[0].draw(&runs).map_err(|reason| no_figure(flags, &reason))?;
-    Ok((chart, result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
+    Ok(with_caveats(chart, groups, "", result_digest(&runs, |run| run.digest, groups[0].seeds.is_some())))
 }
 
 fn no_figure(flags: &PlotFlags, reason: &str) -> CliError {

@@ -1,6 +1,6 @@
 //! Draws figures of sweeps. Columns are read in blocks, so memory use does not grow with the number of rows.
 
-use super::{NAMED_BOUND, SEEDS_DEFAULT, distributed_metric, reject_flags};
+use super::{Drawn, NAMED_BOUND, SEEDS_DEFAULT, distributed_metric, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::Loader;
 use crate::sweeps::judge::{self, judge_points};
@@ -12,11 +12,11 @@ use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab::expect::Expectation;
 use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
-use quorate_lab::internal::{SweepDistribution, SweepSource, sweep_chart, with_fitted_laws};
+use quorate_lab::internal::{SweepDistribution, SweepSource, caveats_of_runs, sweep_chart, with_fitted_laws};
 use quorate_lab::sweep::RowDigest;
 use std::path::Path;
 
-pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> Result<(Chart, Digest), CliError> {
+pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> Result<Drawn, CliError> {
     reject_flags(flags, "this is the result of a sweep", &["--seeds", "--seed", "--set", "--vary"])?;
     let results = Results::open(loader, folder)?;
     let expectations = judge::expectations(&results, &mut results.reader(Vec::new()), 0)?.unwrap_or_default();
@@ -29,7 +29,7 @@ pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> 
 }
 
 /// Runs a scenario over a grid and draws the result.
-pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRequest) -> Result<(Chart, Digest), CliError> {
+pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRequest) -> Result<Drawn, CliError> {
     // An experiment in a file has the same seeds in its figure as in its table.
     let is_written = !request.design.cases.is_empty() || !request.design.vary.is_empty();
     let seeds = flags.seeds.map(u64::from).or((!is_written).then_some(SEEDS_DEFAULT));
@@ -65,26 +65,30 @@ fn draw_results(
     flags: &PlotFlags,
     results: &Results,
     (probes, figure): &(Vec<Expectation>, SweepChart),
-) -> Result<(Chart, Digest), CliError> {
+) -> Result<Drawn, CliError> {
     let mut verdicts = judge_points(results, figure.points())?;
     judge::add_probes(results, probes, &mut verdicts)?;
-    Ok((draw_summaries(results, figure, &verdicts)?, digest_of_rows(flags, results)?))
+    let [chart, data] = draw_summaries(results, figure, &verdicts)?;
+    Ok(Drawn { chart, data: Some(data), digest: digest_of_rows(flags, results)? })
 }
 
 /// Unlike the other figures, a distribution keeps one value of each of its runs in memory.
-fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'_>) -> Result<(Chart, Digest), CliError> {
+fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'_>) -> Result<Drawn, CliError> {
     reject_flags(flags, "the figure shows a distribution", &["--x", "--by", "--fit", NAMED_BOUND])?;
     let figure = SweepDistribution::new(source, distributed_metric(flags)?, &flags.at).map_err(CliError::Input)?;
-    let (mut reader, mut groups) = (results.reader(figure.measure.source_columns()), Vec::new());
+    let (mut reader, mut groups, mut notes) = (results.reader(figure.measure.source_columns()), Vec::new(), Vec::new());
     for &point in &figure.points {
         let (rows, mut values) = (results.manifest.rows_of(point), Vec::new());
         reader.seek(rows.start);
         while let Some(block) = reader.next(rows.end)? {
+            notes.extend(reader.notes(&block)?.into_iter().cloned());
             values.extend(figure.measure.evaluate(point, block).values.into_iter().flatten());
         }
         groups.push(values);
     }
-    Ok((figure.draw(groups).map_err(CliError::Input)?.into(), digest_of_rows(flags, results)?))
+    let mut chart = Chart::from(figure.draw(groups).map_err(CliError::Input)?);
+    chart.add_caveats(caveats_of_runs(notes.iter(), distributed_metric(flags)?));
+    Ok(Drawn { chart, data: None, digest: digest_of_rows(flags, results)? })
 }
 
 /// Computes the digest over all rows and columns, as `quorate merge` prints it, if the figure shows it.

@@ -7,9 +7,9 @@ use crate::sweeps::{judge, merge, resume_command};
 use crate::terminal::{CliError, Status};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::figures::{Chart, SweepFigureOptions, expected_measure};
-use quorate_lab::internal::{ComparisonVerdict, SweepSource, sweep_chart};
+use quorate_lab::internal::{ComparisonVerdict, SweepSource, metrics_html_with_verdicts, sweep_chart};
 use quorate_lab::report::html::{Source, escape_markup};
-use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, metrics_html, missing_evidence_note};
+use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, missing_evidence_note};
 use quorate_lab::sweep::{point_verdicts_html, rows_agree, verdicts_html};
 use std::path::Path;
 
@@ -52,7 +52,7 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
     let expanded_metrics: Vec<&str> = metric_name.into_iter().chain(["messages.total"]).collect();
     above += &format!(
         "<div class=\"parts\"><section class=\"wide\"><h2>Metrics at each point</h2>\n{}</section></div>\n",
-        metrics_html(manifest, &points, &expanded_metrics)
+        metrics_html_with_verdicts(manifest, &points, &verdicts, &expanded_metrics)
     );
 
     let first_failure = merge::first_failure(&results, &points, &verdicts);
@@ -117,7 +117,7 @@ fn figure(
             let mut drawn: Vec<PointVerdict> =
                 figure.points().iter().filter_map(|point| verdicts.get(*point as usize)).cloned().collect();
             judge::add_probes(results, &probes, &mut drawn)?;
-            return draw_summaries(results, &figure, &drawn).map(Some);
+            return draw_summaries(results, &figure, &drawn).map(|[chart, _]| Some(chart));
         }
         options.at.push(format!("{}={}", axis.key, axis.values[0]));
     }

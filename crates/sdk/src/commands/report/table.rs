@@ -7,9 +7,9 @@ use crate::loading::subject::reject_flags;
 use crate::loading::table_plan::load_plan;
 use crate::running::cell::CellRun;
 use crate::running::page::{TracedRun, figures_html, render_page};
-use crate::running::table::{default_figure, run_plan};
+use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::{CliError, SourceTexts, program, shell_quoted};
-use quorate_lab::figures::{Figure, combined_digest, costs_figure};
+use quorate_lab::figures::{combined_digest, costs_figure};
 use quorate_lab::internal::linked_table_html;
 use quorate_lab::plan::Plan;
 use quorate_lab::report::html::{Source, escape_markup};
@@ -39,7 +39,7 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
     above.extend(report.question.iter().map(|question| format!("<h2 class=\"question\">{}</h2>\n", escape_markup(question))));
     above.extend(report.answer.iter().map(|answer| format!("<p class=\"answer\">{}</p>\n", escape_markup(answer))));
     let mut diagrams = Vec::new();
-    above += &linked_table_html(&plan, &report, &mut |row, column| {
+    above += &linked_table_html(report.labelled(&plan), &mut |row, column| {
         let id = format!("run-{}", diagrams.len());
         diagrams.push(cell_diagram(&plan, &format!("{row} | {}", report.columns[column]), &id)?);
         Some(id)
@@ -47,7 +47,8 @@ pub(super) fn table_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> R
     above += &format!("<p>{}; {} runs.</p></section>\n{}", escape_markup(&summary), report.runs, diagrams.concat());
     // If the table fits growth exponents, the default figure already shows the costs.
     let costs = costs_figure(&plan, &report, "").ok().filter(|_| !report.has_growth());
-    let figures: Vec<Figure> = default_figure(&plan, &report, "").into_iter().chain(costs).collect();
+    let figures = default_figure(&plan, &report, "").into_iter().chain(costs);
+    let figures = Vec::from_iter(figures.map(|figure| with_caveats(figure, &report, "")));
     above += &figures_html(&figures);
 
     let failing_run = first_failed_run(&plan, &report);

@@ -7,9 +7,9 @@ use crate::resources::parallel::run_jobs;
 use crate::running::emphasis::path_svg;
 use crate::terminal::{CliError, Status, append_wrapped, print_as, print_to_stderr};
 use quorate_lab::expect::{Expectation, StoppingRule, VerdictStatus};
-use quorate_lab::internal::{BillSubject, BilledRun};
+use quorate_lab::internal::{BillSubject, BilledRun, RunSummary, run_seed_row};
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{run_seed_result, summarise};
+
 use quorate_trace::internal::describe_request;
 use serde_json::{Value, json};
 
@@ -93,9 +93,9 @@ pub(super) fn find_missed_bound(
     }
     let runs = run_jobs(flags.threads, plan.ci.seeds.into(), "seeds", |index| {
         let seed = plan.seed.saturating_add(index);
-        run_seed_result(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))
+        run_seed_row(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))
     })?;
-    let cases = summarise(plan, &runs, StoppingRule::FixedSample).cases();
+    let cases = RunSummary::of(plan, &runs, StoppingRule::FixedSample).cases();
     let mut failures = cases.into_iter().filter(|case| case.standing == VerdictStatus::Failed);
     let missed = failures.find_map(|case| case.expectation.filter(|name| wanted.contains(&name)).zip(case.seed));
     Ok(missed.inspect(|(_, seed)| print_to_stderr(&format!("note: chose seed {seed} from the {} seeds of [ci]\n", runs.len()))))

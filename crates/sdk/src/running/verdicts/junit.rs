@@ -6,6 +6,7 @@ use super::{CheckedCase, CheckedFile};
 use crate::terminal::{CliError, PathText};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::MARK;
 use quorate_lab::report::escape::{self, one_line};
 use std::path::{Component, Path};
 
@@ -23,7 +24,8 @@ pub(crate) fn report(checked: &[CheckedFile]) -> Result<String, CliError> {
             case.status.set_message(one_line(&format!("not applied: {}", entry.reason)));
             suite.add_test_case(case);
         }
-        suite.add_test_cases(file.notes().iter().map(|note| skipped_case(file, note)));
+        let of_experiment = file.caveat_lines().into_iter().filter(|_| file.overview.is_some());
+        suite.add_test_cases(file.notes().into_iter().chain(of_experiment).map(|note| skipped_case(file, &note)));
         report.add_test_suite(suite);
     }
     render(&report)
@@ -76,6 +78,10 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
         status.set_message(one_line(&message)).set_type(type_name).set_description(escape::log(&text));
     }
     let mut case = TestCase::new(one_line(&at_point(file, &checked_case.case.text)), status);
+    if let Some(estimate) = checked_case.estimate.as_ref().filter(|estimate| !estimate.mark().is_empty()) {
+        let notes: String = estimate.notes().iter().map(|note| format!("{MARK} {}\n", one_line(note))).collect();
+        case.set_system_out(escape::log(&format!("observed {}\n{notes}", estimate.text())));
+    }
     case.set_classname(one_line(&class_name(&file.file)));
     case
 }

@@ -19,10 +19,11 @@ use overview::Overview;
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
 use quorate_lab::expect::{Claim, VerdictStatus};
+use quorate_lab::internal::{Caveats, Estimate, MARK, PlanRuns, RunSummary};
 use quorate_lab::internal::{NotApplied, RelativeBound, not_applied, relative_bounds, reservations};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
-use quorate_lab::run::{Caveat, CheckSummary, MultiRunReport, RunAccumulator, RunFailure};
+use quorate_lab::run::{Caveat, CheckSummary, RunFailure};
 use quorate_lab::shrink::expectation_of_one_run;
 use quorate_lab::text::line_of;
 use std::path::{Path, PathBuf};
@@ -51,6 +52,7 @@ pub(crate) struct CheckedFile {
     pub(crate) cases: Vec<CheckedCase>,
     not_applied: Vec<NotApplied>,
     caveat: Option<Caveat>,
+    caveats: Caveats,
     reservations: Vec<String>,
     /// The checks that have no case, because the protocol promised them in no run, and that a run violated.
     anomalies: Vec<Finding>,
@@ -65,6 +67,8 @@ pub(crate) struct CheckedCase {
     missed: Option<u64>,
     /// Line of the expectation in its file.
     line: Option<usize>,
+    /// The value that the expectation bounds.
+    estimate: Option<Estimate>,
 }
 
 struct Failure {
@@ -84,7 +88,7 @@ pub(crate) fn check_file<'p>(
     flags: &CheckFlags,
     file: &Path,
     plan: &'p Plan,
-) -> Result<(CheckedFile, MultiRunReport<'p>), CliError> {
+) -> Result<(CheckedFile, RunSummary<'p>), CliError> {
     let seed_budget = u64::from(flags.seeds.unwrap_or(plan.ci.seeds));
     let seeds = if flags.all { Seeds::All(seed_budget) } else { Seeds::UntilDecided(seed_budget) };
     let scenario = ScenarioInput::new(loader, file, &flags.set);
@@ -106,8 +110,8 @@ pub(crate) fn unjudged_comparisons(plan: &Plan) -> impl Iterator<Item = (&String
 /// Turns the report on `runs` into test cases.
 pub(crate) fn judge_runs(
     scenario: ScenarioInput<'_>,
-    report: &MultiRunReport<'_>,
-    runs: &RunAccumulator<'_>,
+    report: &RunSummary<'_>,
+    runs: &PlanRuns<'_>,
     seed_budget: u64,
 ) -> Result<CheckedFile, CliError> {
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
@@ -127,7 +131,7 @@ type DigestOf<'a> = &'a dyn Fn(u64) -> Result<Digest, CliError>;
 pub(crate) fn write_junit(
     path: &Path,
     scenario: ScenarioInput<'_>,
-    report: &MultiRunReport<'_>,
+    report: &RunSummary<'_>,
     digest_of: DigestOf<'_>,
     doubt: Option<&str>,
 ) -> Result<(), CliError> {
@@ -150,7 +154,13 @@ impl CheckedFile {
             .into_iter()
             .chain(self.anomalies.iter().map(anomaly))
             .chain(self.remarks.iter().chain(&self.reservations).cloned())
+            .chain(self.caveat_lines().into_iter().filter(|_| self.overview.is_none()))
             .collect()
+    }
+
+    /// The tables of an experiment have these lines, so its notes do not.
+    fn caveat_lines(&self) -> Vec<String> {
+        self.caveats.lines().iter().map(|line| format!("{MARK} {line}")).collect()
     }
 
     /// The file with the settings of the point.
@@ -162,7 +172,7 @@ impl CheckedFile {
     pub(crate) fn add_case(
         &mut self,
         scenario: ScenarioInput<'_>,
-        runs: &RunAccumulator<'_>,
+        runs: &PlanRuns<'_>,
         case: Case,
         bound: Option<&str>,
     ) -> Result<(), CliError> {
@@ -182,7 +192,7 @@ impl CheckedFile {
         let (source, overrides) = (scenario.read()?, scenario_file::overrides(scenario.sets)?);
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
         self.verdict = self.verdict.max(case.standing);
-        self.cases.push(CheckedCase { case, failure, missed: None, line });
+        self.cases.push(CheckedCase { case, failure, missed: None, line, estimate: None });
         Ok(())
     }
 
@@ -202,7 +212,7 @@ impl CheckedFile {
 /// Attaches the source line and replay commands to each case.
 fn describe_file(
     scenario: ScenarioInput<'_>,
-    report: &MultiRunReport<'_>,
+    report: &RunSummary<'_>,
     seed_budget: u64,
     digest_of: DigestOf<'_>,
 ) -> Result<CheckedFile, CliError> {
@@ -224,7 +234,8 @@ fn describe_file(
         };
         let failure = case.seed.map(describe_failure).transpose()?;
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
-        Ok(CheckedCase { missed: count_missed_runs(report, &case), case, failure, line })
+        let estimate = case.expectation.as_ref().and_then(|name| report.estimate_of(name)).cloned();
+        Ok(CheckedCase { missed: count_missed_runs(report, &case), case, failure, line, estimate })
     };
     Ok(CheckedFile {
         file: scenario.path.to_path_buf(),
@@ -240,6 +251,7 @@ fn describe_file(
         digest: report.digest.to_string(),
         not_applied: not_applied(report.plan),
         caveat: report.caveat(),
+        caveats: report.caveats.clone(),
         reservations: reservations(report),
         anomalies: report
             .checks
@@ -252,7 +264,7 @@ fn describe_file(
 }
 
 /// Counts the runs that miss the bound of a case that did not hold. The evidence of a check already has that number.
-fn count_missed_runs(report: &MultiRunReport<'_>, case: &Case) -> Option<u64> {
+fn count_missed_runs(report: &RunSummary<'_>, case: &Case) -> Option<u64> {
     let mut judged = report.plan.expectations.iter().zip(&report.expectations);
     let (expectation, verdict) = judged.find(|(expectation, _)| Some(&expectation.name) == case.expectation.as_ref())?;
     let has_count = matches!(expectation.claim, Claim::Compare(_)) && expectation_of_one_run(expectation).is_some();

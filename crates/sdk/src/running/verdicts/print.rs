@@ -6,7 +6,7 @@ use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{Grid, NotApplied};
+use quorate_lab::internal::{Estimate, Grid, NotApplied};
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -254,6 +254,7 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
             "expectation": checked_case.case.expectation,
             "verdict": checked_case.case.standing.name(),
             "observed": checked_case.case.observed,
+            "estimate": checked_case.estimate.as_ref().map(Estimate::to_json),
             "missed": checked_case.missed,
             "line": checked_case.line,
             "worst": checked_case.failure.as_ref().map(|failure| json!({
@@ -274,6 +275,7 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
             "variant": file.variant,
             "verdict": file.verdict.name(),
             "caveat": file.caveat.map(quorate_lab::run::Caveat::label),
+            "caveats": file.caveats.to_json(),
             "seeds": file.seeds,
             "budget": file.seed_budget,
             "first_seed": file.first_seed,

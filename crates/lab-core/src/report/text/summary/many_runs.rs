@@ -5,13 +5,15 @@ use super::{
     describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, truncate_at_word, unpromised_fact,
 };
 use crate::escape::one_line;
-use crate::expect::{Claim, Comparison, IN_THE_FIRST, Subject, VerdictStatus};
+use crate::expect::{IN_THE_FIRST, VerdictStatus};
+use crate::measure::{CaveatKind, Estimate, MARK};
 use crate::numbers;
+use crate::report::grid::Footnotes;
 use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{KeyMetric, harm_fact, key_metrics, measures_fact, shorten, without_harm};
-use crate::report::text::layout::{Style, table, wrap_after};
+use crate::report::text::layout::{Style, paragraph, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_mark};
-use crate::run::{CheckSummary, DiagnosisTally, MarkTally, MultiRunReport, assertions};
+use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
 use numbers::format_count;
 use quorate_engine::collections::CompactSort;
 
@@ -29,14 +31,30 @@ impl MultiRunReport<'_> {
 
     /// Like [`MultiRunReport::to_summary`]. For a scenario with random faults, also names the marks that no run reached.
     pub fn to_summary_with_marks(&self, style: Style, marks: &MarkTally) -> String {
-        self.short_text(style, marks, &DiagnosisTally::default())
+        RunSummary { marks: marks.clone(), ..RunSummary::without_notes(self.clone()) }.short_text(style)
     }
 
-    pub(crate) fn short_text(&self, style: Style, marks: &MarkTally, diagnoses: &DiagnosisTally) -> String {
+    /// Collects the content of the short report, except for the list of expectations.
+    pub fn overview(&self) -> Overview {
+        RunSummary::without_notes(self.clone()).overview()
+    }
+
+    /// The first seed that violates the check with which the report begins.
+    #[doc(hidden)]
+    pub fn seed_of_headline(&self) -> Option<u64> {
+        let name =
+            RunSummary::without_notes(self.clone()).causes().first()?.check.filter(|_| self.verdict == VerdictStatus::Failed)?;
+        self.checks.iter().find(|check| check.name == name)?.first_failed_seed
+    }
+}
+
+impl RunSummary<'_> {
+    /// Like [`MultiRunReport::to_summary`].
+    pub fn short_text(&self, style: Style) -> String {
         let parts = self.part_tables();
         let mut overview = self.overview_beside(&parts);
-        overview.facts.extend(diagnoses.notable_facts(self.seeds));
-        overview.facts.extend(marks.fact().filter(|_| self.plan.nemesis.is_some()));
+
+        overview.facts.extend(self.marks.fact().filter(|_| self.plan.nemesis.is_some()));
         // The list of expectations would only repeat why several are undecided.
         if self.verdict == VerdictStatus::Undecided && matches!(self.causes()[..], [Cause { check: None, .. }, _, ..]) {
             overview.evidence.clear();
@@ -44,15 +62,22 @@ impl MultiRunReport<'_> {
         let mut text = overview.to_text(style, self.verdict, self.caveat(), &self.subject());
         text += &self.expectation_lines(style);
         let row = |metric: &KeyMetric| {
+            if let Some(distribution) = self.distribution_of(&metric.name) {
+                let (mean, [_, p50, _, p99, _]) = (&distribution.mean, &distribution.ranks);
+                let text = |estimate: &Estimate| estimate.value_text(|value| numbers::format_value(value, metric.unit)) + MARK;
+                return Some(vec![metric.name.clone(), text(mean), text(p50), text(p99)]);
+            }
             let summary = self.summary_of(&metric.name)?;
-            let values = [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit));
+            let values =
+                [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit) + self.mark());
             let run_count = summary.count + summary.censored;
             let scope = if run_count < self.seeds { format!(" (in {} runs)", format_count(run_count)) } else { String::new() };
             Some([metric.name.clone() + &scope].into_iter().chain(values).collect())
         };
         let mut metrics = without_harm(self.plan, &overview.metrics);
         // The table of metrics also has an empty line and a heading.
-        let room = |text: &str| lines_max(self.verdict).saturating_sub(text.lines().count() + 2);
+        let note_lines = self.notes_on(&metrics).lines().count();
+        let room = |text: &str| lines_max(self.verdict).saturating_sub(text.lines().count() + 2 + note_lines);
         text += &parts.to_text(room(&text).saturating_sub(metrics.len().min(METRIC_ROWS_RESERVED)));
         shorten(self.plan, &mut metrics, room(&text).max(METRIC_ROWS_MIN));
         let mut rows: Vec<Vec<String>> = metrics.iter().filter_map(row).collect();
@@ -61,10 +86,19 @@ impl MultiRunReport<'_> {
             text.push('\n');
             text += &table(&rows);
         }
-        text
+        text + &self.notes_on(&metrics)
     }
 
-    /// Collects the content of the short report, except for the list of expectations.
+    /// The lines that explain the marks on these metrics. Metrics with the same remark share one.
+    fn notes_on(&self, metrics: &[KeyMetric]) -> String {
+        let mut remarks = Footnotes::default();
+        for distribution in metrics.iter().filter_map(|metric| self.distribution_of(&metric.name)) {
+            remarks.add(&distribution.name, distribution.remark());
+        }
+        remarks.lines().iter().map(|line| paragraph(&format!("  {MARK} "), line)).collect()
+    }
+
+    /// Like [`MultiRunReport::overview`].
     pub fn overview(&self) -> Overview {
         let parts = self.part_tables();
         self.overview_beside(&parts).with_worst_part(&parts, |name| self.summary_of(name).map(|summary| summary.p50))
@@ -95,7 +129,10 @@ impl MultiRunReport<'_> {
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
         facts.extend(self.draws_fact());
         facts.extend(crate::report::workload::describe_workload(self.plan).map(|line| ("Workload", line)));
-        facts.extend(crate::report::steps::describe_steps_of_seed(self.plan, self.first_seed).map(|line| ("Steps", line)));
+        if self.caveats.only(CaveatKind::StepWithoutEffect).is_empty() {
+            facts.extend(crate::report::steps::describe_steps_of_seed(self.plan, self.first_seed).map(|line| ("Steps", line)));
+        }
+        facts.extend(self.caveats.lines().into_iter().map(|line| ("Caveat", format!("{MARK} {line}"))));
         facts.extend(crate::report::data_files::facts(self.plan));
         facts.extend(self.describe_bounds_on_failures().map(|content| ("Checks", content)));
         facts.extend(super::not_applied_fact(self.plan));
@@ -120,10 +157,15 @@ impl MultiRunReport<'_> {
         facts.extend(refusals_fact(ok, refused));
         facts.extend(self.window_facts());
         facts.extend(self.alert_facts());
-        let means =
-            measures_fact(self.plan, |name| self.summary_of(name).map(|summary| (summary.mean, self.seeds - summary.count)));
+        let means = measures_fact(self.plan, |metric| match self.distribution_of(&metric.name) {
+            Some(distribution) => {
+                Some(format!("{} ({})", distribution.mean.value_text(|value| metric.format(value)), distribution.remark()))
+            }
+            None => self.summary_of(&metric.name).map(|summary| metric.format(summary.mean)),
+        });
         facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
         facts.extend(default_part_fact(self.plan, parts));
+        facts.extend(self.diagnoses.notable_facts(self.seeds));
         // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
         let is_own = |name: &str| {
             self.plan.entry().capabilities.has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name)
@@ -162,13 +204,6 @@ impl MultiRunReport<'_> {
         ))
     }
 
-    /// The first seed that violates the check with which the report begins.
-    #[doc(hidden)]
-    pub fn seed_of_headline(&self) -> Option<u64> {
-        let name = self.causes().first()?.check.filter(|_| self.verdict == VerdictStatus::Failed)?;
-        self.checks.iter().find(|check| check.name == name)?.first_failed_seed
-    }
-
     /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is
     /// responsible.
     fn causes(&self) -> Vec<Cause> {
@@ -192,7 +227,10 @@ impl MultiRunReport<'_> {
         if findings.is_empty() {
             let expectation_results = self.plan.expectations.iter().zip(&self.expectations);
             let expectation_results = expectation_results.filter(|(_, result)| result.standing == self.verdict);
-            findings.extend(expectation_results.map(|(expectation, result)| expectation_finding(expectation, result)));
+            findings.extend(
+                expectation_results
+                    .map(|(expectation, result)| expectation_finding(expectation, result, self.estimate_of(&expectation.name))),
+            );
         }
         findings
     }
@@ -211,24 +249,15 @@ impl MultiRunReport<'_> {
         for (expectation, result) in ordered.iter().take(shown_max) {
             let observation = match (result.standing, &expectation.claim) {
                 (_, claim) if claim.event_rate().is_some() => Some(result.observed.clone()),
-                (
-                    VerdictStatus::Held,
-                    Claim::Compare(Comparison {
-                        subject: subject @ (Subject::Statistic(..) | Subject::Operations(_) | Subject::Rate(_)),
-                        ..
-                    }),
-                ) => result.value.map(|value| numbers::format_value(value, subject.unit()) + expectation.claim.period_suffix()),
+                (VerdictStatus::Held, claim) if !claim.binds_each_run() => self.bounded_value(expectation, result, false),
                 (VerdictStatus::Held, _) => None,
                 (_, claim) => Some(truncate_at_word(&result.without_example(claim, self.seeds), FURTHER_EVIDENCE_CHARS_MAX)),
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
-            let count_of = |name: &str| self.summary_of(name).map_or(0, |summary| summary.count);
-            // The observation on a statistic that did not hold already has this number.
+            // The observation on a statistic that did not hold already has the remarks.
             let is_short = result.standing == VerdictStatus::Held || expectation.claim.binds_each_run();
-            let missing = match expectation.reading().filter(|_| is_short).map(|metric| self.seeds - count_of(&metric.name)) {
-                None | Some(0) => String::new(),
-                Some(count) => format!(" (no value in {})", numbers::count_with_noun(count, "run")),
-            };
+            let remarks = self.estimate_of(&expectation.name).filter(|_| is_short).map(Estimate::remarks).unwrap_or_default();
+            let missing = if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join("; ")) };
             let line = format!("{}{observation}{missing}", one_line(expectation.text.trim()));
             text += &wrap_after(&verdict_mark(style, result.standing), 8, &line);
         }

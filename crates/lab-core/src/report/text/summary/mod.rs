@@ -10,6 +10,7 @@ use super::layout::{Style, WIDTH, paragraph};
 use super::{hosted, qualified_headline};
 use crate::escape::{escape_hidden, one_line};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
+use crate::measure::Estimate;
 use crate::numbers;
 use crate::plan::Plan;
 use crate::report::parts::PartTables;
@@ -114,12 +115,14 @@ fn describe_status(verdict: VerdictStatus) -> &'static str {
 }
 
 /// Builds the finding for an expectation that did not hold, with the measured value if there is one.
-fn expectation_finding(expectation: &Expectation, result: &ExpectationVerdict) -> Cause {
+fn expectation_finding(expectation: &Expectation, result: &ExpectationVerdict, estimate: Option<&Estimate>) -> Cause {
     let (text, evidence) = (one_line(expectation.text.trim()), result.observed.clone());
     if result.standing == VerdictStatus::Undecided {
         return Cause { check: None, problem: format!("{text} is undecided"), evidence };
     }
-    match (&expectation.claim, result.value.filter(|value| value.is_finite())) {
+    // The evidence explains a value that has remarks.
+    let is_plain = estimate.is_none_or(|estimate| estimate.coverage.is_complete());
+    match (&expectation.claim, result.value.filter(|value| value.is_finite() && is_plain)) {
         (Claim::Compare(comparison), Some(value)) if !expectation.claim.is_condition() => {
             let value = numbers::format_value(value, comparison.subject.unit()) + expectation.claim.period_suffix();
             Cause { check: None, problem: format!("expected {text}, measured {value}"), evidence: String::new() }

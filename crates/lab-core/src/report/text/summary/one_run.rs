@@ -6,6 +6,7 @@ use super::{
 };
 use crate::expect::checks::{has_status, is_assertion, premature_metric_reason};
 use crate::expect::{RunResults, VerdictStatus};
+use crate::measure::CaveatKind;
 use crate::numbers;
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
@@ -110,8 +111,10 @@ impl RunReport<'_> {
         facts.extend(self.window_facts());
         facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
+        // The lines on faults and steps, and the evidence of a violation, have the other caveats.
+        facts.extend(self.caveats().only(CaveatKind::StoppedAtConvergence).lines().into_iter().map(|line| ("Caveat", line)));
         facts.extend(monitoring::alert_facts(self.sampled()));
-        facts.extend(measures_fact(self.plan, |name| Some((self.metric(name)?, 0))));
+        facts.extend(measures_fact(self.plan, |metric| Some(metric.format(self.metric(&metric.name)?))));
         facts.extend(default_part_fact(self.plan, parts));
         let metrics = key_metrics(self.plan, parts, shown_elsewhere, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
@@ -135,7 +138,9 @@ impl RunReport<'_> {
         let expectation_results = expectation_results.filter(|(expectation, result)| {
             result.standing == self.verdict && !expectation.claim.check().is_some_and(|name| names.contains(&name))
         });
-        check_findings.chain(expectation_results.map(|(expectation, result)| expectation_finding(expectation, result))).collect()
+        check_findings
+            .chain(expectation_results.map(|(expectation, result)| expectation_finding(expectation, result, None)))
+            .collect()
     }
 
     /// Says where the first leader was, and whether the scenario wanted it elsewhere.

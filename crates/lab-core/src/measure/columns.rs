@@ -20,7 +20,7 @@ pub trait SpillFile: Read + Write + Seek + Send {}
 impl<F: Read + Write + Seek + Send> SpillFile for F {}
 
 /// A value that a column can hold.
-pub(super) trait Record: Clone + 'static {
+pub(crate) trait Record: Clone + 'static {
     fn memory_bytes(&self) -> usize {
         size_of::<Self>()
     }
@@ -82,7 +82,7 @@ impl Record for Latencies {
 }
 
 /// The memory budget and the file that several columns share.
-pub(super) struct ColumnStore {
+pub(crate) struct ColumnStore {
     free_memory_bytes: usize,
     file: RefCell<Box<dyn SpillFile>>,
     /// A pass that cannot read a block ends early and leaves its error here, so that statistics can take plain iterators.
@@ -90,12 +90,12 @@ pub(super) struct ColumnStore {
 }
 
 impl ColumnStore {
-    pub(super) fn new(memory_bytes: usize, file: Box<dyn SpillFile>) -> ColumnStore {
+    pub(crate) fn new(memory_bytes: usize, file: Box<dyn SpillFile>) -> ColumnStore {
         ColumnStore { free_memory_bytes: memory_bytes, file: RefCell::new(file), read_error: RefCell::new(None) }
     }
 
     /// Evaluates `passes`, which reads columns of this store. Discards the result if any of its reads failed.
-    pub(super) fn read<T>(&self, passes: impl FnOnce() -> T) -> io::Result<T> {
+    pub(crate) fn read<T>(&self, passes: impl FnOnce() -> T) -> io::Result<T> {
         let result = passes();
         self.read_error.take().map_or(Ok(result), Err)
     }
@@ -138,7 +138,7 @@ impl ColumnStore {
 }
 
 /// A sequence of values: first those that fit the memory budget, then those in the file, then those of an unfinished block.
-pub(super) struct Column<T> {
+pub(crate) struct Column<T> {
     in_memory: Vec<T>,
     first_block: Option<u64>,
     last_block: Option<u64>,
@@ -146,11 +146,11 @@ pub(super) struct Column<T> {
 }
 
 impl<T: Record> Column<T> {
-    pub(super) fn new() -> Column<T> {
+    pub(crate) fn new() -> Column<T> {
         Column { in_memory: Vec::new(), first_block: None, last_block: None, unwritten: Vec::new() }
     }
 
-    pub(super) fn push(&mut self, value: T, store: &mut ColumnStore) -> io::Result<()> {
+    pub(crate) fn push(&mut self, value: T, store: &mut ColumnStore) -> io::Result<()> {
         // Once the budget is spent it stays at 0, so a small value never overtakes a large one that was spilled.
         store.free_memory_bytes = store.free_memory_bytes.saturating_sub(value.memory_bytes());
         if store.free_memory_bytes > 0 {
@@ -167,7 +167,7 @@ impl<T: Record> Column<T> {
     }
 
     /// Returns one pass over the values. Call this only within [`ColumnStore::read`].
-    pub(super) fn iter<'c>(&'c self, store: &'c ColumnStore) -> impl Iterator<Item = Cow<'c, T>> + Clone {
+    pub(crate) fn iter<'c>(&'c self, store: &'c ColumnStore) -> impl Iterator<Item = Cow<'c, T>> + Clone {
         let payloads = store.payloads(self.first_block).map(Cow::Owned).chain([Cow::Borrowed(&self.unwritten[..])]);
         let spilled = payloads.flat_map(|payload| decode_block(&payload));
         self.in_memory.iter().map(Cow::Borrowed).chain(spilled.map(Cow::Owned))
@@ -186,7 +186,7 @@ fn decode_block<T: Record>(payload: &[u8]) -> Vec<T> {
 
 /// The values of one metric. Most metrics are the same in all runs, so the leading repetitions of the first value are only
 /// counted. NaN stands for a missing value; no metric is ever NaN.
-pub(super) struct MetricColumn {
+pub(crate) struct MetricColumn {
     first: f64,
     repetitions: usize,
     /// All values from the first that differs.
@@ -194,16 +194,16 @@ pub(super) struct MetricColumn {
 }
 
 impl MetricColumn {
-    pub(super) fn new() -> MetricColumn {
+    pub(crate) fn new() -> MetricColumn {
         MetricColumn::missing(0)
     }
 
     /// The column of a metric for which none of `runs` runs has a value.
-    pub(super) fn missing(runs: usize) -> MetricColumn {
+    pub(crate) fn missing(runs: usize) -> MetricColumn {
         MetricColumn { first: f64::NAN, repetitions: runs, rest: None }
     }
 
-    pub(super) fn push(&mut self, value: Option<f64>, store: &mut ColumnStore) -> io::Result<()> {
+    pub(crate) fn push(&mut self, value: Option<f64>, store: &mut ColumnStore) -> io::Result<()> {
         let value = value.unwrap_or(f64::NAN);
         if self.rest.is_none() && (self.repetitions == 0 || value.to_bits() == self.first.to_bits()) {
             (self.first, self.repetitions) = (value, self.repetitions + 1);
@@ -212,7 +212,7 @@ impl MetricColumn {
         self.rest.get_or_insert_with(Column::new).push(value, store)
     }
 
-    pub(super) fn iter<'c>(&'c self, store: &'c ColumnStore) -> impl Iterator<Item = Option<f64>> + Clone {
+    pub(crate) fn iter<'c>(&'c self, store: &'c ColumnStore) -> impl Iterator<Item = Option<f64>> + Clone {
         let rest = self.rest.iter().flat_map(|rest| rest.iter(store)).map(|value| *value);
         iter::repeat_n(self.first, self.repetitions).chain(rest).map(|value| (!value.is_nan()).then_some(value))
     }

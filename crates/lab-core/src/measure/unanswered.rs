@@ -1,7 +1,8 @@
 //! Latencies cover only the answered operations, so a protocol that answers almost none can look fastest. Whatever shows a latency
 //! uses this module to show the unanswered operations with it.
 
-use crate::expect::{Claim, Comparison, ExpectationVerdict, RunResults, Subject};
+use super::Measure;
+use crate::expect::{Expectation, ExpectationVerdict, RunResults};
 use crate::metrics;
 use crate::numbers::{count_with_noun, format_count, format_number};
 use crate::statistics::LatencyScope;
@@ -38,6 +39,12 @@ impl Unanswered {
             LatencyScope::Run => &Unanswered::METRICS,
             LatencyScope::Window => &["window.unknown", "window.answered"],
         }
+    }
+
+    /// The metrics that show what a latency of this scope omits, and how many refusals it includes.
+    pub(crate) fn metrics_behind(scope: LatencyScope) -> impl Iterator<Item = &'static str> {
+        let answers: &[&str] = if scope == LatencyScope::Window { &Unanswered::METRICS[1..] } else { &[] };
+        Unanswered::metrics_of(scope).iter().chain(answers).copied()
     }
 
     /// `total_of` sums a metric over the runs. Returns `None` if the share is small.
@@ -83,25 +90,11 @@ impl Unanswered {
         format!("{} %", format_number((u128::from(self.count) * 1_000 / u128::from(self.requested)) as f64 / 10.0))
     }
 
-    /// Adds the share to the verdict on an expectation, if the expectation bounds a latency.
-    pub(crate) fn add_remark(self, protocol: Option<&Protocol>, claim: &Claim, verdict: &mut ExpectationVerdict) {
-        if latency_scope(protocol, claim) == Some(self.scope) {
-            verdict.observed += &format!("; {self}");
-            verdict.remarks.push(self.to_string());
+    /// Adds the share to the verdict of one run on an expectation, if the expectation bounds a latency.
+    pub(crate) fn add_remark(self, protocol: &Protocol, expectation: &Expectation, verdict: &mut ExpectationVerdict) {
+        if Measure::of_expectation(expectation, Some(protocol)).and_then(|measure| measure.latency_scope) == Some(self.scope) {
+            verdict.add_remark(self.to_string());
         }
-    }
-}
-
-/// Returns `None` unless the claim is about a latency.
-fn latency_scope(protocol: Option<&Protocol>, claim: &Claim) -> Option<LatencyScope> {
-    match claim {
-        Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => latency_scope(protocol, condition),
-        Claim::Compare(_) if !claim.pools_latencies() => {
-            let latency = claim.inputs().into_iter().find(|metric| Unanswered::affects_in(protocol, &metric.name));
-            latency.map(|metric| LatencyScope::of_metric(&metric.name))
-        }
-        Claim::Compare(Comparison { subject, .. }) => subject.pooled().map(|(_, scope)| scope),
-        Claim::Check(_) => None,
     }
 }
 

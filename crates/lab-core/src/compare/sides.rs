@@ -1,0 +1,60 @@
+//! The estimates of a measure before and after a change. They cover all paired runs, also those that a test has to leave out.
+
+use super::{ComparisonRules, Finding, MetricComparison};
+use crate::measure::{Estimate, MARK};
+use crate::statistics::share_interval;
+use serde_json::Value;
+
+#[derive(Clone, Debug)]
+pub struct Sides(pub(super) [Estimate; 2]);
+
+impl Sides {
+    /// The lines that explain the marks, except those on the operations behind a latency.
+    pub fn notes(&self) -> Vec<String> {
+        self.label(Estimate::notes_on_runs)
+    }
+
+    /// Those of [`Sides::notes`] that concern only this measure.
+    pub fn remarks(&self) -> Vec<String> {
+        self.label(|estimate| Estimate { caveats: Default::default(), ..estimate.clone() }.notes_on_runs())
+    }
+
+    /// The others, which concern all values of the runs.
+    pub fn caveats(&self) -> Vec<String> {
+        self.label(|estimate| estimate.caveats.lines())
+    }
+
+    fn label(&self, lines_of: fn(&Estimate) -> Vec<String>) -> Vec<String> {
+        let [before, after] = self.0.each_ref().map(lines_of);
+        let labelled = |side: &str, lines: &[String]| Vec::from_iter(lines.iter().map(|line| format!("{MARK} {side}: {line}")));
+        if before == after {
+            labelled("before and after", &after)
+        } else {
+            [labelled("before", &before), labelled("after", &after)].concat()
+        }
+    }
+
+    /// Like [`MetricComparison::describe`], with the marks.
+    pub fn describe(&self, comparison: &MetricComparison) -> String {
+        let [before, after] = &self.0;
+        let (old, new) = comparison.means.unzip();
+        if before.differs_from(old) || after.differs_from(new) {
+            return format!("{} -> {}; in the complete pairs: {}", before.text(), after.text(), comparison.describe());
+        }
+        comparison.describe_with_marks([before.mark(), after.mark()])
+    }
+
+    /// A mean of only the finished runs wins nothing, unless clearly fewer runs are unfinished than before.
+    pub fn withhold_win(&self, comparison: &mut MetricComparison, rules: &ComparisonRules) {
+        let (lost, gained) = (comparison.lost, comparison.gained);
+        let finishes_more = lost + gained > 0 && share_interval(lost, lost + gained, rules.level()).high < 0.5;
+        if comparison.finding == Finding::Better && self.0[1].omits_unfinished() && !finishes_more {
+            comparison.finding = Finding::NotSignificant;
+        }
+    }
+
+    pub fn add_to_json(&self, comparison: &mut Value) {
+        comparison["estimate_before"] = self.0[0].to_json();
+        comparison["estimate_after"] = self.0[1].to_json();
+    }
+}
