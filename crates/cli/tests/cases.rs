@@ -57,7 +57,7 @@ fn a_table_has_the_means_of_plain_runs_in_every_format() {
     let cell = &table["table"]["rows"][1]["values"]["messages.total"];
     assert_near(&cell["value"], mean(&messages));
     assert_near(&cell["interval"][1], mean(&messages) + reach(&messages));
-    let row = format!(",12,held,,,{},,0,0,\n", mean(&messages));
+    let row = format!(",12,held,,,{},", mean(&messages));
     for (format, part) in
         sample(2, [("csv", &*row), ("md", "| nodes | messages"), ("text", "  nodes  messages.total"), ("latex", "\\toprule")])
     {

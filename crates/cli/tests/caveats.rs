@@ -84,7 +84,7 @@ const CASES: [Case; 40] = [
     ("mean(2 * convergence.time)", "1s", mean, |run| 2.0 * run.time),
     ("p25(convergence.time + 1s)", "9s", rank::<2>, |run| run.time + 1.0),
     ("p90(convergence.time + 1s)", "9s", rank::<8>, |run| run.time + 1.0),
-    ("max(convergence.time / nodes)", "1s", rank::<8>, |run| run.time / 16.0),
+    ("median(1s / convergence.time)", "9", rank::<4>, |run| 1.0 / run.time),
     ("p25(convergence.time / 1ms)", "999", rank::<2>, |run| run.time * 1e3),
     ("mean(convergence.time * messages.total)", "99s", mean, |run| run.time * run.messages),
     ("p90(max(convergence.time, 250ms))", "1s", rank::<8>, |run| run.time.max(0.25)),
@@ -311,4 +311,52 @@ fn a_result_without_notes_is_marked_only_if_its_scenario_has_faults() {
         assert_eq!((&before["is"], &before["unfinished"]), (&after["is"], &after["unfinished"]));
         assert_eq!(before["caveats"].to_string().contains("it is unknown whether all faults"), is_marked, "{before}");
     }
+}
+
+#[test]
+fn an_unfinished_maximum_exceeds_every_finished_run() {
+    let updates = "workload.updates = { at = '10ms', from = 'all', count = 3, every = '50ms' }\nnetwork.client-latency = { uniform = ['1ms', '200ms'] }";
+    let folder = TestFolder::with(
+        "s.toml",
+        SOME.replace("workload.updates = { at = \"10ms\", from = 0 }", updates).replace("330ms", "600ms"),
+    );
+    let report = folder.json(&words("run s.toml --seeds 20 --out runs"));
+    let runs: Vec<Value> = folder.read("runs/runs.jsonl").lines().map(|line| line.parse().unwrap()).collect();
+    let at_least =
+        |run: &Value| run["metrics"]["convergence.time"].as_f64().or(run["qualifiers"]["convergence.time"]["exceeds"].as_f64());
+    let longest = runs.iter().filter_map(at_least).fold(0.0, f64::max);
+    assert_eq!(report["estimates"]["convergence.time"]["max"]["exceeds"], longest);
+}
+
+#[test]
+fn a_table_judges_the_value_that_it_shows() {
+    let folder = TestFolder::with("s.toml", SPREAD);
+    let cases = [
+        ("p90", "3.41s", "differs"),
+        ("p90", "4s", "undecided"),
+        ("median", "3.418s", "agrees"),
+        ("mean", "2.921s", "undecided"),
+    ];
+    let row = |(index, (statistic, claimed, _)): (usize, &(&str, &str, &str))| {
+        format!("{{ name = '{index}', measure = '{statistic}(convergence.time)', claimed = '{claimed}', tolerance = '1%' }}, ")
+    };
+    let rows: String = cases.iter().enumerate().map(row).collect();
+    folder.write("table.toml", table_of("s.toml", 40, &[]).replace("rows = []", &format!("rows = [{rows}]")));
+    let table = folder.json(&words("table table.toml"));
+    for (index, (.., verdict)) in cases.into_iter().enumerate() {
+        assert_eq!(table["rows"][index]["cells"][0]["estimate_verdict"], verdict, "row {index}");
+    }
+    assert_eq!(table["rows"][0]["cells"][0]["verdict"], "agrees", "the released field leaves out the unfinished runs");
+    assert_contains(&folder.run(&words("table table.toml")).stdout, &["1 agree, 1 differ, 2 undecided"]);
+}
+
+#[test]
+fn a_change_that_lets_more_runs_finish_is_no_regression() {
+    let folder = TestFolder::with("s.toml", SOME);
+    folder.run(&words("run s.toml --seeds 40 --out few"));
+    folder.run(&words("run s.toml --seeds 40 --out all --set duration=5s --set protocol.gossip.interval=80ms"));
+    let output = folder.run(&words("diff few all --metric convergence.time --format json"));
+    let metric = output.json()["points"][0]["metrics"][0].take();
+    assert!(metric["change"][0].as_f64().is_some_and(|low| low > 0.0), "the complete pairs are slower: {metric}");
+    assert_eq!((output.status, &metric["verdict"]), (0, &Value::from("undecided")));
 }

@@ -73,8 +73,8 @@ pub struct Basis {
     /// Stands beside the marker, such as `*` or `> 3.5 s`.
     pub label: String,
     pub runs: u64,
-    /// The cells `estimate`, `exceeds`, `unfinished` and `undefined` of the CSV.
-    pub cells: [String; 4],
+    /// The cells of the CSV from `estimate` to `undefined`.
+    pub cells: [String; 6],
     pub caveats: Vec<String>,
 }
 

@@ -44,11 +44,17 @@ impl Sides {
         comparison.describe_with_marks([before.mark(), after.mark()])
     }
 
-    /// A mean of only the finished runs wins nothing, unless clearly fewer runs are unfinished than before.
+    /// The test leaves out the seeds with an unfinished run, which flatters the side that has more of them. Neither that side nor
+    /// a mean of only the finished runs wins, unless clearly fewer runs are unfinished than before.
     pub fn withhold_win(&self, comparison: &mut MetricComparison, rules: &ComparisonRules) {
-        let (lost, gained) = (comparison.lost, comparison.gained);
+        let ([before, after], lost, gained) = (&self.0, comparison.lost, comparison.gained);
         let finishes_more = lost + gained > 0 && share_interval(lost, lost + gained, rules.level()).high < 0.5;
-        if comparison.finding == Finding::Better && self.0[1].omits_unfinished() && !finishes_more {
+        let is_flattered = match comparison.finding {
+            Finding::Better => !finishes_more && (after.omits_unfinished() || after.coverage.never > before.coverage.never),
+            Finding::Worse | Finding::Regression => before.coverage.never > after.coverage.never && gained > lost,
+            _ => false,
+        };
+        if is_flattered {
             comparison.finding = Finding::NotSignificant;
         }
     }

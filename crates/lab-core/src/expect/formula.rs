@@ -114,18 +114,17 @@ impl Formula {
         if !self.leaves().any(|term| is_never(term, false)) {
             return if limit == Some(f64::INFINITY) { Reading::NoTime } else { Reading::Undefined };
         }
-        // The value lies between the limit and what it would be if the wait had ended with the run.
-        let at_end = self.evaluate(&mut |term| match term {
-            Term::Metric(metric) => match reading_of(metric) {
-                Reading::Never(exceeded) => exceeded,
-                reading => reading.number(),
-            },
-            Term::OverRuns(..) => None,
-        });
-        match (at_end, limit) {
-            (Some(at_end), Some(limit)) if (at_end - limit).abs() <= 1e-9 * at_end.abs() => Reading::Number(at_end),
-            (Some(at_end), Some(limit)) if at_end < limit => Reading::Never(Some(at_end)),
-            (None, Some(f64::INFINITY)) => Reading::Never(None),
+        match limit {
+            // The formula grows with the unfinished value, so it exceeds what it would be if the wait had ended with the run.
+            Some(f64::INFINITY) => Reading::Never(self.evaluate(&mut |term| match term {
+                Term::Metric(metric) => match reading_of(metric) {
+                    Reading::Never(exceeded) => exceeded,
+                    reading => reading.number(),
+                },
+                Term::OverRuns(..) => None,
+            })),
+            // Such as `min(x, 5s)` or `1s / x`.
+            Some(limit) if limit.is_finite() => Reading::Number(limit),
             _ => Reading::Undefined,
         }
     }

@@ -15,9 +15,9 @@ pub(crate) struct Coverage {
     pub(crate) runs: u64,
     /// The value is *never*.
     pub(crate) never: u64,
-    /// The value exceeds this in all those runs. Meaningless unless there are any.
+    /// A statistic that falls on those runs exceeds this. Meaningless unless there are any.
     pub(crate) exceeded: Option<f64>,
-    /// The run has a number, but a condition or a `min` has compared a value that is *never*.
+    /// The run has a number, but its formula has taken a value that is *never* as infinite.
     pub(crate) compared_never: u64,
     /// A condition has a value although one of its metrics is undefined.
     pub(crate) incomplete: u64,
@@ -112,9 +112,9 @@ impl Coverage {
         let counted = [
             (self.undecided, "undecided, and counted as not holding"),
             (self.undefined, if self.undefined == self.runs { "without a value" } else { "without a value, and left out" }),
-            (self.incomplete, "counted although a metric has no value"),
+            (self.incomplete, "counted although a metric has no value, with a missing time as infinite"),
             (self.lower_bounds, "with only a lower bound, because the run ended first"),
-            (self.estimates, "with only an estimate, from samples"),
+            (self.estimates, "with only the largest sample, which may miss a peak"),
         ];
         let counted = counted.into_iter().filter(|(count, _)| *count > 0);
         let mut remarks: Vec<String> =

@@ -163,16 +163,24 @@ impl Estimate {
         self.text() + &self.error_bar().map_or_else(String::new, |(low, high)| format!(" [{}, {}]", end(low), end(high)))
     }
 
-    /// The fields of CSV that follow the released ones: the value, which may be `inf`, the number that it then exceeds, the
+    /// The fields of CSV that follow the released ones: the value, which may be `inf`, its interval, the number that it then exceeds, the
     /// unfinished runs, and those without a value.
-    pub(crate) fn csv_fields(&self) -> [String; 4] {
+    pub(crate) fn csv_fields(&self) -> [String; 6] {
         let text = |number: Option<f64>| number.map_or_else(String::new, |number| number.to_string());
         let exceeded = self.coverage.exceeded.filter(|_| self.reading().is_never());
-        [text(self.statistics.value), text(exceeded), self.coverage.unfinished().to_string(), self.coverage.undefined.to_string()]
+        let (low, high) = self.error_bar().unzip();
+        [
+            text(self.statistics.value),
+            text(low),
+            text(high),
+            text(exceeded),
+            self.coverage.unfinished().to_string(),
+            self.coverage.undefined.to_string(),
+        ]
     }
 
     /// The names of [`Estimate::csv_fields`].
-    pub(crate) const CSV_FIELDS: [&str; 4] = ["estimate", "exceeds", "unfinished", "undefined"];
+    pub(crate) const CSV_FIELDS: [&str; 6] = ["estimate", "estimate_low", "estimate_high", "exceeds", "unfinished", "undefined"];
 
     pub fn to_json(&self) -> Value {
         let (kind, exceeded) = match self.reading() {

@@ -23,6 +23,8 @@ pub(crate) struct Sample {
     rule: Released,
     /// The number of each run that has one.
     numbers: MetricColumn,
+    /// What each unfinished run exceeds.
+    bounds: MetricColumn,
     /// The values by `rule`, unless they are always the same.
     released: Option<MetricColumn>,
     coverage: Coverage,
@@ -41,6 +43,7 @@ impl Sample {
         Sample {
             rule,
             numbers: MetricColumn::new(),
+            bounds: MetricColumn::new(),
             released: (!is_as_listed).then(MetricColumn::new),
             coverage: Coverage::default(),
             presumed_never: 0,
@@ -64,6 +67,9 @@ impl Sample {
         }
         if let Some(released) = &mut self.released {
             released.push(self.measure.released_value(run, reading, self.rule), store)?;
+        }
+        if let Reading::Never(exceeded) = reading {
+            self.bounds.push(exceeded, store)?;
         }
         self.numbers.push(reading.number(), store)
     }
@@ -91,7 +97,9 @@ impl Sample {
     }
 
     pub(crate) fn coverage(&self) -> Coverage {
-        if let Some(part) = self.parts.iter().map(Sample::coverage).max_by_key(|part| (part.never, part.undefined)) {
+        if let Some(mut part) = self.parts.iter().map(Sample::coverage).max_by_key(|part| (part.never, part.undefined)) {
+            // What a part exceeds says nothing about a difference or a quotient.
+            part.exceeded = None;
             return part;
         }
         let mut coverage = self.coverage;
@@ -113,7 +121,10 @@ impl Sample {
         let (statistics, coverage) = (self.unified(shared), self.coverage());
         let is_same = coverage.is_complete() && self.released.is_none() && self.rule == Released::Omitted;
         let released = if is_same { statistics } else { self.released(shared, Rigour::REPORTED) };
-        self.measure.to_estimate(statistics, released, coverage, shared.caveats)
+        let values = self.numbers.iter(shared.store).chain(self.bounds.iter(shared.store)).flatten();
+        let mut estimate = self.measure.to_estimate(statistics, released, coverage, shared.caveats);
+        self.measure.raise_bound(&mut estimate, self.measure.statistic(), values);
+        estimate
     }
 
     /// Like [`Sample::estimate`], if the caller has computed the statistic.
@@ -122,7 +133,8 @@ impl Sample {
     }
 
     pub(crate) fn distribution(&self, shared: Shared<'_>) -> Distribution {
-        self.measure.distribution(self.numbers.iter(shared.store).flatten(), self.coverage(), shared.caveats)
+        let [numbers, bounds] = [&self.numbers, &self.bounds].map(|column| column.iter(shared.store).flatten());
+        self.measure.distribution(numbers, bounds, self.coverage(), shared.caveats)
     }
 
     fn unified(&self, shared: Shared<'_>) -> Statistics {
@@ -241,19 +253,27 @@ impl Measure {
         }
     }
 
-    /// The usual statistics of the numbers of some runs, whatever the measure's own.
-    pub(crate) fn distribution(
+    /// A rank that falls on an unfinished run exceeds that rank among `values`: the numbers, and what the unfinished runs exceed.
+    fn raise_bound(&self, estimate: &mut Estimate, statistic: Statistic, values: impl Iterator<Item = f64> + Clone) {
+        if matches!(estimate.reading(), Reading::Never(Some(_))) && statistic.is_rank() {
+            estimate.coverage.exceeded = self.statistics(statistic, values, Rigour::REPORTED, Released::Omitted).value;
+        }
+    }
+
+    /// The usual statistics of some runs, whatever the measure's own. `bounds` are what the unfinished ones exceed.
+    pub(crate) fn distribution<I: Iterator<Item = f64> + Clone>(
         &self,
-        numbers: impl Iterator<Item = f64> + Clone,
+        numbers: I,
+        bounds: I,
         coverage: Coverage,
         caveats: &Caveats,
     ) -> Distribution {
         let estimate = |statistic: Statistic| {
             let statistics = self.rank(statistic, numbers.clone(), &coverage);
-            Estimate {
-                is_ranked: coverage.never == 0 || statistic.is_rank(),
-                ..self.to_estimate(statistics, statistics, coverage, caveats)
-            }
+            let mut estimate = self.to_estimate(statistics, statistics, coverage, caveats);
+            estimate.is_ranked = coverage.never == 0 || statistic.is_rank();
+            self.raise_bound(&mut estimate, statistic, numbers.clone().chain(bounds.clone()));
+            estimate
         };
         let [p50, p90, p99] = [Quantile::P50, Quantile::P90, Quantile::P99].map(Statistic::Quantile);
         let ranks = [Statistic::Min, p50, p90, p99, Statistic::Max].map(estimate);

@@ -30,8 +30,8 @@ pub struct PlanRuns<'p> {
     /// The metrics of parts, in the order of their first appearance, and the position of each. A column omits the runs without a value.
     parts: Vec<(&'static str, Unit, MetricColumn)>,
     part_positions: ChunkMap<&'static str, usize>,
-    /// Counts only the runs that have a qualifier for the metric.
-    qualified: ChunkMap<Arc<str>, Coverage>,
+    /// Counts only the runs that have a qualifier for the metric. The column has what the unfinished ones exceed.
+    qualified: ChunkMap<Arc<str>, (Coverage, MetricColumn)>,
 }
 
 /// The report of many runs, with what its released type has no fields for.
@@ -89,9 +89,13 @@ impl<'p> PlanRuns<'p> {
             }
         }
         for (name, qualifier) in &run.notes.qualifiers {
-            let coverage = self.qualified.entry(name.clone()).or_default();
+            let (coverage, bounds) =
+                self.qualified.entry(name.clone()).or_insert_with(|| (Coverage::default(), MetricColumn::new()));
             match *qualifier {
-                Qualifier::Reading(reading @ Reading::Never(_)) => coverage.add_run(reading),
+                Qualifier::Reading(reading @ Reading::Never(exceeded)) => {
+                    coverage.add_run(reading);
+                    bounds.push(exceeded, store)?;
+                }
                 qualifier => coverage.add_qualifier(qualifier),
             }
         }
@@ -150,12 +154,12 @@ impl<'p> PlanRuns<'p> {
             self.plan.slices.iter().all(|slice| *slice.name != *name || !slice.is_derived() && slice.check().is_none())
         };
         let distribution = |(name, unit, column): &(&str, Unit, MetricColumn)| {
-            let mut coverage = *self.qualified.get(*name).filter(|_| is_plain(name))?;
-            let numbers = column.iter(&self.runs.store).flatten();
+            let &(mut coverage, ref bounds) = self.qualified.get(*name).filter(|_| is_plain(name))?;
+            let [numbers, bounds] = [column, bounds].map(|column| column.iter(&self.runs.store).flatten());
             coverage.runs = self.runs.count;
             coverage.undefined = coverage.runs - coverage.never - numbers.clone().count() as u64;
             let measure = Measure::of_metric(Statistic::Mean, &MetricRef::metric(intern(name), *unit), None);
-            Some(measure.distribution(numbers, coverage, &self.runs.caveats))
+            Some(measure.distribution(numbers, bounds, coverage, &self.runs.caveats))
         };
         self.metrics.iter().filter_map(distribution).collect()
     }

@@ -8,6 +8,7 @@ use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError, Simulator};
 use crate::expect::VerdictStatus;
+use crate::measure::CaveatKind;
 use crate::measure::{Estimate, MARK, Measure, Released, RunRow};
 use crate::metrics::Unit;
 use crate::run::{NO_IO, RunSet};
@@ -179,7 +180,9 @@ fn always_invalid(trial: &Trial) -> SearchError {
 }
 
 fn notes_on(winner: &Trial, estimate: &Estimate, ranked_as: f64, space: &Space) -> Vec<String> {
-    let mut notes = Vec::from_iter(estimate.notes().iter().map(|note| format!("{MARK} {note}")));
+    // The report of the trial has the caveats that concern every value.
+    let own = [estimate.remarks(), estimate.caveats.only(CaveatKind::StoppedAtConvergence).lines()].concat();
+    let mut notes = Vec::from_iter(own.iter().map(|note| format!("{MARK} {note}")));
     if estimate.differs_from(Some(ranked_as)) {
         notes
             .push(format!("The search ranks this as {}, because such runs count as the worst case.", estimate.format(ranked_as)));

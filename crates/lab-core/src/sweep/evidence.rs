@@ -68,7 +68,10 @@ impl Evidence {
             });
         }
         let current = self.points.last_mut().expect("the point was just added");
-        let outcome = current.outcome_index(Checks::new(run.checks, &run.findings));
+        // Most runs pass all checks, like the run before, which spares them the findings.
+        let is_same = |index: &usize| run.findings.is_empty() && current.outcomes[*index].verdicts == run.checks;
+        let previous = current.runs.last().copied().filter(is_same);
+        let outcome = previous.unwrap_or_else(|| current.outcome_index(Checks::new(run.checks, &run.findings)));
         current.runs.push(outcome);
         current.notes.add_run(run.notes);
         if plan.pools_latencies() {

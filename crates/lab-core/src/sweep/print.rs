@@ -70,7 +70,7 @@ fn summary_cells(summary: &MetricSummary) -> [String; 15] {
 
 /// The first of [`ESTIMATE_FIELDS`].
 fn ranked_cells(distribution: &Distribution) -> [String; 5] {
-    let [_, [p50, ..], [p90, ..], [p99, ..], [_, exceeds, unfinished, _]] =
+    let [_, [p50, ..], [p90, ..], [p99, ..], [.., exceeds, unfinished, _]] =
         distribution.ranks.each_ref().map(Estimate::csv_fields);
     [unfinished, exceeds, p50, p90, p99]
 }

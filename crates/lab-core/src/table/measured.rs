@@ -1,7 +1,7 @@
 //! A [`TableReport`] holds the values of the released fields of CSV and JSON. Text and figures show the [`Estimate`] of each cell.
 
 use super::print::CellText;
-use super::{Cell, LabelledReport, RowReport, TablePlan, TableReport};
+use super::{Cell, CellVerdict, LabelledReport, RowReport, TablePlan, TableReport};
 use crate::measure::{Estimate, MARK};
 use crate::report::grid::Footnotes;
 use std::ops::Deref;
@@ -11,6 +11,7 @@ pub struct CellEstimate {
     pub(super) row: usize,
     pub(super) column: usize,
     pub(super) estimate: Estimate,
+    pub(super) verdict: Option<CellVerdict>,
 }
 
 /// Dereferences to the report that is shown.
@@ -24,8 +25,9 @@ pub struct MeasuredTable {
 impl MeasuredTable {
     pub fn new(plan: &TablePlan, released: TableReport, estimates: Vec<CellEstimate>) -> MeasuredTable {
         let mut shown = released.clone();
-        for CellEstimate { row, column, estimate } in &estimates {
+        for CellEstimate { row, column, estimate, verdict } in &estimates {
             let cell = &mut shown.rows[*row].cells[*column];
+            cell.verdict = *verdict;
             if estimate.differs_from(cell.measured) {
                 (cell.measured, cell.interval) = (estimate.reading().number(), estimate.statistics.interval);
             }
@@ -67,6 +69,12 @@ impl LabelledReport<'_> {
     pub(super) fn estimate(&self, row: &RowReport, column: usize) -> Option<&Estimate> {
         let is_wanted = |cell: &&CellEstimate| cell.column == column && self.rows[cell.row].name == row.name;
         self.estimates.iter().find(is_wanted).map(|cell| &cell.estimate)
+    }
+
+    /// The verdict that the text shows.
+    pub(super) fn verdict_on_estimate(&self, row: &RowReport, column: usize) -> Option<&'static str> {
+        self.estimate(row, column)?;
+        self.rows.iter().find(|shown| shown.name == row.name)?.cells[column].verdict.map(CellVerdict::name)
     }
 
     /// What precedes a note of the row: a mark and a space, if it explains one.

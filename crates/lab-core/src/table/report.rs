@@ -12,6 +12,7 @@ use crate::measure::{Estimate, Released, Statistics};
 use crate::metrics;
 use crate::metrics::Unit;
 use crate::numbers::format_count;
+use crate::reading::Reading;
 use crate::run::run_set::{NO_IO, RunSet};
 use crate::run::{CheckSummary, Overloaded, SeedResult, digest_of_runs, summarise_checks};
 use crate::statistics::{Interval, MeanMethod, Support, error_bar};
@@ -155,8 +156,8 @@ impl TablePlan {
                 PlannedCell::Measured(_) if row.search.is_some() => Cell::default(),
                 PlannedCell::Measured(cell) => {
                     let runs = &runs_by_scenario[cell.runs.scenario][..cell.runs.seeds as usize];
-                    let (cell, estimate) = measured_cell(self, cell, claim.as_ref(), runs);
-                    estimates.push(CellEstimate { row: row_index, column, estimate });
+                    let (cell, estimate, verdict) = measured_cell(self, cell, claim.as_ref(), runs);
+                    estimates.push(CellEstimate { row: row_index, column, estimate, verdict });
                     cell
                 }
             });
@@ -214,7 +215,12 @@ fn not_built_cell(claim: Option<&ClaimedValue>, reason: &str) -> Cell {
 }
 
 /// Evaluates a cell over `runs`, the prefix of its scenario's runs that the cell uses.
-fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedValue>, runs: &[RunRow]) -> (Cell, Estimate) {
+fn measured_cell(
+    plan: &TablePlan,
+    cell: &MeasuredCell,
+    claim: Option<&ClaimedValue>,
+    runs: &[RunRow],
+) -> (Cell, Estimate, Option<CellVerdict>) {
     let scenario = &plan.scenarios[cell.runs.scenario];
     let set = RunSet::in_memory(&[], Some((&cell.measure, Released::Unmet)), runs);
     let unified = set.estimate(0).expect(NO_IO);
@@ -230,9 +236,6 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
         _ => None,
     });
     let verdict = compare(cell, &estimate, || set.released(0, Rigour::decisive(NOISE_LEVEL)).expect(NO_IO).interval);
-    if let Some(compared) = estimate.value.filter(|_| verdict.is_some() && unified.differs_from(estimate.value)) {
-        notes.push(format!("the verdict is on {}, which the runs without a value do not raise", unified.format(compared)));
-    }
     if verdict == Some(CellVerdict::Undecided) {
         let (ran, wanted) = (format_count(cell.runs.seeds.into()), format_count(cell.runs.seeds_in_file.into()));
         notes.push(format!("too few seeds to decide: ran {ran} of the table's {wanted}"));
@@ -250,7 +253,8 @@ fn measured_cell(plan: &TablePlan, cell: &MeasuredCell, claim: Option<&ClaimedVa
         notes,
         ..base_cell
     };
-    (measured, unified)
+    let shown_verdict = compare_unified(cell, &unified).or(verdict);
+    (measured, unified, shown_verdict)
 }
 
 /// Returns a cell with only its provenance and failed checks filled in.
@@ -288,6 +292,23 @@ fn compare(cell: &MeasuredCell, estimate: &Statistics, wide_interval: impl Fn() 
         _ if may_be_noise() => CellVerdict::Undecided,
         _ => CellVerdict::Differs,
     })
+}
+
+/// The verdict on the value that is shown, if some runs are unfinished or the released field has another value.
+fn compare_unified(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdict> {
+    let expected = cell.claimed.or(cell.closed_form)?;
+    let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.statistics.standard_error_under(expected));
+    // Longer runs could only raise such a value.
+    let of_lower_bound =
+        |bound: f64| if bound > expected && !is_accepted(bound) { CellVerdict::Differs } else { CellVerdict::Undecided };
+    match estimate.reading() {
+        Reading::Never(exceeded) => Some(exceeded.map_or(CellVerdict::Differs, of_lower_bound)),
+        Reading::Number(_) if estimate.omits_unfinished() => Some(CellVerdict::Undecided),
+        Reading::Number(value) if estimate.differs_from(estimate.released.value) => {
+            Some(if is_accepted(value) { CellVerdict::Agrees } else { CellVerdict::Differs })
+        }
+        _ => None,
+    }
 }
 
 /// Returns a note if the closed form disagrees with the claimed or the measured value. The verdict compares only those two.

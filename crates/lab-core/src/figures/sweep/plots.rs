@@ -181,6 +181,9 @@ impl Drawing<'_> {
         if measures[group[0]].unit() == Unit::Seconds && (self.x.is_some() || self.overloaded.contains(&true)) {
             plot.y.axis.scale = scale_near_saturation(&plot);
         }
+        // The arrow of an unfinished value needs room above it.
+        let unfinished = group.iter().flat_map(|index| &self.y[*index]).filter(|estimate| estimate.reading().is_never());
+        plot.y.axis.included_values.extend(unfinished.filter_map(|estimate| Some(estimate.coverage.exceeded? * 1.1)));
         if self.chart.fits_laws {
             fit_laws(
                 &mut plot,

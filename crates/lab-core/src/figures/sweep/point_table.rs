@@ -138,14 +138,14 @@ impl PointTable {
 
     /// Times are in seconds, and sizes in bytes.
     pub fn to_csv(&self) -> String {
-        let headings = |ends: [&'static str; 4]| {
-            self.measures
-                .iter()
-                .flat_map(move |(shown, _)| ends.map(|end| format!("{} {end}", shown.heading()).trim_end().to_string()))
+        let headings = |ends: &'static [&'static str]| {
+            self.measures.iter().flat_map(move |(shown, _)| {
+                ends.iter().map(move |end| format!("{} {end}", shown.heading()).trim_end().to_string())
+            })
         };
         let released =
-            self.keys().chain(headings(["", "low", "high", "runs"])).chain(["verdict", "because", "remarks"].map(String::from));
-        let mut grid = Grid::new(released.chain(headings(Estimate::CSV_FIELDS)).chain(["caveats".to_string()]));
+            self.keys().chain(headings(&["", "low", "high", "runs"])).chain(["verdict", "because", "remarks"].map(String::from));
+        let mut grid = Grid::new(released.chain(headings(&Estimate::CSV_FIELDS)).chain(["caveats".to_string()]));
         for point in self.points() {
             let (mut cells, mut caveats): (Vec<String>, _) = (self.settings(point).collect(), Footnotes::default());
             for Estimate { released, support, .. } in self.measures.iter().map(|(_, estimates)| &estimates[point]) {

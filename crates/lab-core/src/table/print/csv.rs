@@ -11,14 +11,21 @@ const HEADER: &str =
 
 impl LabelledReport<'_> {
     pub fn to_csv(&self) -> String {
-        let mut grid = Grid::new(HEADER.split(',').chain(Estimate::CSV_FIELDS).chain(["caveats"]));
+        let mut grid = Grid::new(HEADER.split(',').chain(Estimate::CSV_FIELDS).chain(["caveats", "estimate_verdict"]));
         for row in &self.released.rows {
             for (index, (column, cell)) in self.named_cells(row).enumerate() {
                 let names = [&*self.name, &row.name, column].map(String::from);
                 let (basis, estimate) = (self.cell_basis(row, cell).name().to_string(), self.estimate(row, index));
                 let unified = estimate.map(Estimate::csv_fields).unwrap_or_default();
                 let caveats = estimate.map(|estimate| estimate.notes().join("; ")).unwrap_or_default();
-                grid.add_row(names.into_iter().chain(cell_fields(cell)).chain([basis]).chain(unified).chain([caveats]));
+                grid.add_row(
+                    names
+                        .into_iter()
+                        .chain(cell_fields(cell))
+                        .chain([basis])
+                        .chain(unified)
+                        .chain([caveats, self.verdict_on_estimate(row, index).unwrap_or_default().to_string()]),
+                );
             }
         }
         grid.to_csv()

@@ -28,7 +28,10 @@ impl LabelledReport<'_> {
     fn row_json(&self, row: &RowReport) -> Value {
         let mut cells: Vec<Value> = row.cells.iter().map(cell_json).collect();
         for (column, cell) in cells.iter_mut().enumerate() {
-            self.estimate(row, column).into_iter().for_each(|estimate| cell["estimate"] = estimate.to_json());
+            if let Some(estimate) = self.estimate(row, column) {
+                cell["estimate"] = estimate.to_json();
+                cell["estimate_verdict"] = self.verdict_on_estimate(row, column).into();
+            }
         }
         let mut json = json!({ "name": row.name, "measure": row.measure, "note": row.note, "cells": cells });
         json["basis"] = json!(self.row_basis(row).name());

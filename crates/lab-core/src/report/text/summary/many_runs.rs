@@ -159,9 +159,11 @@ impl RunSummary<'_> {
         facts.extend(self.alert_facts());
         let means = measures_fact(self.plan, |metric| match self.distribution_of(&metric.name) {
             Some(distribution) => {
-                Some(format!("{} ({})", distribution.mean.value_text(|value| metric.format(value)), distribution.remark()))
+                Some(format!("{}{MARK} ({})", distribution.mean.value_text(|value| metric.format(value)), distribution.remark()))
             }
-            None => self.summary_of(&metric.name).map(|summary| metric.format(summary.mean)),
+            None => self
+                .summary_of(&metric.name)
+                .map(|summary| metric.format(summary.mean) + if self.caveats.is_empty() { "" } else { MARK }),
         });
         facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
         facts.extend(default_part_fact(self.plan, parts));
