@@ -38,7 +38,9 @@ class Syntax:
         if key in self.release.main_path:
             name = path_text(self.release.main_path[key])
         elif summary and summary["path"][0] in ("core", "alloc", "std"):
-            name = f"std::{summary['path'][1]}::{summary['path'][-1]}"
+            # The deeper modules of the standard library are private, except for this one.
+            module = "sync::atomic" if "atomic" in summary["path"] else summary["path"][1]
+            name = f"std::{module}::{summary['path'][-1]}"
         elif summary and summary["path"][0] == "serde_json":
             name = f"serde_json::{summary['path'][-1]}"
         else:
