@@ -359,4 +359,5 @@ fn a_change_that_lets_more_runs_finish_is_no_regression() {
     let metric = output.json()["points"][0]["metrics"][0].take();
     assert!(metric["change"][0].as_f64().is_some_and(|low| low > 0.0), "the complete pairs are slower: {metric}");
     assert_eq!((output.status, &metric["verdict"]), (0, &Value::from("undecided")));
+    assert!(metric["seeds_needed"].is_null(), "{metric}");
 }

@@ -17,6 +17,10 @@ impl Doubt {
         }
         let Some((before, after)) = metric.means else { return Some(Doubt { seeds_needed: None }) };
         let (allowed, Interval { low, high }) = (margin * before.abs(), metric.change);
+        // Unfinished runs have kept a clear change from counting, and further seeds would have those too.
+        if metric.finding == Finding::NotSignificant && (low > 0.0 || high < 0.0) {
+            return Some(Doubt { seeds_needed: None });
+        }
         if -allowed <= low && high <= allowed && metric.lost == metric.gained {
             return None;
         }
