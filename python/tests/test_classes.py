@@ -313,9 +313,9 @@ class Results(InFolder):
         self.assertEqual(pickle.loads(pickle.dumps(shown)), json.loads(json.dumps(shown)))
 
     def test_a_notebook_shows_the_caveats_of_many_seeds(self) -> None:
-        test = scenario(faults=[{"at": "1ms", "crash": 0, "when": {"synced": True}}])
-        shown = quorate.run(test, protocol=protocols.Token, seeds=3)
-        self.assertEqual([(one["kind"], one["runs"]) for one in shown["caveats"]], [("trigger-without-effect", 3)])
+        test = scenario(protocol="raft", faults=[{"at": "1ms", "crash": "leader"}])
+        shown = quorate.run(test, seeds=3)
+        self.assertEqual([(one["kind"], one["runs"]) for one in shown["caveats"]], [("fault-without-effect", 3)])
         self.assertIn("* in 3 of 3 runs, a planned fault had no effect", shown._repr_html_())
 
 
