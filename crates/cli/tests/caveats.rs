@@ -351,13 +351,13 @@ fn a_table_judges_the_value_that_it_shows() {
 }
 
 #[test]
-fn a_change_that_lets_more_runs_finish_is_no_regression() {
+fn a_slowdown_is_a_regression_even_if_more_runs_finish() {
     let folder = TestFolder::with("s.toml", SOME);
     folder.run(&words("run s.toml --seeds 40 --out few"));
-    folder.run(&words("run s.toml --seeds 40 --out all --set duration=5s --set protocol.gossip.interval=80ms"));
+    folder.run(&words("run s.toml --seeds 40 --out all --set duration=9s --set protocol.gossip.interval=500ms"));
     let output = folder.run(&words("diff few all --metric convergence.time --format json"));
     let metric = output.json()["points"][0]["metrics"][0].take();
     assert!(metric["change"][0].as_f64().is_some_and(|low| low > 0.0), "the complete pairs are slower: {metric}");
-    assert_eq!((output.status, &metric["verdict"]), (0, &Value::from("undecided")));
-    assert!(metric["seeds_needed"].is_null(), "{metric}");
+    assert_eq!((output.status, &metric["verdict"]), (1, &Value::from("regression")));
+    assert!(metric["estimate_before"]["unfinished"].as_u64() > metric["estimate_after"]["unfinished"].as_u64(), "{metric}");
 }

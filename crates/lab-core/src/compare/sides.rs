@@ -44,17 +44,13 @@ impl Sides {
         comparison.describe_with_marks([before.mark(), after.mark()])
     }
 
-    /// The test leaves out the seeds with an unfinished run, which flatters the side that has more of them. Neither that side nor
-    /// a mean of only the finished runs wins, unless clearly fewer runs are unfinished than before.
+    /// The test leaves out the seeds with an unfinished run, so a change with such runs may only seem better. A regression stands
+    /// in any case: the seeds that finished on both sides did get slower.
     pub fn withhold_win(&self, comparison: &mut MetricComparison, rules: &ComparisonRules) {
         let ([before, after], lost, gained) = (&self.0, comparison.lost, comparison.gained);
         let finishes_more = lost + gained > 0 && share_interval(lost, lost + gained, rules.level()).high < 0.5;
-        let is_flattered = match comparison.finding {
-            Finding::Better => !finishes_more && (after.omits_unfinished() || after.coverage.never > before.coverage.never),
-            Finding::Worse | Finding::Regression => before.coverage.never > after.coverage.never && gained > lost,
-            _ => false,
-        };
-        if is_flattered {
+        let is_flattered = after.omits_unfinished() || after.coverage.never > before.coverage.never;
+        if comparison.finding == Finding::Better && is_flattered && !finishes_more {
             comparison.finding = Finding::NotSignificant;
         }
     }
