@@ -4,9 +4,6 @@
 mod datum;
 mod fact_fields;
 
-pub use datum::{Datum, LazyDatum};
-pub use fact_fields::{FactField, ReadFactField};
-
 use crate::actor::{Actor, Fact, FactKind, Leadership, Message};
 use crate::collections::HashMap;
 use crate::convergence::UpdateGuarantee;
@@ -14,11 +11,12 @@ use crate::description::RunDescription;
 use crate::fault::{Fault, absent_at_start};
 use crate::id::{NodeId, NodeSet, OpId, UpdateId};
 use crate::ledger::DropCause;
-use crate::network::Endpoints;
 use crate::retries::RetryCause;
 use crate::setup::Settings;
 use crate::time::{Nanos, Time};
-use crate::trace::{MessageKey, TraceEventKind};
+use crate::trace::{MessageHeader, MessageKey, TraceEventKind};
+pub use datum::{Datum, LazyDatum};
+pub use fact_fields::{FactField, ReadFactField};
 
 /// Makes a traced run keep an [`EventLog`], whatever its trace selects.
 pub fn request_event_log(settings: &mut Settings) {
@@ -142,8 +140,7 @@ impl EventLog {
     pub(crate) fn add_message(
         &mut self,
         at: Time,
-        (from, to): Endpoints,
-        key: MessageKey,
+        MessageHeader { message: key, from, to, .. }: MessageHeader,
         bytes: Option<u64>,
         arrival: Result<Time, DropCause>,
         body: MessageBody,

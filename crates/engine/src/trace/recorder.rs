@@ -9,7 +9,7 @@ use super::twins::TwinEvents;
 use super::{
     EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
 };
-use crate::actor::{Actor, Fact, Message};
+use crate::actor::{Actor, Fact};
 use crate::additions::HasAdditions;
 use crate::collections::ChunkMap;
 use crate::event_log::{EventLog, LogEntry};
@@ -68,6 +68,13 @@ pub(crate) struct MessageHeader {
     pub(crate) from: NodeId,
     pub(crate) to: NodeId,
     pub(crate) kind: u16,
+}
+
+impl MessageHeader {
+    #[inline]
+    pub(crate) fn new(message: MessageKey, (from, to): Endpoints, kind: usize) -> MessageHeader {
+        MessageHeader { message, from, to, kind: kind as u16 }
+    }
 }
 
 /// The formatted request and response of an operation.
@@ -259,20 +266,6 @@ impl<A: Actor> Recording<A> {
     fn push_effect(&mut self, at: Time, node: NodeId, kind: TraceEventKind) -> Cause {
         let cause = self.causes.handled_event(node, at);
         self.push(at, node, kind, cause, None)
-    }
-
-    /// Records that a replica sent a message to another replica. `fate` is the arrival time, or why the message was dropped.
-    #[cold]
-    pub(crate) fn add_message(
-        &mut self,
-        at: Time,
-        endpoints: Endpoints,
-        key: MessageKey,
-        fate: Result<Time, DropCause>,
-        message: &A::Message,
-    ) {
-        let header = MessageHeader { message: key, from: endpoints.0, to: endpoints.1, kind: message.kind() as u16 };
-        self.add_send(at, header, fate, || MessageContent::Message(message.clone()));
     }
 
     /// Marks the next message as a retry.

@@ -2,21 +2,18 @@
 
 mod twin;
 
-use super::costs::audit;
 use super::operations::ReplyBody;
+use super::stream::{ReplicaReport, WorldEvent};
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
-use crate::actions::CostEvent;
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
 use crate::compat::repeats::nesting_step;
 use crate::compat::stand_aside::STANDS_ASIDE;
 use crate::context::Effect;
-use crate::event_log::LogEntry;
-use crate::events::Occurrence;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
-use crate::monitor::{Monitor, PropertyViolation, UNIQUE_UPDATES, Violation};
+use crate::monitor::{PropertyViolation, Violation};
 use crate::outcome::RunError;
 use crate::outcome::VIOLATIONS_KEPT_MAX;
 use crate::queue::Key;
@@ -174,11 +171,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Effect::Reply(operation, response) => self.reply(id, operation, depth, ReplyBody::Response(response)),
             Effect::Refuse(operation) => self.reply(id, operation, depth, ReplyBody::Refusal),
             Effect::Redirect(operation, to) => self.reply(id, operation, depth, ReplyBody::Redirect(to)),
-            Effect::Withdraw => {
-                self.recorder.log(|log| log.add(self.now, LogEntry::Withdrew(id)));
-                self.recorder.waits(|waits| waits.publish(self.now, id, None));
-                self.convergence.crash(self.now, id);
-            }
+            Effect::Withdraw => self.emit(WorldEvent::Reported(id, ReplicaReport::Withdrew)),
             Effect::Halt => {
                 self.crash(id);
             }
@@ -194,23 +187,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     #[inline(never)]
     fn publish(&mut self, id: NodeId, digest: u64) {
-        self.recorder.record(|trace| trace.add_publication(self.now, id, digest));
-        self.convergence.publish(self.now, id, digest);
+        self.emit(WorldEvent::Reported(id, ReplicaReport::Published(digest)));
     }
 
     #[inline(never)]
     fn record_held_updates(&mut self, node: NodeId, origin: NodeId, first: u32, last: u32) {
-        self.recorder.log(|log| log.add(self.now, LogEntry::Holds { node, origin, first, last }));
-        self.recorder
-            .waits(|waits| (first..=last).for_each(|number| waits.gain(self.now, node, Some(UpdateId { origin, number }))));
-        self.convergence.record_held_updates(self.now, node, origin, first, last);
+        self.emit(WorldEvent::Reported(node, ReplicaReport::Holds { origin, first, last }));
     }
 
     #[inline(never)]
     fn supersede(&mut self, node: NodeId, old: UpdateId, new: UpdateId) {
-        self.recorder.log(|log| log.add(self.now, LogEntry::Superseded { node, old, new }));
-        self.recorder.waits(|waits| [old, new].into_iter().for_each(|update| waits.gain(self.now, node, Some(update))));
-        self.convergence.supersede(self.now, node, old, new);
+        self.emit(WorldEvent::Reported(node, ReplicaReport::Superseded { old, new }));
     }
 
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
@@ -256,17 +243,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.log_step(|now| StepEntry::Wait(id, Event::Timer(timer.index() as u8), deadline - now.0, low..=high));
     }
 
-    /// Records that `operation` created `update`. Reports a violation if the update already belongs to another operation.
+    /// Records that `operation` created `update`.
     #[inline(never)]
     fn accept_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
         self.log_step(|_| StepEntry::Accepted(operation, update));
-        self.recorder.log(|log| log.add(self.now, LogEntry::Accepted(id, operation, update)));
-        self.recorder.waits(|waits| waits.gain(self.now, id, Some(update)));
-        if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
-            let (new, old) = (operation.0, first_operation.0);
-            let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");
-            self.record_violation(id, PropertyViolation { property: UNIQUE_UPDATES, evidence });
-        }
+        self.emit(WorldEvent::Reported(id, ReplicaReport::Accepted(operation, update)));
     }
 
     #[cold]
@@ -285,20 +266,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Passes a fact (an event that the actor announced) to the trace, the monitor, the leader tracker and the fault triggers.
+    /// Passes a fact (an event that the actor announced) to the observers, the leader tracker and the fault triggers.
     #[inline(never)]
     fn record_fact(&mut self, id: NodeId, depth: u16, index: usize) {
         let fact = take_content!(&mut self.effects[index], Effect::Fact(fact) => fact);
-        self.recorder.log(|log| log.add_fact(self.now, id, &fact));
-        self.recorder.record(|trace| trace.add_fact(self.now, id, &fact));
-        if let Err(violation) = self.monitor.fact_at(&self.options, self.now, id, &fact) {
-            self.record_violation(id, violation);
-        }
-        audit!(self, id, CostEvent::Fact(&fact));
+        self.emit(WorldEvent::Fact(id, &fact));
         let kind = fact.kind();
-        if let Some(kind) = kind {
-            self.gather(|| Occurrence::Fact(id, kind));
-        }
         if let Some(change) = fact.leadership() {
             self.record_leadership(id, change);
         }
@@ -314,7 +287,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         if let Some(kind) = kind {
             self.last_announcers[kind] = Some(id);
-            self.sample(|sampler| sampler.count_fact(kind));
             self.notify_triggers(id, NodeAction::Fact(kind));
         }
     }

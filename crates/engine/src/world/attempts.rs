@@ -6,8 +6,8 @@
 
 use super::World;
 use super::operations::{ClientPhase, ClientReply, ReplyBody};
+use super::stream::WorldEvent;
 use crate::actor::{Actor, ClientStep};
-use crate::event_log::LogEntry;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::outcome::{FormerTarget, OperationStatus};
@@ -35,17 +35,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Records the invocation of an operation, and sends its first requests. `population` is the index of the client's population
     /// and the operation's sequence number at that client, if the operation was generated.
     pub(super) fn start_operation(&mut self, operation: OpId, timeout: Option<Nanos>, population: Option<(u32, u32)>) {
-        self.open_operation_count += 1;
-        self.sample(|sampler| sampler.current.started += 1);
         let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.record_invocation(self.now, event_number);
-        self.recorder.log(|log| log.add(self.now, LogEntry::OperationStarted(operation, outcome.to)));
         let client = outcome.client;
-        self.recorder.waits(|waits| waits.invoke(self.now, NodeId(self.run.nodes + client), operation));
         A::prepare_request(&self.options, client, &mut self.operations.exchanges[operation.index()].0);
         self.operations.begin(operation, population);
-        self.gather_operation(operation);
+        self.emit(WorldEvent::OperationStarted(operation));
         if let Some(timeout) = timeout {
             self.schedule_client_event(client, timeout, Event::Timeout(operation));
         }
@@ -230,15 +226,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn close_operation(&mut self, operation: OpId, status: OperationStatus) {
         let (population, depth) = self.operations.close(operation);
-        self.open_operation_count -= 1;
         let event_number = self.operations.next_client_event_number();
         let outcome = &mut self.operations.outcomes[operation.index()];
         outcome.status = status;
-        self.recorder.log(|log| log.add(self.now, LogEntry::OperationEnded(operation)));
-        self.recorder.waits(|waits| waits.close_operation(operation));
-        if let Some(sampler) = &mut self.sampler {
-            sampler.end_operation(self.now, operation, outcome);
-        }
         if status == OperationStatus::Unknown {
             outcome.record_giving_up(self.now);
         } else {
@@ -246,7 +236,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             outcome.delays = depth;
         }
         let client = outcome.client;
-        self.gather_operation(operation);
+        self.emit(WorldEvent::OperationEnded(operation));
         if let Some((population_index, _)) = population {
             self.schedule_next_operation(population_index, client);
         }

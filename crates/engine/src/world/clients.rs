@@ -4,17 +4,14 @@
 //! latency, or none. If clients are placed at sites (regions), messages to and from any other replica also cross the link between
 //! that replica and the home. `depth` is the number of messages in the chain that led to an event.
 
-use super::actions::step;
 use super::byzantine::DelayedSend;
-use super::costs::audit;
 use super::inbound::InboundMessage;
 use super::operations::{ClientReply, ReplyBody};
+use super::stream::{Content, Sent, WorldEvent};
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
-use crate::actions::{CostEvent, Input};
 use crate::actor::Actor;
-use crate::event_log::MessageBody;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::{Endpoints, Transit};
@@ -22,8 +19,8 @@ use crate::outcome::RunError;
 use crate::partitions::Partitions;
 use crate::queue::Key;
 use crate::schedule::{Event, Schedule};
-use crate::time::{Nanos, Time};
-use crate::trace::{MessageContent, MessageHeader, MessageKey};
+use crate::time::Nanos;
+use crate::trace::{MessageHeader, MessageKey};
 use crate::wire::{Sink, Wire};
 
 /// A client. Like a node, it has its own counters for random draws and sequence numbers.
@@ -167,10 +164,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         Ok((delay.saturating_add(home_delay), queueing_delay))
     }
 
-    fn record_client_loss(&mut self, path: &ClientPath, kind: usize, cause: DropCause) {
-        match path.blocked_leg(&self.partitions).filter(|_| cause == DropCause::Partition) {
-            Some((from, to)) => self.record_partition_loss(from, to, LinkClass::CLIENT, kind),
-            None => self.observer.on_drop(kind, LinkClass::CLIENT, cause),
+    /// Attributes a message that a partition has blocked on this path to that fault.
+    fn blame_partition_on(&mut self, path: &ClientPath, cause: DropCause) {
+        if let Some((from, to)) = path.blocked_leg(&self.partitions).filter(|_| cause == DropCause::Partition) {
+            self.blame_partition(from, to);
         }
     }
 
@@ -181,14 +178,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if let Some(follow_up) = follow_up {
             self.operations.follow_up_requests.insert(message_number, follow_up);
         }
+        let header = self.request_header(operation, to, message_number);
+        let content = Content::Request(operation, message_number);
         let Some(path) = self.path(client, to) else {
-            self.record_request(operation, to, message_number, None, Ok(self.now));
+            self.emit(handed_over(header, content));
             return self.handle_event(to, depth, Event::RequestArrival(operation, message_number));
         };
         let bytes = self.wire_bytes(&path, self.links.wire_len(&self.operations.request(operation, message_number)));
         let (delay, departure) = self.client_delay(&path, bytes);
-        self.observer.on_send(&mut O::Node::default(), self.request_kind(), LinkClass::CLIENT, || bytes, delay.ok());
-        self.record_request(operation, to, message_number, Some(bytes), delay.map(|delay| self.now + delay));
+        self.emit(WorldEvent::Sent(Sent { header, class: Some(LinkClass::CLIENT), bytes, delay, is_queued: false, content }));
         match delay {
             Err(cause) => self.drop_request(&path, message_number, cause),
             Ok(delay) => {
@@ -215,58 +213,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    fn record_request(
-        &mut self,
-        operation: OpId,
-        to: NodeId,
-        message_number: u32,
-        bytes: Option<u64>,
-        arrival: Result<Time, DropCause>,
-    ) {
-        if self.recorder.is_enabled() {
-            let header = self.request_header(operation, to, message_number);
-            self.recorder.log(|log| {
-                log.add_message(
-                    self.now,
-                    (header.from, header.to),
-                    header.message,
-                    bytes,
-                    arrival,
-                    MessageBody::Request(operation),
-                );
-            });
-            let content = || MessageContent::Request(operation, self.operations.request(operation, message_number).clone());
-            self.recorder.record(|trace| trace.add_send(self.now, header, arrival, content));
-        }
-    }
-
-    fn record_reply_sent(
-        &mut self,
-        message: MessageKey,
-        reply: &ClientReply<A>,
-        bytes: Option<u64>,
-        arrival: Result<Time, DropCause>,
-    ) {
-        let header = self.reply_header(message, reply);
-        self.recorder.log(|log| {
-            log.add_message(
-                self.now,
-                (header.from, header.to),
-                header.message,
-                bytes,
-                arrival,
-                MessageBody::Response(reply.operation),
-            );
-        });
-        let content = || MessageContent::Response(reply.operation, reply.body.clone());
-        self.recorder.record(|trace| trace.add_send(self.now, header, arrival, content));
-    }
-
-    fn record_reply_received(&mut self, message: MessageKey, reply: &ClientReply<A>) {
-        let header = self.reply_header(message, reply);
-        self.recorder.record(|trace| trace.add_receive(self.now, header));
-    }
-
     fn request_header(&self, operation: OpId, to: NodeId, message_number: u32) -> MessageHeader {
         let from = self.client_node_of(operation);
         MessageHeader { message: MessageKey::Request(message_number), from, to, kind: self.request_kind() as u16 }
@@ -279,7 +225,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     fn drop_request(&mut self, path: &ClientPath, message_number: u32, cause: DropCause) {
         self.operations.follow_up_requests.remove(&message_number);
-        self.record_client_loss(path, self.request_kind(), cause);
+        self.blame_partition_on(path, cause);
     }
 
     /// Drops an arriving request if a partition began while it was in flight. Returns whether the request was dropped.
@@ -288,18 +234,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         else {
             return false;
         };
-        self.recorder.record(|trace| trace.add_loss(self.now, to, MessageKey::Request(message_number), DropCause::Partition));
+        let header = self.request_header(operation, to, message_number);
+        self.emit(WorldEvent::Dropped { header, class: Some(LinkClass::CLIENT), cause: DropCause::Partition, arrival: None });
         self.drop_request(&path, message_number, DropCause::Partition);
         true
     }
 
     /// Passes a request to the handler of replica `id`. Notes the request's round, so that the reply can be matched to it.
     pub(super) fn handle_request(&mut self, id: NodeId, depth: u16, operation: OpId, message_number: u32) {
-        let header = self.request_header(operation, id, message_number);
-        self.recorder.record(|trace| trace.add_receive(self.now, header));
-        if self.path_for_operation(operation, id).is_some() {
-            self.observer.on_client_delivery(self.request_kind());
-        }
         let request = match self.operations.follow_up_requests.remove(&message_number) {
             None => self.operations.exchanges[operation.index()].0.clone(),
             Some((round, request)) => {
@@ -310,10 +252,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 request
             }
         };
-        audit!(self, id, CostEvent::Request(operation, &request));
-        if self.actions.has_invariants() {
-            self.actions.note(&step!(self, id), &Input::Request(operation, &request));
-        }
+        let header = self.request_header(operation, id, message_number);
+        let class = self.path_for_operation(operation, id).map(|_| LinkClass::CLIENT);
+        self.emit(WorldEvent::RequestDelivered { header, class, operation, request: &request });
         if self.byzantine.twins.contains(id) {
             return self.pass_request_to_twins(id, depth, operation, request);
         }
@@ -331,8 +272,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Rejects a request because the replica is down or its inbox is full.
     pub(super) fn reject_request(&mut self, to: NodeId, operation: OpId, message_number: u32, cause: DropCause) {
-        self.recorder.record(|trace| trace.add_loss(self.now, to, MessageKey::Request(message_number), cause));
-        if let Some(path) = self.path_for_operation(operation, to) {
+        let header = self.request_header(operation, to, message_number);
+        let path = self.path_for_operation(operation, to);
+        self.emit(WorldEvent::Dropped { header, class: path.map(|_| LinkClass::CLIENT), cause, arrival: None });
+        if let Some(path) = path {
             return self.drop_request(&path, message_number, cause);
         }
         // A directly attached client sees "connection refused", so it knows that the request had no effect.
@@ -395,9 +338,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends a reply over the client's connection. Without latency, the client handles the reply immediately.
     pub(super) fn send_reply(&mut self, reply: ClientReply<A>, depth: u16) {
         let Some(path) = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed) else {
-            let message = MessageKey::ImmediateResponse(reply.operation);
-            self.record_reply_sent(message, &reply, None, Ok(self.now));
-            self.record_reply_received(message, &reply);
+            let header = self.reply_header(MessageKey::ImmediateResponse(reply.operation), &reply);
+            self.emit(handed_over(header, Content::Response(reply.operation, &reply.body)));
+            self.emit(WorldEvent::ResponseDelivered { header, class: None });
             return self.handle_reply(reply, depth);
         };
         let (id, to) = path.endpoints;
@@ -408,10 +351,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let bytes = self.wire_bytes(&path, self.links.wire_len(&reply.body));
         let (delay, departure) = self.client_delay(&path, bytes);
         let kind = self.response_kind();
-        self.observer.on_send(&mut self.nodes[id.index()].observer_state, kind, LinkClass::CLIENT, || bytes, delay.ok());
-        self.record_reply_sent(MessageKey::Response(message_number), &reply, Some(bytes), delay.map(|delay| self.now + delay));
+        let header = self.reply_header(MessageKey::Response(message_number), &reply);
+        let content = Content::Response(reply.operation, &reply.body);
+        self.emit(WorldEvent::Sent(Sent { header, class: Some(LinkClass::CLIENT), bytes, delay, is_queued: false, content }));
         match delay {
-            Err(cause) => self.record_client_loss(&path, self.response_kind(), cause),
+            Err(cause) => self.blame_partition_on(&path, cause),
             Ok(delay) => {
                 self.operations.replies_in_flight.insert(message_number, reply);
                 let key = Key::new((self.now + delay).0, rank, sequence);
@@ -427,15 +371,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn receive_reply(&mut self, message_number: u32, depth: u16) {
         let reply = self.operations.replies_in_flight.remove(&message_number).expect("a reply arrives only once");
         let path = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed);
+        let (header, class) = (self.reply_header(MessageKey::Response(message_number), &reply), Some(LinkClass::CLIENT));
         if let Some(path) = path.filter(|path| path.blocked_leg(&self.partitions).is_some()) {
-            let message = MessageKey::Response(message_number);
-            self.recorder.record(|trace| trace.add_loss(self.now, path.endpoints.1, message, DropCause::Partition));
-            return self.record_client_loss(&path, self.response_kind(), DropCause::Partition);
+            self.emit(WorldEvent::Dropped { header, class, cause: DropCause::Partition, arrival: None });
+            return self.blame_partition_on(&path, DropCause::Partition);
         }
-        self.record_reply_received(MessageKey::Response(message_number), &reply);
-        self.observer.on_client_delivery(self.response_kind());
+        self.emit(WorldEvent::ResponseDelivered { header, class });
         self.handle_reply(reply, depth);
     }
+}
+
+/// The sending of a message between a replica and a client without a network between them.
+fn handed_over<A: Actor>(header: MessageHeader, content: Content<'_, A>) -> WorldEvent<'_, A> {
+    WorldEvent::Sent(Sent { header, class: None, bytes: 0, delay: Ok(0), is_queued: false, content })
 }
 
 impl<R: Wire> Wire for ReplyBody<R> {

@@ -6,6 +6,7 @@ use super::actions::step;
 use super::costs::audit;
 use super::hosts::{Envelope, WorkItem};
 use super::send::counted_class;
+use super::stream::WorldEvent;
 use super::{Deferred, NodeStatus, World};
 use crate::actions::{CostEvent, Input};
 use crate::actor::{Actor, Message, Timer, TimerRole};
@@ -18,12 +19,11 @@ use crate::timers::{Slots, TimerEntry};
 use crate::trace::MessageHeader;
 use crate::wire::Wire;
 
-/// These constants are hashed into a node's event digest, to distinguish timers and requests from other events.
-const TIMER_MARK: u64 = 1 << 56;
+/// This constant is hashed into a node's event digest, to distinguish requests from other events.
 const REQUEST_MARK: u64 = 3 << 56;
 
 /// The trace keeps the cause of a continuation like that of a delayed send, whose numbers count up from 0.
-fn continuation_number(node: NodeId) -> u64 {
+pub(super) fn continuation_number(node: NodeId) -> u64 {
     u64::MAX - u64::from(node.0)
 }
 
@@ -89,11 +89,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Runs the receiver's message handler.
     #[inline(always)]
     pub(super) fn deliver(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
-        self.record_delivery(envelope.key, envelope.class, envelope.origin, to, depth, &envelope.message);
-        if self.actions.has_invariants() {
-            self.actions.note(&step!(self, to), &Input::Message(envelope.origin, &envelope.message));
-        }
-        audit!(self, to, CostEvent::Received(envelope.origin, &envelope.message));
+        let (key, from, class, message) = (envelope.key, envelope.origin, envelope.class, &envelope.message);
+        self.emit(WorldEvent::Delivered { key, from, to, class, depth, message, only_relays: false });
         self.retries.receive(envelope.key, (envelope.origin, to));
         if self.byzantine.is_honest(to) {
             let Envelope { origin, message, .. } = envelope;
@@ -104,43 +101,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.retries.end_scope();
     }
 
-    /// Records a delivery in the trace, the observer and the counters.
-    #[inline]
-    pub(super) fn record_delivery(
-        &mut self,
-        key: Key,
-        class: LinkClass,
-        from: NodeId,
-        to: NodeId,
-        depth: u16,
-        message: &A::Message,
-    ) {
-        if self.recorder.is_enabled() {
-            self.trace_delivery(key, from, to, message.kind());
-        }
-        self.nodes[to.index()].count_delivery(&mut self.observer, key, class, depth, message);
-        self.events += 1;
-    }
-
-    #[cold]
-    #[inline(never)]
-    fn trace_delivery(&mut self, key: Key, from: NodeId, to: NodeId, kind: usize) {
-        let header = MessageHeader { message: key.into(), from, to, kind: kind as u16 };
-        self.recorder.record(|trace| trace.add_receive(self.now, header));
-    }
-
     pub(super) fn drop_message(&mut self, envelope: &Envelope<A::Message>, to: NodeId, cause: DropCause) {
-        self.recorder.record(|trace| trace.add_loss(self.now, to, envelope.key.into(), cause));
-        self.retries.lose(envelope.message.kind(), (envelope.origin, to), Some(envelope.key));
-        self.observer.on_drop(envelope.message.kind(), counted_class(envelope.class, &envelope.message), cause);
+        let header = MessageHeader::new(envelope.key.into(), (envelope.origin, to), envelope.message.kind());
+        let class = counted_class(envelope.class, &envelope.message);
+        self.emit(WorldEvent::Dropped { header, class: Some(class), cause, arrival: Some(envelope.key) });
     }
 
     /// Drops a message because a partition began while it was in flight.
     #[cold]
     fn drop_at_partition(&mut self, envelope: &Envelope<A::Message>, to: NodeId) {
-        self.recorder.record(|trace| trace.add_loss(self.now, to, envelope.key.into(), DropCause::Partition));
-        self.retries.lose(envelope.message.kind(), (envelope.origin, to), Some(envelope.key));
-        self.record_partition_loss(envelope.origin, to, envelope.class, envelope.message.kind());
+        self.drop_message(envelope, to, DropCause::Partition);
+        self.blame_partition(envelope.origin, to);
     }
 
     #[cold]
@@ -201,21 +172,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Runs a timer's handler. A timer starts a new causal chain, at depth 0, unless it is a continuation.
     #[inline(always)]
     pub(crate) fn fire_timer(&mut self, id: NodeId, timer: u8) {
-        let node = &mut self.nodes[id.index()];
-        self.observer.on_event(&mut node.observer_state, self.now.0, TIMER_MARK | u64::from(timer));
-        let (index, timer) = (timer, A::Timer::from_index(usize::from(timer)));
-        self.recorder.waits(|waits| waits.fire_timer(self.now, id, index, A::timer_role(timer)));
-        let mut depth = 0;
-        match A::timer_role(timer) {
-            TimerRole::Event => self.recorder.record(|trace| trace.add_timer(self.now, id, index)),
-            TimerRole::Silent => {}
-            TimerRole::Continuation => {
-                depth = self.continuation_depths.remove(&id).unwrap_or(0);
-                self.recorder.record(|trace| trace.resume_send(self.now, id, continuation_number(id)));
-            }
-        }
-        self.events += 1;
-        audit!(self, id, CostEvent::Timer(timer));
+        self.emit(WorldEvent::TimerFired(id, timer));
+        let timer = A::Timer::from_index(usize::from(timer));
+        let depth = match A::timer_role(timer) {
+            TimerRole::Continuation => self.continuation_depths.remove(&id).unwrap_or(0),
+            TimerRole::Event | TimerRole::Silent => 0,
+        };
         self.run_handler(id, depth, |actor, ctx| actor.timer(ctx, timer));
     }
 
@@ -264,9 +226,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
             }
             Event::RequestArrival(operation, number) => {
-                let node = &mut self.nodes[id.index()];
                 let digest = self.operations.request(operation, number).wire_digest();
-                self.observer.on_event(&mut node.observer_state, now, REQUEST_MARK ^ digest ^ u64::from(operation.0));
+                self.add_to_digest(id, REQUEST_MARK ^ digest ^ u64::from(operation.0));
                 let outcome = &mut self.operations.outcomes[operation.index()];
                 outcome.depth = outcome.depth.max(depth);
                 let request = WorkItem::Request(operation, number);

@@ -6,6 +6,7 @@
 
 use super::actions::{report_durable, step};
 use super::costs::audit;
+use super::stream::WorldEvent;
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actions::CostEvent;
@@ -14,8 +15,6 @@ use crate::additions::DiskLoad;
 use crate::description::RunDescription;
 use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
-use crate::event_log::LogEntry;
-use crate::events::Occurrence;
 use crate::fault::UnsyncedTail;
 use crate::histogram::WaitTimes;
 use crate::id::NodeId;
@@ -33,7 +32,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// These constants are hashed into a node's event digest, to distinguish the kinds of disk event.
-const SYNCED_MARK: u64 = 2 << 56;
+
 const SLOWED_MARK: u64 = 32 << 56;
 const FILLED_MARK: u64 = 33 << 56;
 const FREED_MARK: u64 = 34 << 56;
@@ -182,8 +181,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (upto, draw_index, kind) = (disk.appended_count() as u32, disk.start_sync(), disk.kind);
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
-        self.observer.on_sync(&mut node.observer_state);
-        self.recorder.record(|trace| trace.add_sync_request(self.now, id, upto));
+        self.emit(WorldEvent::SyncRequested { node: id, records: upto });
+        let node = &self.nodes[id.index()];
         let DiskStates { key, kinds, .. } = &self.disks;
         // Exploration chooses which write completes next, so it needs no durations.
         match kinds[kind as usize].sync_latency.as_ref().filter(|_| self.exploration_script.is_none()) {
@@ -202,7 +201,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
             }
         }
-        self.gather(|| Occurrence::SyncStarted(id));
         self.notify_triggers(id, NodeAction::Sync);
     }
 
@@ -238,8 +236,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             (depth, upto, requested_at) = (write.depth, write.upto, write.requested_at);
             self.start_write(id);
         }
-        self.recorder.log(|log| log.add(self.now, LogEntry::SyncCompleted(id)));
-        self.recorder.waits(|waits| waits.complete_write(self.now, id));
+        self.emit(WorldEvent::SyncCompleted { node: id, requested_at });
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
         disk.complete_sync(u64::from(upto));
@@ -249,7 +246,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 audit!(self, id, CostEvent::Durable(record));
             }
         }
-        self.gather(|| Occurrence::SyncEnded { node: id, requested_at });
         self.notify_triggers(id, NodeAction::Synced);
         if self.nodes[id.index()].status == NodeStatus::Paused {
             let event = Event::Synced(incarnation, upto);
@@ -261,11 +257,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Tells the actor that its first `upto` records are durable, unless the node has crashed since it requested the write.
     #[inline]
     pub(super) fn notify_synced(&mut self, id: NodeId, depth: u16, incarnation: u16, upto: u32) {
-        let node = &mut self.nodes[id.index()];
-        if node.incarnation == incarnation {
-            self.observer.on_event(&mut node.observer_state, self.now.0, SYNCED_MARK | u64::from(upto));
-            self.recorder.record(|trace| trace.add_synced(self.now, id, upto));
-            audit!(self, id, CostEvent::Synced);
+        if self.nodes[id.index()].incarnation == incarnation {
+            self.emit(WorldEvent::SyncNotified { node: id, records: upto });
             self.run_handler(id, depth, |actor, ctx| actor.synced(ctx, u64::from(upto)));
         }
     }
@@ -396,9 +389,5 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Cancels the automatic restart of a node that halted on a full disk. Returns whether a restart was pending.
     pub(super) fn cancel_disk_restart(&mut self, id: NodeId) -> bool {
         self.disks.by_node.get_mut(id.index()).is_some_and(Disk::cancel_restart)
-    }
-
-    fn add_to_digest(&mut self, id: NodeId, mark: u64) {
-        self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, mark);
     }
 }

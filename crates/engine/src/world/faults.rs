@@ -3,13 +3,11 @@
 //! A fault starts at a fixed time or on a *trigger*, such as a kind of message being sent. A *dynamic target* is chosen during
 //! the run: the node that fired the trigger, or the last node to announce a kind of fact, such as "elected".
 
+use super::stream::{StatusChange, WorldEvent};
 use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World, configured_drift};
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
-use crate::event_log::LogEntry;
-use crate::events::Occurrence;
-use crate::fault::timeline::Impairment;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
@@ -17,14 +15,7 @@ use crate::monitor::Monitor;
 use crate::network::DegradationStats;
 use crate::outcome::RunError;
 use crate::schedule::Schedule;
-use crate::trace::{StateSummary, TraceEventKind};
 use std::collections::VecDeque;
-
-/// These constants are hashed into a node's event digest, to distinguish the changes of status.
-const CRASH_MARK: u64 = 4 << 56;
-const RESTART_MARK: u64 = 5 << 56;
-const PAUSE_MARK: u64 = 6 << 56;
-const RESUME_MARK: u64 = 7 << 56;
 
 /// What one application of a fault changed.
 enum FaultEffect {
@@ -72,20 +63,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Applies fault `index` of the setup and updates its record. `triggered_by` is the node that fired the trigger, if any.
     fn apply_fault_at(&mut self, index: usize, triggered_by: Option<NodeId>) {
         let Some((fault, target)) = self.resolve_fault(index, triggered_by) else { return };
-        self.recorder.record(|trace| trace.add_fault(self.now, &fault));
+        self.emit(WorldEvent::ApplyingFault(&fault));
         let position = self.fault_log.len();
         let effect = self.apply_fault(index, &fault);
-        let changed = effect.narrow(&fault);
-        if let Some(changed) = &changed {
-            self.gather(|| Occurrence::Fault(changed));
-        }
-        self.fault_log.add_fault(self.now, position, changed, self.activations_ended_by(index));
+        let (changed, ended) = (effect.narrow(&fault), self.activations_ended_by(index));
+        self.emit(WorldEvent::FaultApplied { changed: changed.as_ref(), ended });
+        self.fault_log.add_fault(self.now, position, changed, ended);
         if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) || is_recovery(&fault) {
             self.convergence.record_heal(self.now);
         }
-        let ends_all = self.activations_ended_by(index) == EndedActivations::All;
-        self.recorder
-            .log(|log| log.add(self.now, LogEntry::FaultApplied { changed: effect.narrow(&fault).map(Box::new), ends_all }));
         let record = &mut self.fault_records[index];
         record.planned.fault = fault;
         record.times += 1;
@@ -178,7 +164,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Fault::Pause(nodes) => self.apply_to_each(nodes, |world, node| {
                 let was_up = world.nodes[node.index()].status == NodeStatus::Up;
                 if was_up {
-                    world.set_status(node, NodeStatus::Paused, PAUSE_MARK);
+                    world.set_status(node, StatusChange::Pause);
                     world.pause_host(node);
                 }
                 was_up
@@ -186,7 +172,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Fault::Resume(nodes) => self.apply_to_each(nodes, |world, node| {
                 let was_paused = world.nodes[node.index()].status == NodeStatus::Paused;
                 if was_paused {
-                    world.set_status(node, NodeStatus::Up, RESUME_MARK);
+                    world.set_status(node, StatusChange::Resume);
                     world.resume_host(node);
                     world.process_deferred(node);
                 }
@@ -264,28 +250,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         FaultEffect::Nodes(nodes.iter().filter(|node| apply(self, *node)).collect())
     }
 
-    /// Changes a node's status. `mark` identifies the change in the node's event digest.
-    fn set_status(&mut self, id: NodeId, status: NodeStatus, mark: u64) {
-        let node = &mut self.nodes[id.index()];
-        node.status = status;
-        self.observer.on_event(&mut node.observer_state, self.now.0, mark);
-        let (change, impairment, name) = match mark {
-            CRASH_MARK => (TraceEventKind::Crash, Impairment::Crashed, "crash"),
-            RESTART_MARK => (TraceEventKind::Restart, Impairment::Crashed, "restart"),
-            PAUSE_MARK => (TraceEventKind::Pause, Impairment::Paused, "pause"),
-            _ => (TraceEventKind::Resume, Impairment::Paused, "resume"),
+    fn set_status(&mut self, id: NodeId, change: StatusChange) {
+        self.nodes[id.index()].status = match change {
+            StatusChange::Crash => NodeStatus::Down,
+            StatusChange::Pause => NodeStatus::Paused,
+            StatusChange::Restart | StatusChange::Resume => NodeStatus::Up,
         };
-        if S::TIMED {
-            self.fault_log.add_status(self.now, id, impairment, status != NodeStatus::Up);
-        }
-        self.recorder.record(|trace| trace.add_status(self.now, id, change));
-        if status == NodeStatus::Down {
-            // Clear the state that the trace shows for the node.
-            self.recorder.record(|trace| trace.add_state(self.now, id, StateSummary::default()));
-        }
-        self.gather(|| Occurrence::Status(id, name));
+        self.emit(WorldEvent::Status(id, change));
         self.update_leader_status(id);
-        self.record_feature(id, mark);
+        self.record_feature(id, change.mark());
     }
 
     /// Crashes a node: it loses everything that was not forced to disk or has not left its queues. Returns whether it was running.
@@ -300,7 +273,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             // A crash fault must keep the node down, so cancel its automatic restarts. Use `|` so that both calls run.
             return fault_index.is_some() && self.cancel_disk_restart(id) | self.cancel_overflow_restart(id);
         }
-        self.set_status(id, NodeStatus::Down, CRASH_MARK);
+        self.set_status(id, StatusChange::Crash);
         // If a handler of this node is running, discard its remaining effects.
         if self.handling_node == id {
             self.effects.clear();
@@ -331,7 +304,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.nodes[id.index()].status != NodeStatus::Down {
             return false;
         }
-        self.set_status(id, NodeStatus::Up, RESTART_MARK);
+        self.set_status(id, StatusChange::Restart);
         self.convergence.restart(self.now, id);
         let (damage, is_new) = self.read_disk(id);
         let record_count = self.lend_records(id, |world, records| {

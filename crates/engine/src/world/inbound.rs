@@ -2,6 +2,7 @@
 //! back with a later time. Untimed drivers see only the final arrival.
 
 use super::World;
+use super::stream::WorldEvent;
 use crate::actor::Actor;
 use crate::events::Occurrence;
 use crate::id::NodeId;
@@ -12,7 +13,7 @@ use crate::queue::Key;
 use crate::retries::RetryCause;
 use crate::schedule::Schedule;
 use crate::time::{Nanos, Time};
-use crate::trace::MessageKey;
+use crate::trace::{MessageHeader, MessageKey};
 use crate::waits::Delay;
 
 /// A message that has an inbound queue ahead of it.
@@ -76,9 +77,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let InboundMessage { queue, endpoints, bytes, kind, class, trace_key, waited } = message;
         let to = endpoints.1;
         let Some((start, end)) = self.links.enqueue_inbound(self.now, queue, endpoints, bytes) else {
-            self.recorder.record(|trace| trace.add_loss(self.now, to, trace_key, DropCause::Queue));
-            self.retries.lose(kind, endpoints, Some(key));
-            self.observer.on_drop(kind, class, DropCause::Queue);
+            let header = MessageHeader::new(trace_key, endpoints, kind);
+            self.emit(WorldEvent::Dropped { header, class: Some(class), cause: DropCause::Queue, arrival: Some(key) });
             return Admission::Lost;
         };
         let stages = match queue {

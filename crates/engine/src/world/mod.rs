@@ -16,7 +16,6 @@ mod deliver;
 mod disks;
 mod fast_send;
 mod faults;
-mod gathering;
 mod hosts;
 mod inbound;
 mod leadership;
@@ -29,6 +28,7 @@ mod sampling;
 mod send;
 mod states;
 mod step_log;
+mod stream;
 mod timeline;
 mod triggers;
 mod twins;
@@ -139,6 +139,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     sampler: Option<Box<Sampler>>,
     /// `None` unless the run has queries about its events.
     gatherer: Option<Box<Gatherer>>,
+    /// Whether the run has a recorder, a sampler or a gatherer.
+    has_optional_observers: bool,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
     /// The number of crashes caused by a full inbox.
@@ -334,6 +336,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             observations,
             sampler: None,
             gatherer: None,
+            has_optional_observers: false,
             overflows: 0,
             dynamic_targets: ChunkMap::new(),
             fault_records: run.faults.iter().map(FaultRecord::new).collect(),
@@ -375,6 +378,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Starts all populations and all replicas, in ascending order. Each replica recovers from its disk, which is empty unless a
     /// driver has set its records.
     pub(crate) fn start(&mut self) {
+        self.has_optional_observers = self.recorder.is_enabled() || self.sampler.is_some() || self.gatherer.is_some();
         self.update_message_inspection();
         self.write_initial_disks();
         self.schedule_first_jumps();

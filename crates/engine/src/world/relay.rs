@@ -6,17 +6,18 @@
 //! if a link of that tree has disappeared, the message counts as lost for every recipient below the link.
 
 use super::hosts::Envelope;
+use super::stream::WorldEvent;
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, World};
 use crate::actor::{Actor, Message};
 use crate::collections::ChunkMap;
-use crate::event_log::LogEntry;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::NextHop;
 use crate::queue::Key;
 use crate::schedule::{Event, Schedule};
 use crate::topology::BroadcastTree;
+use crate::trace::MessageHeader;
 use std::sync::Arc;
 
 /// A relayed message in flight on one hop of its path.
@@ -30,6 +31,14 @@ pub(crate) struct RelayedMessage<M> {
     from: NodeId,
     class: LinkClass,
     key: Key,
+}
+
+impl<M: Message> RelayedMessage<M> {
+    /// The event that this hop is lost at `relay`, where it ends.
+    fn loss<A: Actor>(&self, relay: NodeId, cause: DropCause) -> WorldEvent<'static, A> {
+        let header = MessageHeader::new(self.key.into(), (self.from, relay), self.message.kind());
+        WorldEvent::Dropped { header, class: Some(self.class), cause, arrival: Some(self.key) }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -158,8 +167,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     fn record_relay_loss(&mut self, relay: NodeId, origin: NodeId, to: &[NodeId], message: &A::Message) {
         for recipient in to {
             if relay != origin {
-                self.observer.on_relay();
-                self.recorder.log(|log| log.add(self.now, LogEntry::Relaying));
+                self.emit(WorldEvent::Relaying);
             }
             self.record_missing_route(relay, *recipient, message);
         }
@@ -168,8 +176,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Sends a message over one link of its path.
     fn send_hop(&mut self, relay: NodeId, next: NodeId, origin: NodeId, to: Recipients, depth: u16, message: A::Message) {
         if relay != origin {
-            self.observer.on_relay();
-            self.recorder.log(|log| log.add(self.now, LogEntry::Relaying));
+            self.emit(WorldEvent::Relaying);
         }
         self.retries.pool_allowances();
         // Lost messages get numbers too, because a replay does not know which were lost and must assign the same numbers.
@@ -200,9 +207,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return;
         }
         if self.partitions.blocks(hop.from, relay) {
-            self.recorder.record(|trace| trace.add_loss(self.now, relay, hop.key.into(), DropCause::Partition));
-            self.retries.lose(hop.message.kind(), (hop.from, relay), Some(hop.key));
-            return self.record_partition_loss(hop.from, relay, hop.class, hop.message.kind());
+            self.emit(hop.loss(relay, DropCause::Partition));
+            return self.blame_partition(hop.from, relay);
         }
         if self.nodes[relay.index()].status == NodeStatus::Paused {
             return self.deferred.entry(relay).or_default().push(Deferred::Hop(hop, depth));
@@ -216,7 +222,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.retries.start_relaying(key);
         if !to.contains(relay) || relay == origin {
             self.retries.forget(key);
-            self.record_delivery(key, class, from, relay, depth, &message);
+            self.emit(WorldEvent::Delivered { key, from, to: relay, class, depth, message: &message, only_relays: true });
             return self.forward(relay, origin, to, depth.saturating_add(1), message);
         }
         self.recorder.waits(|waits| waits.relay(self.now, relay, key.into()));
@@ -225,9 +231,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     pub(super) fn drop_hop(&mut self, relay: NodeId, hop: &RelayedMessage<A::Message>) {
-        self.recorder.record(|trace| trace.add_loss(self.now, relay, hop.key.into(), DropCause::Down));
-        self.retries.lose(hop.message.kind(), (hop.from, relay), Some(hop.key));
-        self.observer.on_drop(hop.message.kind(), hop.class, DropCause::Down);
+        self.emit(hop.loss(relay, DropCause::Down));
         let is_up = |node: &NodeId| self.nodes[node.index()].status != NodeStatus::Down;
         let misses_running_node = match &hop.to {
             Recipients::One(to) => is_up(to),

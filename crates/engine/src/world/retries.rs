@@ -1,14 +1,12 @@
-//! Passes messages to the [tracker of retries](crate::retries), and its results to all that count messages.
+//! Passes messages to the [tracker of retries](crate::retries).
 
 use super::{NodeStatus, World};
 use crate::actor::Actor;
-use crate::events::Occurrence;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::network::Endpoints;
 use crate::retries::RetryCause;
 use crate::schedule::Schedule;
-use crate::time::Nanos;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Decides whether the message that is about to be routed is a retry. For a multicast over a tree, `to` is the sender.
@@ -23,17 +21,5 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             };
             self.retries.classify(kind, (from, to), unentitled);
         }
-    }
-
-    /// Counts a hop of the message that is being routed. The caller adds it to the trace afterwards.
-    #[inline]
-    pub(super) fn count_hop(&mut self, kind: usize, (from, to): Endpoints, bytes: u64, delay: Option<Nanos>) {
-        let retry = self.retries.outgoing_cause();
-        if let Some(cause) = retry {
-            self.retries.counts.add(kind, cause, bytes);
-            self.sample(|sampler| sampler.current.retried.add(kind, cause, bytes));
-            self.recorder.record(|trace| trace.announce_retry(cause));
-        }
-        self.gather(|| Occurrence::Message { kind, retry, from, to, bytes, delay });
     }
 }

@@ -4,11 +4,11 @@
 use super::World;
 use super::byzantine::DelayedSend;
 use super::inbound::InboundMessage;
+use super::stream::{Content, Sent, WorldEvent};
 use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
-use crate::event_log::MessageBody;
 use crate::hint::cold_path;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -20,7 +20,7 @@ use crate::queue::Key;
 use crate::schedule::Schedule;
 use crate::script::Fate;
 use crate::time::Nanos;
-use crate::trace::MessageKey;
+use crate::trace::{MessageHeader, MessageKey};
 
 /// The queue keys for the arrival of a message and of its duplicate, if there is one.
 pub(super) struct LinkArrival {
@@ -57,20 +57,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
-        let bytes = || self.links.wire_len(&message);
-        let (class, delay) = (counted_class(LinkClass::LOCAL, &message), message.outside_delay().unwrap_or(0));
-        self.observer.on_send(&mut node.observer_state, message.kind(), class, bytes, Some(delay));
-        let arrival = self.now + delay;
-        let key = Key::new(arrival.0, node.rank, sequence);
-        let bytes = class.joins_replicas().then(bytes);
-        if let Some(bytes) = bytes {
+        let key = Key::new((self.now + message.outside_delay().unwrap_or(0)).0, node.rank, sequence);
+        let class = counted_class(LinkClass::LOCAL, &message);
+        if class.joins_replicas() {
             self.classify_message(message.kind(), (id, id), depth);
-            self.count_hop(message.kind(), (id, id), bytes, Some(delay));
         }
-        self.recorder.log(|log| {
-            log.add_message(self.now, (id, id), key.into(), bytes, Ok(arrival), MessageBody::of(&message));
-        });
-        self.recorder.record(|trace| trace.add_message(self.now, (id, id), key.into(), Ok(arrival), &message));
+        self.emit(WorldEvent::Sent(Sent {
+            header: MessageHeader::new(key.into(), (id, id), message.kind()),
+            class: Some(class),
+            bytes: self.links.wire_len(&message),
+            delay: Ok(message.outside_delay().unwrap_or(0)),
+            is_queued: false,
+            content: Content::Message(&message),
+        }));
         self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
     }
 
@@ -159,9 +158,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         // If the message has no content to falsify, treat the corruption as detected.
         let Some(message) = content else {
             for key in keys {
-                self.observer.on_drop(kind, arrival.class, DropCause::Corrupt);
-                self.retries.lose(kind, (from, to), None);
-                self.recorder.record(|trace| trace.add_loss(self.now, to, key.into(), DropCause::Corrupt));
+                let header = MessageHeader::new(key.into(), (from, to), kind);
+                self.emit(WorldEvent::Dropped { header, class: Some(arrival.class), cause: DropCause::Corrupt, arrival: None });
             }
             return None;
         };
@@ -221,35 +219,28 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             drawn = decide_fate(&self.run.settings.steps, &mut self.step_effects, self.now, name, (from, to), drawn);
         }
         let (transit, departure) = self.depart((from, to), class, drawn, queueing_delay);
-        let delay = transit.map(|transit| transit.delay);
         let inbound = self.first_inbound_queue(Some((from, to)), to).map(|queue| (queue, bytes));
-        let final_delay = delay.ok().filter(|_| inbound.is_none());
-        self.observer.on_send(&mut self.nodes[from.index()].observer_state, kind, class, || bytes, final_delay);
-        self.count_hop(kind, (from, to), bytes, final_delay);
-        let message_key = MessageKey::Protocol(rank, sequence);
-        let arrival = delay.map(|delay| self.now + delay);
-        self.recorder
-            .log(|log| log.add_message(self.now, (from, to), message_key, Some(bytes), arrival, MessageBody::of(message)));
-        self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, arrival, message));
-        match transit {
-            Err(DropCause::Partition) => self.record_partition_loss(from, to, class, kind),
-            Err(cause) => self.observer.on_drop(kind, class, cause),
-            Ok(Transit { delay, copy_delay, corruption }) => {
-                let copy_key = copy_delay.map(|delay| {
-                    match self.observer.ledger_mut().filter(|_| inbound.is_some()) {
-                        Some(ledger) => ledger.counts_mut(kind, class).duplicated += 1,
-                        None => self.observer.on_duplicate(kind, class, delay),
-                    }
-                    let copy = MessageKey::Protocol(rank, sequence | 1);
-                    self.recorder.record(|trace| trace.add_copy(self.now, from, message_key, copy, self.now + delay));
-                    Key::new((self.now + delay).0, rank, sequence | 1)
-                });
-                let key = Key::new((self.now + delay).0, rank, sequence);
-                return Some(LinkArrival { key, copy_key, class, corruption, departure, inbound });
-            }
+        let header = MessageHeader::new(MessageKey::Protocol(rank, sequence), (from, to), kind);
+        let (delay, is_queued) = (transit.map(|transit| transit.delay), inbound.is_some());
+        self.emit(WorldEvent::Sent(Sent {
+            header,
+            class: Some(class),
+            bytes,
+            delay,
+            is_queued,
+            content: Content::Message(message),
+        }));
+        if delay == Err(DropCause::Partition) {
+            self.blame_partition(from, to);
         }
-        self.retries.lose(kind, (from, to), None);
-        None
+        let Transit { delay, copy_delay, corruption } = transit.ok()?;
+        let copy_key = copy_delay.map(|delay| {
+            let key = Key::new((self.now + delay).0, rank, sequence | 1);
+            self.emit(WorldEvent::Copied { original: header, copy: key.into(), class, delay, is_queued });
+            key
+        });
+        let key = Key::new((self.now + delay).0, rank, sequence);
+        Some(LinkArrival { key, copy_key, class, corruption, departure, inbound })
     }
 
     /// Returns the scripted fate (delay or loss) of the next message on a link, or `drawn` if there is none.
@@ -265,29 +256,25 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Records a message that a partition blocked, and attributes the loss to the fault that caused the partition.
+    /// Attributes a lost message to the fault whose partition has blocked it.
     #[cold]
-    pub(super) fn record_partition_loss(&mut self, from: NodeId, to: NodeId, class: LinkClass, kind: usize) {
-        self.observer.on_drop(kind, class, DropCause::Partition);
+    pub(super) fn blame_partition(&mut self, from: NodeId, to: NodeId) {
         self.fault_records[self.partitions.responsible_fault(from, to)].messages_lost += 1;
     }
 
     /// Records a message as sent and lost, because no route leads to its recipient.
     #[cold]
     pub(super) fn record_missing_route(&mut self, from: NodeId, to: NodeId, message: &A::Message) {
-        let (kind, class) = (message.kind(), self.links.class(from, to));
-        let bytes = self.links.wire_bytes(from, to, self.links.wire_len(message));
         let sender = &mut self.nodes[from.index()];
         sender.sent = sender.sent.wrapping_add(1);
-        self.observer.on_send(&mut sender.observer_state, kind, class, || bytes, None);
-        self.observer.on_drop(kind, class, DropCause::NoRoute);
-        self.count_hop(kind, (from, to), bytes, None);
-        self.retries.lose(kind, (from, to), None);
-        // The message has no sequence number, because no later event refers to it.
-        let message_key = MessageKey::Protocol(u32::MAX, u32::MAX);
-        self.recorder.log(|log| {
-            log.add_message(self.now, (from, to), message_key, Some(bytes), Err(DropCause::NoRoute), MessageBody::of(message))
-        });
-        self.recorder.record(|trace| trace.add_message(self.now, (from, to), message_key, Err(DropCause::NoRoute), message));
+        self.emit(WorldEvent::Sent(Sent {
+            // The message has no sequence number, because no later event refers to it.
+            header: MessageHeader::new(MessageKey::Protocol(u32::MAX, u32::MAX), (from, to), message.kind()),
+            class: Some(self.links.class(from, to)),
+            bytes: self.links.wire_bytes(from, to, self.links.wire_len(message)),
+            delay: Err(DropCause::NoRoute),
+            is_queued: false,
+            content: Content::Message(message),
+        }));
     }
 }

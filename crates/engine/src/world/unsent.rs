@@ -3,6 +3,7 @@
 //! queue, so the driver discards them when they are due.
 
 use super::World;
+use super::stream::WorldEvent;
 use crate::actor::Actor;
 use crate::collections::{HashMap, HashSet};
 use crate::id::NodeId;
@@ -12,7 +13,7 @@ use crate::queue::Key;
 use crate::schedule::{Event, Schedule};
 use crate::script::Fate;
 use crate::time::{Nanos, Time};
-use crate::trace::MessageKey;
+use crate::trace::{MessageHeader, MessageKey};
 use crate::waits::Delay;
 
 /// When a message leaves its sender, and what it waits for on an ordered link.
@@ -99,9 +100,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for message in unsent.iter().rev().filter(|message| message.departure.at > now) {
             self.unsent.cancelled.insert(message.arrival);
             self.inbound.remove(&message.arrival);
-            self.retries.lose(message.kind, (id, message.to), Some(message.arrival));
-            self.observer.on_drop(message.kind, message.class, DropCause::Down);
-            self.recorder.record(|trace| trace.add_loss(now, message.to, message.trace_key, DropCause::Down));
+            let header = MessageHeader::new(message.trace_key, (id, message.to), message.kind);
+            self.emit(WorldEvent::Dropped {
+                header,
+                class: Some(message.class),
+                cause: DropCause::Down,
+                arrival: Some(message.arrival),
+            });
             if let Some(index) = fault_index {
                 self.fault_records[index].messages_lost += 1;
             }

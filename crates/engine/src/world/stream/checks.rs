@@ -1,0 +1,49 @@
+//! Shows the inputs and facts of nodes to the protocol's monitor, invariants and cost model. [`crate::world::actions`] shows them
+//! the effects of a handler, before those become events.
+
+use super::WorldEvent;
+use crate::actions::{CostEvent, Input};
+use crate::actor::{Actor, Timer};
+use crate::ledger::Observer;
+use crate::monitor::Monitor;
+use crate::schedule::Schedule;
+use crate::world::World;
+use crate::world::actions::step;
+use crate::world::costs::audit;
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    #[inline(always)]
+    pub(super) fn check(&mut self, event: WorldEvent<'_, A>) {
+        use WorldEvent::*;
+        match event {
+            Delivered { from, to, message, only_relays: false, .. } => {
+                if self.actions.has_invariants() {
+                    self.actions.note(&step!(self, to), &Input::Message(from, message));
+                }
+                audit!(self, to, CostEvent::Received(from, message));
+            }
+            RequestDelivered { header, operation, request, .. } => {
+                audit!(self, header.to, CostEvent::Request(operation, request));
+                if self.actions.has_invariants() {
+                    self.actions.note(&step!(self, header.to), &Input::Request(operation, request));
+                }
+            }
+            TimerFired(node, index) => audit!(self, node, CostEvent::Timer(A::Timer::from_index(index.into()))),
+            SyncNotified { node, .. } => audit!(self, node, CostEvent::Synced),
+            Fact(node, fact) => {
+                if let Err(violation) = self.monitor.fact_at(&self.options, self.now, node, fact) {
+                    self.record_violation(node, violation);
+                }
+                audit!(self, node, CostEvent::Fact(fact));
+            }
+            Delivered { only_relays: true, .. }
+            | Sent(_)
+            | Relaying
+            | Copied { .. }
+            | ResponseDelivered { .. }
+            | Dropped { .. } => {}
+            SyncRequested { .. } | SyncCompleted { .. } | ApplyingFault(_) | FaultApplied { .. } | Status(..) => {}
+            OperationStarted(_) | OperationEnded(_) | Reported(..) => {}
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! Passes the reports of replicas to the tracker of [convergence](crate::convergence).
+
+use super::{ReplicaReport, WorldEvent};
+use crate::actor::Actor;
+use crate::id::{NodeId, OpId, UpdateId};
+use crate::ledger::Observer;
+use crate::monitor::{PropertyViolation, UNIQUE_UPDATES};
+use crate::schedule::Schedule;
+use crate::world::World;
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    #[inline(always)]
+    pub(super) fn track_replicas(&mut self, event: WorldEvent<'_, A>) {
+        let WorldEvent::Reported(node, report) = event else { return };
+        match report {
+            ReplicaReport::Published(digest) => self.convergence.publish(self.now, node, digest),
+            ReplicaReport::Withdrew => self.convergence.crash(self.now, node),
+            ReplicaReport::Accepted(operation, update) => self.track_new_update(node, operation, update),
+            ReplicaReport::Holds { origin, first, last } => {
+                self.convergence.record_held_updates(self.now, node, origin, first, last);
+            }
+            ReplicaReport::Superseded { old, new } => self.convergence.supersede(self.now, node, old, new),
+        }
+    }
+
+    /// Reports a violation if the update already belongs to another operation.
+    fn track_new_update(&mut self, id: NodeId, operation: OpId, update: UpdateId) {
+        if let Err(first_operation) = self.convergence.accept(self.now, id, operation, update) {
+            let (new, old) = (operation.0, first_operation.0);
+            let evidence = format!("{id} assigned update {update} to operation {new}, but it already belongs to operation {old}");
+            self.record_violation(id, PropertyViolation { property: UNIQUE_UPDATES, evidence });
+        }
+    }
+}
