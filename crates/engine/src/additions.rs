@@ -5,6 +5,7 @@ use crate::collections::ChunkMap;
 use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
 use crate::finding::Finding;
+use crate::headlines::Headlines;
 use crate::id::{NodeId, OpId};
 use crate::meter::MeteredLoad;
 use crate::monitoring::Sample;
@@ -57,6 +58,8 @@ pub struct OutcomeAdditions {
     pub state_difference: Option<String>,
     /// The answer to each of the run's queries about events.
     pub event_answers: Vec<EventValues>,
+    /// `None` unless the run was asked to measure them.
+    pub headlines: Option<Box<Headlines>>,
     /// Whether the recorded script passed [its limit](crate::internal::limit_recorded_script), and was discarded.
     pub is_script_too_long: bool,
 }

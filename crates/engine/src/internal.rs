@@ -9,12 +9,14 @@ pub use crate::context::repeats::{is_repeating, send_first};
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
 pub use crate::event_log::{
-    Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact, request_event_log,
+    Ancestry, Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact,
+    request_event_log,
 };
 pub use crate::events::{
     EventQueries, EventSource, EventStatus, EventValues, MeasuredWait, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query,
     Selection, WaitEnd, event_queries, set_event_queries,
 };
+pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, TrafficSplit};
 pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
 pub use crate::network::inbound::InboundQueue;
 pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};

@@ -299,7 +299,7 @@ impl Ledger {
         &self.counts[self.row_of(class) * self.kinds.len()..][..self.kinds.len()]
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn counts_mut(&mut self, kind: usize, class: LinkClass) -> &mut MessageCounts {
         debug_assert!(kind < self.kinds.len(), "message kind {kind} is not one of the {} declared kinds", self.kinds.len());
         let index = self.row_of(class) * self.kinds.len() + kind;

@@ -131,6 +131,21 @@ impl Partitions {
         }
     }
 
+    /// Nodes of one class are cut off from the same others.
+    pub(crate) fn class_of(&self, node: NodeId) -> usize {
+        self.classes[node.index()].into()
+    }
+
+    pub(crate) fn class_count(&self) -> usize {
+        self.class_count
+    }
+
+    /// A bitmask of the classes with which this one can exchange messages in both directions.
+    pub(crate) fn linked_classes(&self, class: usize) -> u64 {
+        let is_linked = |other: &usize| (self.blocked[class] >> other | self.blocked[*other] >> class) & 1 == 0;
+        (0..self.class_count).filter(is_linked).fold(0, |mask, other| mask | 1 << other)
+    }
+
     /// The index of the fault behind the first active partition that blocks messages from `from` to `to`.
     pub(crate) fn responsible_fault(&self, from: NodeId, to: NodeId) -> usize {
         let (from, to) = (usize::from(self.classes[from.index()]), usize::from(self.classes[to.index()]));

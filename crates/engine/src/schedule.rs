@@ -1,8 +1,9 @@
 //! Stores the pending events. Simulation takes them in order of time from a [`TimedSchedule`]. Exploration and replay choose the
 //! next event themselves from an [`UnorderedSchedule`]. The simulated world only adds events; only these drivers remove them.
 //!
-//! Each event has a causal `depth`: the number of messages in the chain that led to it.
+//! Each event carries the [`Chain`] that led to it.
 
+use crate::chain::{Chain, Work};
 use crate::collections::ChunkMap;
 use crate::id::{NodeId, OpId};
 use crate::ledger::LinkClass;
@@ -15,16 +16,16 @@ pub(crate) trait Schedule<M> {
 
     fn new() -> Self;
     /// Adds a message that will arrive at `to`.
-    fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M);
+    fn push_message(&mut self, key: Key, to: NodeId, chain: Chain, class: LinkClass, message: M);
     /// Adds a message from the fast path. Its link class is [`LinkClass::FIRST`], and no partition blocked it when it was sent,
     /// in `partition_epoch` (see [`crate::partitions::Partitions::epoch`]).
-    fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, _partition_epoch: u8, message: M) {
-        self.push_message(key, to, depth, LinkClass::FIRST, message);
+    fn push_unblocked_message(&mut self, key: Key, to: NodeId, chain: Chain, _partition_epoch: u8, message: M) {
+        self.push_message(key, to, chain, LinkClass::FIRST, message);
     }
-    fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event);
+    fn push_event(&mut self, key: Key, to: NodeId, chain: Chain, event: Event);
     /// Adds an [`Event::Timer`], which starts a new causal chain.
     fn push_timer(&mut self, key: Key, node: NodeId, timer: u8) {
-        self.push_event(key, node, 0, Event::Timer(timer));
+        self.push_event(key, node, Chain::EMPTY, Event::Timer(timer));
     }
 }
 
@@ -58,12 +59,18 @@ pub(crate) enum Event {
     DelayedSend(u64),
 }
 
-/// The classes of events, as stored in the tags of queue entries.
-const MESSAGE_CLASS: u32 = 0;
+/// The classes of events, as stored in the tags of queue entries. Each uses the tag's other fields in its own way:
+///
+/// | class | timer field | incarnation field |
+/// |---|---|---|
+/// | fast message | partition epoch | [`Work`] |
+/// | timer | index of the timer | |
+/// | other | variant of [`Event`] | [`Work`] |
+/// | slow message | [`Work`] | link class |
+const FAST_MESSAGE_CLASS: u32 = 0;
 const TIMER_CLASS: u32 = 1;
-/// All other events: those of clients, hosts, relays and clocks.
 const OTHER_CLASS: u32 = 2;
-const DISK_CLASS: u32 = 3;
+const SLOW_MESSAGE_CLASS: u32 = 3;
 
 /// Pending events in order of time, in a timing wheel.
 pub(crate) struct TimedSchedule<M> {
@@ -86,15 +93,15 @@ impl<M> Schedule<M> for TimedSchedule<M> {
     }
 
     #[inline(always)]
-    fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M) {
-        // A message does not use the tag's incarnation field, so that field holds the link class.
+    fn push_message(&mut self, key: Key, to: NodeId, chain: Chain, class: LinkClass, message: M) {
+        let tag = Tag::new(SLOW_MESSAGE_CLASS, chain.work().index() as u32, class.0, chain.depth());
         let payload = self.messages.put(message);
-        self.wheel.push(Entry { key, destination: to.0, tag: Tag::new(MESSAGE_CLASS, 0, class.0, depth), payload });
+        self.wheel.push(Entry { key, destination: to.0, tag, payload });
     }
 
     #[inline(always)]
-    fn push_unblocked_message(&mut self, key: Key, to: NodeId, depth: u16, partition_epoch: u8, message: M) {
-        let tag = Tag::new(MESSAGE_CLASS, u32::from(partition_epoch), LinkClass::FIRST.0, depth);
+    fn push_unblocked_message(&mut self, key: Key, to: NodeId, chain: Chain, partition_epoch: u8, message: M) {
+        let tag = Tag::with_low_fields(FAST_MESSAGE_CLASS, u32::from(partition_epoch), chain.to_bits());
         let payload = self.messages.put(message);
         self.wheel.push(Entry { key, destination: to.0, tag, payload });
     }
@@ -106,11 +113,11 @@ impl<M> Schedule<M> for TimedSchedule<M> {
     }
 
     #[inline]
-    fn push_event(&mut self, key: Key, to: NodeId, depth: u16, event: Event) {
+    fn push_event(&mut self, key: Key, to: NodeId, chain: Chain, event: Event) {
         // Within `OTHER_CLASS`, the tag's timer field identifies the variant. These numbers must match `unpack`.
         let (class, subtype, data) = match event {
             Event::Timer(timer) => (TIMER_CLASS, u32::from(timer), 0),
-            Event::Synced(incarnation, upto) => (DISK_CLASS, 0, u64::from(incarnation) << 32 | u64::from(upto)),
+            Event::Synced(incarnation, upto) => (OTHER_CLASS, 9, u64::from(incarnation) << 32 | u64::from(upto)),
             Event::RequestArrival(operation, number) => (OTHER_CLASS, 0, pack(operation, number)),
             Event::ReplyArrival(number) => (OTHER_CLASS, 1, u64::from(number)),
             Event::Timeout(operation) => (OTHER_CLASS, 2, u64::from(operation.0)),
@@ -122,12 +129,12 @@ impl<M> Schedule<M> for TimedSchedule<M> {
             Event::DelayedSend(number) => (OTHER_CLASS, 6, number),
         };
         let payload = self.event_data.put(data);
-        self.wheel.push(Entry { key, destination: to.0, tag: Tag::new(class, subtype, 0, depth), payload });
+        self.wheel.push(Entry { key, destination: to.0, tag: Tag::with_low_fields(class, subtype, chain.to_bits()), payload });
     }
 }
 
 /// The epoch that [`Schedule::push_unblocked_message`] stored in the timer field of a message's tag. For all
-/// other entries, the result is no epoch: 0 for other messages, and between 64 and 254 for other events.
+/// other entries, the result is no epoch: it lies between 64 and 254.
 #[inline]
 pub(crate) fn partition_epoch(tag: Tag) -> u8 {
     (tag.class() << 6 | tag.timer()) as u8
@@ -137,6 +144,21 @@ pub(crate) fn partition_epoch(tag: Tag) -> u8 {
 #[inline]
 pub(crate) fn timer_index(tag: Tag) -> Option<u8> {
     (tag.class() == TIMER_CLASS).then_some(tag.timer() as u8)
+}
+
+/// The chain of an entry that holds a message from the fast path.
+#[inline(always)]
+pub(crate) fn chain_of_fast_message(tag: Tag) -> Chain {
+    Chain::from_bits(tag.low_fields())
+}
+
+#[inline]
+pub(crate) fn chain_of(tag: Tag) -> Chain {
+    if tag.class() == SLOW_MESSAGE_CLASS {
+        Chain::new(tag.depth(), Work::from_index(tag.timer() as u8))
+    } else {
+        Chain::from_bits(tag.low_fields())
+    }
 }
 
 fn pack(operation: OpId, number: u32) -> u64 {
@@ -161,13 +183,14 @@ impl<M> TimedSchedule<M> {
     /// Decodes a popped entry and frees its payload. Call this exactly once per entry.
     #[inline(always)]
     pub(crate) fn unpack(&mut self, tag: Tag, payload: Payload) -> DueEvent<M> {
-        if tag.class() == MESSAGE_CLASS {
-            return DueEvent::Message(LinkClass(tag.incarnation()), self.messages.take(payload));
+        if matches!(tag.class(), FAST_MESSAGE_CLASS | SLOW_MESSAGE_CLASS) {
+            let class = if tag.class() == FAST_MESSAGE_CLASS { LinkClass::FIRST } else { LinkClass(tag.incarnation()) };
+            return DueEvent::Message(class, self.messages.take(payload));
         }
         let data = self.event_data.take(payload);
         DueEvent::Event(match (tag.class(), tag.timer()) {
             (TIMER_CLASS, timer) => Event::Timer(timer as u8),
-            (DISK_CLASS, _) => Event::Synced((data >> 32) as u16, data as u32),
+            (_, 9) => Event::Synced((data >> 32) as u16, data as u32),
             (_, 0) => Event::RequestArrival(OpId(data as u32), (data >> 32) as u32),
             (_, 1) => Event::ReplyArrival(data as u32),
             (_, 2) => Event::Timeout(OpId(data as u32)),
@@ -211,15 +234,15 @@ impl<M> TimedSchedule<M> {
 pub(crate) struct UnorderedSchedule<M> {
     /// The messages in flight, keyed by sender and sequence number.
     pub(crate) messages: ChunkMap<(NodeId, u32), SentMessage<M>>,
-    /// Maps (node, event) to the event's causal depth. Equal events are stored only once.
-    pub(crate) events: ChunkMap<(NodeId, Event), u16>,
+    /// Maps (node, event) to the event's chain. Equal events are stored only once.
+    pub(crate) events: ChunkMap<(NodeId, Event), Chain>,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct SentMessage<M> {
     pub(crate) key: Key,
     pub(crate) to: NodeId,
-    pub(crate) depth: u16,
+    pub(crate) chain: Chain,
     pub(crate) class: LinkClass,
     pub(crate) message: M,
     /// The sender. [`Key`] holds only the sender's rank, its position in the tie-breaking order.
@@ -239,13 +262,13 @@ impl<M> Schedule<M> for UnorderedSchedule<M> {
         UnorderedSchedule { messages: ChunkMap::new(), events: ChunkMap::new() }
     }
 
-    fn push_message(&mut self, key: Key, to: NodeId, depth: u16, class: LinkClass, message: M) {
+    fn push_message(&mut self, key: Key, to: NodeId, chain: Chain, class: LinkClass, message: M) {
         // Untimed drivers do not permute the nodes, so the rank equals the node id.
         let from = NodeId(key.rank());
-        self.messages.insert((from, key.sequence()), SentMessage { key, to, depth, class, message, from });
+        self.messages.insert((from, key.sequence()), SentMessage { key, to, chain, class, message, from });
     }
 
-    fn push_event(&mut self, _: Key, to: NodeId, depth: u16, event: Event) {
-        self.events.insert((to, event), depth);
+    fn push_event(&mut self, _: Key, to: NodeId, chain: Chain, event: Event) {
+        self.events.insert((to, event), chain);
     }
 }

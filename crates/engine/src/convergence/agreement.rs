@@ -23,10 +23,17 @@ impl Agreement {
             self.sum_of_squares = self.sum_of_squares - u128::from(old * old) + u128::from(new * new);
         }
         self.count = self.count - u32::from(old.is_some()) + u32::from(new.is_some());
-        // The two sides differ by at most n² * 2^63, so they are equal if they are equal modulo 2^128.
-        let [high, low] = self.sums.map(u128::from);
-        let are_equal = self.sum_of_squares.wrapping_mul(self.count.into()) == (high * high).wrapping_add(low * low);
-        self.unanimous_count = if are_equal { self.count } else { 0 };
+        self.unanimous_count = if are_equal(self.count, self.sums, self.sum_of_squares) { self.count } else { 0 };
+    }
+
+    /// Whether the digests that are not in `part` are all equal. That is true of none.
+    #[inline]
+    pub(super) fn is_unanimous_without(&self, part: &Agreement) -> bool {
+        if part.count == 0 {
+            return self.unanimous_count == self.count;
+        }
+        let sums = [self.sums[0] - part.sums[0], self.sums[1] - part.sums[1]];
+        are_equal(self.count - part.count, sums, self.sum_of_squares - part.sum_of_squares)
     }
 
     /// The number of digests if they are all equal, and otherwise 0.
@@ -34,6 +41,13 @@ impl Agreement {
     pub(super) fn unanimous_count(&self) -> u32 {
         self.unanimous_count
     }
+}
+
+#[inline]
+fn are_equal(count: u32, sums: [u64; 2], sum_of_squares: u128) -> bool {
+    // The two sides differ by at most n² * 2^63, so they are equal if they are equal modulo 2^128.
+    let [high, low] = sums.map(u128::from);
+    sum_of_squares.wrapping_mul(count.into()) == (high * high).wrapping_add(low * low)
 }
 
 #[cfg(test)]

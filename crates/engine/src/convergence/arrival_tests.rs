@@ -136,7 +136,8 @@ fn spreads_and_catch_ups_agree_with_the_oracle() {
             counter += 1;
             (StreamKey::new(1, 2).draw(seed, counter) % bound as u64) as u32
         };
-        let (mut arrivals, mut oracle) = (Arrivals::new(&queries, NODES as u32, compares_states).unwrap(), Oracle::default());
+        let (mut arrivals, mut oracle) =
+            (Arrivals::new(&queries, false, NODES as u32, compares_states).unwrap(), Oracle::default());
         // Below 512, the summaries keep every value.
         for now in (0..240).map(Time) {
             for _ in 0..draw(5) {
@@ -147,14 +148,14 @@ fn spreads_and_catch_ups_agree_with_the_oracle() {
                 }
                 if draw(3) == 0 && oracle.acknowledged.iter().all(|(other, _)| *other != operation) {
                     let update = oracle.updates.iter().position(|(other, _)| *other == operation).map(|index| index as u32);
-                    arrivals.acknowledge(now, operation, update.as_slice());
+                    arrivals.acknowledge(now, operation, update.into_iter());
                     oracle.acknowledged.push((operation, now));
                 }
             }
             oracle.end_instant(compares_states);
         }
         let mut answers = vec![EventValues::default(); queries.len()];
-        arrivals.finish(&mut answers, &|_| None);
+        arrivals.finish(&mut answers, &[]);
         assert!(oracle.updates.len() > 64, "the updates must fill more than one row of bits");
         for (query, answer) in queries.iter().zip(answers) {
             assert_eq!(answer, oracle.answer(query), "seed {seed}: {query:?}");

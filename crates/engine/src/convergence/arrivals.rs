@@ -1,12 +1,22 @@
 //! Answers [`Query::Spread`] and [`Query::CatchUp`]. Both look at the replicas only at the end of an instant, so the order of
 //! simultaneous events does not matter: if all nodes crash at once, the last of them was never the only live replica.
 
-use super::holdings::{Change, Holdings};
+use super::holdings::{HolderCounts, Holdings};
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::events::{EventValues, Query, WaitEnd};
 use crate::id::{NodeId, NodeSet, OpId};
+use crate::outcome::OperationOutcome;
 use crate::time::Time;
 use std::ops::Range;
+
+/// The watchers of the headline measures have these in place of the index of a query.
+const HEADLINE_SPREAD: usize = usize::MAX - 1;
+pub(super) const HEADLINE_CATCH_UP: usize = usize::MAX;
+
+/// Each overwrite takes time in proportion to the nodes. Unless a query needs the result, a run may spend this many steps, and
+/// so many more for each input, which keeps its time linear in the simulated work.
+const FREE_STEPS: u64 = 1 << 20;
+const STEPS_PER_INPUT: u64 = 64;
 
 /// An update is named by its index in the order of acceptance.
 #[derive(Clone, Copy, Debug)]
@@ -40,17 +50,22 @@ pub(super) struct Arrivals {
     /// The acknowledged operations that have no update so far, each with its position and time.
     without_update: ChunkMap<OpId, (u32, Time)>,
     watchers: Vec<Watcher>,
+    steps_max: u64,
 }
 
 /// The state of one query.
 #[derive(Clone, Debug)]
 struct Watcher {
     query_index: usize,
-    replicas: NodeSet,
-    live_count: u32,
-    /// For each update, the number of live `replicas` that hold it.
-    holder_counts: Vec<u32>,
+    /// `None` if the counts of [`Holdings`] serve: the goal is that all replicas hold an update.
+    own: Option<OwnCounts>,
     goal: Goal,
+}
+
+#[derive(Clone, Debug)]
+struct OwnCounts {
+    replicas: NodeSet,
+    counts: HolderCounts,
 }
 
 #[derive(Clone, Debug)]
@@ -66,10 +81,6 @@ struct Spread {
     is_since_request: bool,
     /// When each update first had enough holders.
     ends: Vec<Option<Time>>,
-    /// The updates that gained a holder in this instant.
-    gained: ChunkSet<u32>,
-    /// Whether a replica left in this instant, which may complete any update.
-    has_shrunk: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -83,25 +94,37 @@ struct CatchUp {
 }
 
 impl Arrivals {
-    /// `None` if no query is about updates.
-    pub(super) fn new(queries: &[Query], nodes: u32, compares_states: bool) -> Option<Arrivals> {
-        let watchers: Vec<_> =
-            queries.iter().enumerate().filter_map(|(index, query)| Watcher::new(index, query, nodes)).collect();
+    /// `None` if nothing asks about updates.
+    pub(super) fn new(queries: &[Query], measures_headlines: bool, nodes: u32, compares_states: bool) -> Option<Arrivals> {
+        let mut watchers: Vec<_> =
+            queries.iter().enumerate().filter_map(|(index, query)| Watcher::of_query(index, query, nodes)).collect();
+        let steps_max = if watchers.is_empty() { FREE_STEPS } else { u64::MAX };
+        if measures_headlines {
+            let spread = Spread { share: (1, 1), period: Time::ZERO..Time::NEVER, is_since_request: true, ..Spread::default() };
+            watchers.push(Watcher::new(HEADLINE_SPREAD, None, Goal::Spread(spread), nodes));
+            watchers.push(Watcher::new(HEADLINE_CATCH_UP, None, Goal::CatchUp(CatchUp::default()), nodes));
+        }
         (!watchers.is_empty()).then(|| Arrivals {
             now: Time::ZERO,
-            holdings: Holdings::new(nodes as usize, compares_states),
+            holdings: Holdings::new(nodes as usize, compares_states, watchers.iter().any(|watcher| watcher.own.is_some())),
             starts: Vec::new(),
             operations: Vec::new(),
             acknowledged: ChunkSet::new(),
             acknowledged_operation_count: 0,
             without_update: ChunkMap::new(),
             watchers,
+            steps_max,
         })
     }
 
-    #[cold]
-    #[inline(never)]
+    #[inline]
+    pub(super) fn is_too_expensive(&self) -> bool {
+        self.holdings.step_count > self.steps_max
+    }
+
+    #[inline]
     pub(super) fn add(&mut self, now: Time, input: Input) {
+        self.steps_max = self.steps_max.saturating_add(STEPS_PER_INPUT);
         self.advance(now);
         match input {
             Input::Accepted(operation, update) if update as usize == self.starts.len() => self.add_update(operation, update),
@@ -111,46 +134,65 @@ impl Arrivals {
             Input::Published(node, digest) => self.holdings.set_digest(node, Some(digest)),
             Input::Joined(node) => self.holdings.join(node),
             Input::Left(node) => self.holdings.leave(node),
-            Input::CatchUp(query_index) => {
-                let watcher = self.watchers.iter_mut().find(|watcher| watcher.query_index == query_index);
-                let Some(Watcher { goal: Goal::CatchUp(catch_up), .. }) = watcher else {
-                    unreachable!("query {query_index} is no catch-up")
-                };
-                catch_up.starts.pop_if(|(start, _)| *start == now);
-                catch_up.starts.push((now, self.acknowledged_operation_count));
-            }
+            Input::CatchUp(query_index) => self.start_catch_up(query_index),
         }
         self.count_changes();
     }
 
-    #[cold]
-    pub(super) fn acknowledge(&mut self, now: Time, operation: OpId, updates: &[u32]) {
+    fn start_catch_up(&mut self, query_index: usize) {
+        let watcher = self.watchers.iter_mut().find(|watcher| watcher.query_index == query_index);
+        let Some(Watcher { goal: Goal::CatchUp(catch_up), .. }) = watcher else {
+            unreachable!("query {query_index} is no catch-up")
+        };
+        catch_up.starts.pop_if(|(start, _)| *start == self.now);
+        catch_up.starts.push((self.now, self.acknowledged_operation_count));
+    }
+
+    pub(super) fn acknowledge(&mut self, now: Time, operation: OpId, updates: impl Iterator<Item = u32>) {
         let position = self.acknowledged_operation_count;
         self.acknowledged_operation_count += 1;
-        self.acknowledged.extend(updates.iter().map(|update| (position, *update)));
-        if updates.is_empty() {
+        let count_before = self.acknowledged.len();
+        self.acknowledged.extend(updates.map(|update| (position, update)));
+        if self.acknowledged.len() == count_before {
             self.without_update.insert(operation, (position, now));
         }
     }
 
     /// Fills in the answers to the queries about updates.
-    pub(super) fn finish(&mut self, answers: &mut [EventValues], invoked: &dyn Fn(OpId) -> Option<Time>) {
+    pub(super) fn finish(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome]) {
         self.advance(Time::NEVER);
         for watcher in &self.watchers {
-            let answer = &mut answers[watcher.query_index];
-            match &watcher.goal {
-                Goal::Spread(spread) => {
-                    let updates = self.acknowledged.iter().map(|(_, update)| *update as usize);
-                    for update in updates.filter(|update| spread.period.contains(&self.starts[*update])) {
-                        let request = spread.is_since_request.then(|| invoked(self.operations[update])).flatten();
-                        let start = request.unwrap_or(self.starts[update]);
-                        answer.add_ended_by(start, spread.ends[update], WaitEnd::Replicated(Some(update)));
-                    }
+            if let Some(answer) = answers.get_mut(watcher.query_index) {
+                self.answer(watcher, answer, operations);
+            }
+        }
+    }
+
+    /// The times of propagation, and those of catching up.
+    pub(super) fn finish_headlines(&mut self, operations: &[OperationOutcome]) -> [EventValues; 2] {
+        self.advance(Time::NEVER);
+        [HEADLINE_SPREAD, HEADLINE_CATCH_UP].map(|index| {
+            let watcher = self.watchers.iter().find(|watcher| watcher.query_index == index);
+            let mut answer = EventValues::default();
+            self.answer(watcher.expect("the run measures the headlines"), &mut answer, operations);
+            answer
+        })
+    }
+
+    fn answer(&self, watcher: &Watcher, answer: &mut EventValues, operations: &[OperationOutcome]) {
+        match &watcher.goal {
+            Goal::Spread(spread) => {
+                let invoked = |update: usize| operations.get(self.operations[update].index())?.invoked();
+                let updates = self.acknowledged.iter().map(|(_, update)| *update as usize);
+                for update in updates.filter(|update| spread.period.contains(&self.starts[*update])) {
+                    let request = invoked(update).filter(|_| spread.is_since_request);
+                    let start = request.unwrap_or(self.starts[update]);
+                    answer.add_ended_by(start, spread.ends[update], WaitEnd::Replicated(Some(update)));
                 }
-                Goal::CatchUp(catch_up) => {
-                    for (index, (start, _)) in catch_up.starts.iter().enumerate() {
-                        answer.add_ended_by(*start, catch_up.ends.get(index).copied(), WaitEnd::Replicated(None));
-                    }
+            }
+            Goal::CatchUp(catch_up) => {
+                for (index, (start, _)) in catch_up.starts.iter().enumerate() {
+                    answer.add_ended_by(*start, catch_up.ends.get(index).copied(), WaitEnd::Replicated(None));
                 }
             }
         }
@@ -164,7 +206,7 @@ impl Arrivals {
         self.operations.push(operation);
         self.holdings.add_update();
         for watcher in &mut self.watchers {
-            watcher.holder_counts.push(0);
+            watcher.own.iter_mut().for_each(|own| own.counts.by_update.push(0));
             match (&mut watcher.goal, acknowledged) {
                 (Goal::Spread(spread), _) => spread.ends.push(None),
                 (Goal::CatchUp(catch_up), Some((position, _))) => {
@@ -177,32 +219,42 @@ impl Arrivals {
         }
     }
 
+    #[inline]
     fn count_changes(&mut self) {
-        for (node, change) in self.holdings.changes.drain(..) {
-            self.watchers.iter_mut().filter(|watcher| watcher.replicas.contains(node)).for_each(|watcher| watcher.count(change));
+        let Some(changes) = &mut self.holdings.changes else { return };
+        for (node, change) in changes.drain(..) {
+            let own = self.watchers.iter_mut().filter_map(|watcher| watcher.own.as_mut());
+            own.filter(|own| own.replicas.contains(node)).for_each(|own| own.counts.count(change));
         }
     }
 
     /// Ends the current instant if `now` is later.
+    #[inline]
     fn advance(&mut self, now: Time) {
-        if now == self.now {
-            return;
+        if now != self.now {
+            self.end_instant();
+            self.now = now;
         }
+    }
+
+    fn end_instant(&mut self) {
         self.holdings.settle();
         self.count_changes();
-        for Watcher { live_count, holder_counts, goal, .. } in &mut self.watchers {
+        for Watcher { own, goal, .. } in &mut self.watchers {
+            let counts = own.as_ref().map_or(&self.holdings.counts, |own| &own.counts);
             match goal {
-                _ if *live_count == 0 => {}
-                Goal::Spread(spread) => spread.end_instant(self.now, *live_count, holder_counts),
-                Goal::CatchUp(catch_up) => catch_up.end_instant(self.now, *live_count, holder_counts, &self.acknowledged),
+                _ if counts.live_count == 0 => {}
+                Goal::Spread(spread) => spread.end_instant(self.now, counts),
+                Goal::CatchUp(catch_up) => catch_up.end_instant(self.now, counts, &self.acknowledged),
             }
+            own.iter_mut().for_each(|own| own.counts.end_instant());
         }
-        self.now = now;
+        self.holdings.counts.end_instant();
     }
 }
 
 impl Watcher {
-    fn new(query_index: usize, query: &Query, nodes: u32) -> Option<Watcher> {
+    fn of_query(query_index: usize, query: &Query, nodes: u32) -> Option<Watcher> {
         let (replicas, goal) = match query {
             Query::Spread { replicas, share, period, is_since_request } => (
                 replicas,
@@ -216,45 +268,49 @@ impl Watcher {
             Query::CatchUp { replicas, .. } => (replicas, Goal::CatchUp(CatchUp::default())),
             _ => return None,
         };
-        let replicas = replicas.clone().unwrap_or_else(|| NodeSet::range(0, nodes));
-        let live_count = replicas.count_below(NodeId(nodes)) as u32;
-        Some(Watcher { query_index, replicas, live_count, holder_counts: Vec::new(), goal })
+        Some(Watcher::new(query_index, replicas.clone(), goal, nodes))
     }
 
-    fn count(&mut self, change: Change) {
-        match change {
-            Change::Gained(update) => self.holder_counts[update as usize] += 1,
-            Change::Lost(update) => self.holder_counts[update as usize] -= 1,
-            Change::Joined => self.live_count += 1,
-            Change::Left => self.live_count -= 1,
-        }
-        match (&mut self.goal, change) {
-            (Goal::Spread(spread), Change::Gained(update)) => _ = spread.gained.insert(update),
-            (Goal::Spread(spread), Change::Left) => spread.has_shrunk = true,
-            (Goal::CatchUp(catch_up), Change::Joined) => catch_up.verified_until = (0, 0),
-            _ => {}
-        }
+    fn new(query_index: usize, replicas: Option<NodeSet>, goal: Goal, nodes: u32) -> Watcher {
+        let needs_all = !matches!(&goal, Goal::Spread(spread) if spread.share.0 != spread.share.1);
+        let own = (replicas.is_some() || !needs_all).then(|| {
+            let replicas = replicas.unwrap_or_else(|| NodeSet::range(0, nodes));
+            OwnCounts { counts: HolderCounts::new(replicas.count_below(NodeId(nodes)) as u32, needs_all), replicas }
+        });
+        Watcher { query_index, own, goal }
     }
 }
 
 impl Spread {
-    fn end_instant(&mut self, now: Time, live_count: u32, holder_counts: &[u32]) {
-        let needed = (u128::from(live_count) * u128::from(self.share.0)).div_ceil(self.share.1.into()) as u32;
-        let all_updates = 0..if std::mem::take(&mut self.has_shrunk) { self.ends.len() as u32 } else { 0 };
-        for update in self.gained.iter().copied().chain(all_updates) {
-            if holder_counts[update as usize] >= needed {
+    #[inline]
+    fn end_instant(&mut self, now: Time, counts: &HolderCounts) {
+        if counts.gained.is_empty() && !counts.has_shrunk {
+            return;
+        }
+        let live_count = counts.live_count;
+        let needed = match self.share {
+            (1, 1) => live_count,
+            (part, whole) => (u128::from(live_count) * u128::from(part)).div_ceil(whole.into()) as u32,
+        };
+        // A replica that has left may have been the last to lack any update.
+        let all_updates = 0..if counts.has_shrunk { self.ends.len() as u32 } else { 0 };
+        for update in counts.gained.iter().copied().chain(all_updates) {
+            if counts.by_update[update as usize] >= needed {
                 self.ends[update as usize].get_or_insert(now);
             }
         }
-        self.gained.clear();
     }
 }
 
 impl CatchUp {
-    fn end_instant(&mut self, now: Time, live_count: u32, holder_counts: &[u32], acknowledged: &ChunkSet<Acknowledgement>) {
+    #[inline]
+    fn end_instant(&mut self, now: Time, counts: &HolderCounts, acknowledged: &ChunkSet<Acknowledgement>) {
+        if counts.has_grown {
+            self.verified_until = (0, 0);
+        }
         while let Some(&(_, needed)) = self.starts.get(self.ends.len()) {
             let mut unverified = acknowledged.range(self.verified_until..).take_while(|(position, _)| *position < needed);
-            if let Some(lacking) = unverified.find(|(_, update)| holder_counts[*update as usize] < live_count) {
+            if let Some(lacking) = unverified.find(|(_, update)| counts.by_update[*update as usize] < counts.live_count) {
                 self.verified_until = *lacking;
                 return;
             }

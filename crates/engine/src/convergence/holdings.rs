@@ -13,6 +13,51 @@ pub(super) enum Change {
     Left,
 }
 
+/// How many of some live replicas hold each update, and what has changed since [`HolderCounts::end_instant`].
+#[derive(Clone, Debug, Default)]
+pub(super) struct HolderCounts {
+    pub(super) live_count: u32,
+    pub(super) by_update: Vec<u32>,
+    /// The number of replicas that may lack an update of `gained`.
+    tolerance: u32,
+    /// The updates that have gained a holder, and were then held widely enough. It may have repetitions.
+    pub(super) gained: Vec<u32>,
+    pub(super) has_grown: bool,
+    pub(super) has_shrunk: bool,
+}
+
+impl HolderCounts {
+    /// With `needs_all`, only an update that every replica holds counts as gained.
+    pub(super) fn new(live_count: u32, needs_all: bool) -> HolderCounts {
+        HolderCounts { live_count, tolerance: if needs_all { 0 } else { u32::MAX }, ..HolderCounts::default() }
+    }
+
+    #[inline(always)]
+    pub(super) fn count(&mut self, change: Change) {
+        match change {
+            Change::Gained(update) => {
+                let count = &mut self.by_update[update as usize];
+                *count += 1;
+                if self.live_count - *count <= self.tolerance && self.gained.last() != Some(&update) {
+                    self.gained.push(update);
+                }
+            }
+            Change::Lost(update) => self.by_update[update as usize] -= 1,
+            Change::Joined => (self.live_count, self.has_grown) = (self.live_count + 1, true),
+            Change::Left => (self.live_count, self.has_shrunk) = (self.live_count - 1, true),
+        }
+    }
+
+    /// An instant without a live replica decides nothing, so its changes stay.
+    #[inline]
+    pub(super) fn end_instant(&mut self) {
+        if self.live_count > 0 {
+            self.gained.clear();
+            (self.has_grown, self.has_shrunk) = (false, false);
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Holdings {
     is_live: Vec<bool>,
@@ -24,8 +69,12 @@ pub(super) struct Holdings {
     replacements: HashSet<(u32, u32)>,
     /// `Some` if replicas with equal states hold each other's updates.
     states: Option<States>,
-    /// In order of time. The caller drains the list.
-    pub(super) changes: Vec<(NodeId, Change)>,
+    /// The counts among all replicas.
+    pub(super) counts: HolderCounts,
+    /// In order of time, if anybody keeps other counts. The caller drains the list.
+    pub(super) changes: Option<Vec<(NodeId, Change)>>,
+    /// A measure of the time spent so far.
+    pub(super) step_count: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -40,9 +89,15 @@ struct States {
 }
 
 impl Holdings {
-    pub(super) fn new(nodes: usize, compares_states: bool) -> Holdings {
+    pub(super) fn new(nodes: usize, compares_states: bool, logs_changes: bool) -> Holdings {
         let states = || States { digests: vec![None; nodes], open_rows: vec![Vec::new(); nodes], ..States::default() };
-        Holdings { is_live: vec![true; nodes], states: compares_states.then(states), ..Holdings::default() }
+        Holdings {
+            is_live: vec![true; nodes],
+            states: compares_states.then(states),
+            counts: HolderCounts::new(nodes as u32, true),
+            changes: logs_changes.then(Vec::new),
+            ..Holdings::default()
+        }
     }
 
     pub(super) fn add_update(&mut self) {
@@ -52,8 +107,10 @@ impl Holdings {
             self.states.iter_mut().flat_map(|states| &mut states.open_rows).for_each(|rows| rows.push(row));
         }
         self.replaced.push(Vec::new());
+        self.counts.by_update.push(0);
     }
 
+    #[inline]
     pub(super) fn apply(&mut self, node: NodeId, update: u32) {
         if !self.holds(node, update) {
             self.unsettle(node);
@@ -66,6 +123,7 @@ impl Holdings {
             return;
         }
         self.replaced[new as usize].push(old);
+        self.step_count += self.is_live.len() as u64;
         for node in (0..self.is_live.len() as u32).map(NodeId) {
             if self.holds(node, new) {
                 self.give(node, old);
@@ -83,15 +141,15 @@ impl Holdings {
     /// The node keeps the updates that it has reported since it left.
     pub(super) fn join(&mut self, node: NodeId) {
         self.is_live[node.index()] = true;
-        self.changes.push((node, Change::Joined));
+        self.note(node, Change::Joined);
         self.log_each_held(node, Change::Gained);
     }
 
     /// The node loses all updates, whether or not it was live.
     pub(super) fn leave(&mut self, node: NodeId) {
         if std::mem::take(&mut self.is_live[node.index()]) {
-            self.changes.push((node, Change::Left));
             self.log_each_held(node, Change::Lost);
+            self.note(node, Change::Left);
         }
         self.set_digest(node, None);
         self.bits.iter_mut().skip(node.index()).step_by(self.is_live.len()).for_each(|word| *word = 0);
@@ -103,8 +161,15 @@ impl Holdings {
 
     /// Gives replicas with equal states each other's updates. Call this only between handlers, because a handler reports its
     /// updates and its digest one after the other.
+    #[inline]
     pub(super) fn settle(&mut self) {
-        let Some(mut states) = self.states.take() else { return };
+        if self.states.as_ref().is_some_and(|states| !states.changed.is_empty()) {
+            self.settle_changed();
+        }
+    }
+
+    fn settle_changed(&mut self) {
+        let mut states = self.states.take().expect("only states are settled");
         while let Some(node) = states.changed.pop_first() {
             let Some(digest) = states.digests[node.index()] else { continue };
             let equals = || states.settled.range((digest, NodeId(0))..=(digest, NodeId(u32::MAX))).map(|(_, equal)| *equal);
@@ -137,24 +202,48 @@ impl Holdings {
     }
 
     /// Gives a node an update and all that it has replaced. Concurrent updates may replace each other in a cycle.
+    #[inline]
     fn give(&mut self, node: NodeId, update: u32) {
-        let (mut next, mut pending) = (Some(update), Vec::new());
-        while let Some(update) = next {
-            if !self.holds(node, update) {
-                let position = self.position(node, update / 64);
-                self.bits[position] |= 1 << (update % 64);
-                if self.is_live[node.index()] {
-                    self.changes.push((node, Change::Gained(update)));
-                }
-                pending.extend(self.replaced[update as usize].iter().copied().filter(|old| !self.holds(node, *old)));
-            }
-            next = pending.pop();
+        if self.give_alone(node, update) && self.replaced[update as usize].iter().any(|old| !self.holds(node, *old)) {
+            self.give_replaced(node, update);
         }
     }
 
-    fn log_each_held(&mut self, node: NodeId, change: fn(u32) -> Change) {
+    #[inline(never)]
+    fn give_replaced(&mut self, node: NodeId, update: u32) {
+        let mut pending = self.replaced[update as usize].clone();
+        while let Some(update) = pending.pop() {
+            if self.give_alone(node, update) {
+                pending.extend(&self.replaced[update as usize]);
+            }
+        }
+    }
+
+    /// Returns whether the update is new to the node.
+    #[inline(always)]
+    fn give_alone(&mut self, node: NodeId, update: u32) -> bool {
+        self.step_count += 1;
+        let position = self.position(node, update / 64);
+        let (word, bit) = (&mut self.bits[position], 1 << (update % 64));
+        let is_new = *word & bit == 0;
+        *word |= bit;
+        if is_new && self.is_live[node.index()] {
+            self.note(node, Change::Gained(update));
+        }
+        is_new
+    }
+
+    #[inline(always)]
+    fn note(&mut self, node: NodeId, change: Change) {
+        self.counts.count(change);
+        if let Some(changes) = &mut self.changes {
+            changes.push((node, change));
+        }
+    }
+
+    fn log_each_held(&mut self, node: NodeId, change: impl Fn(u32) -> Change) {
         for row in 0..self.row_count() {
-            self.changes.extend(updates_in(row, self.word(node, row)).map(|update| (node, change(update))));
+            updates_in(row, self.word(node, row)).for_each(|update| self.note(node, change(update)));
         }
     }
 
@@ -175,6 +264,10 @@ impl Holdings {
     }
 }
 
-fn updates_in(row: u32, word: u64) -> impl Iterator<Item = u32> {
-    (word.trailing_zeros()..64 - word.leading_zeros()).filter(move |bit| word >> bit & 1 == 1).map(move |bit| row * 64 + bit)
+fn updates_in(row: u32, mut word: u64) -> impl Iterator<Item = u32> {
+    std::iter::from_fn(move || {
+        let update = (word != 0).then(|| row * 64 + word.trailing_zeros())?;
+        word &= word - 1;
+        Some(update)
+    })
 }

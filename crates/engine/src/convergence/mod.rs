@@ -10,6 +10,7 @@ mod arrival_tests;
 mod arrivals;
 mod curves;
 mod holdings;
+mod lag;
 mod outcome;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ use crate::time::{Nanos, Time};
 use agreement::Agreement;
 use arrivals::{Arrivals, Input};
 pub use curves::CURVES_KEPT;
+use lag::Connected;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
 use updates::UpdateTracker;
 
@@ -57,6 +59,7 @@ pub(crate) struct Convergence {
     last_heal: Option<Time>,
     /// `None` unless a query asks when updates arrive.
     arrivals: Option<Box<Arrivals>>,
+    connected: Connected,
 }
 
 /// Whether a node counts towards convergence.
@@ -81,29 +84,44 @@ impl Convergence {
             converged_since: None,
             last_heal: None,
             arrivals: None,
+            connected: Connected::new(nodes),
         }
     }
 
     /// Call this before the replicas start.
-    pub(crate) fn track_arrivals(&mut self, queries: &[Query]) {
+    pub(crate) fn track_arrivals(&mut self, queries: &[Query], measures_headlines: bool) {
         let compares_states = self.updates.guarantee != UpdateGuarantee::All;
-        self.arrivals = Arrivals::new(queries, self.participation.len() as u32, compares_states).map(Box::new);
+        self.arrivals =
+            Arrivals::new(queries, measures_headlines, self.participation.len() as u32, compares_states).map(Box::new);
     }
 
     pub(crate) fn start_catch_up(&mut self, now: Time, query_index: usize) {
         self.tell_arrivals(now, || Input::CatchUp(query_index));
     }
 
+    /// Fills in the answers to the queries about updates.
     pub(crate) fn finish_arrivals(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome]) {
-        if let Some(mut arrivals) = self.arrivals.take() {
-            arrivals.finish(answers, &|operation| operations.get(operation.0 as usize)?.invoked());
+        if let Some(arrivals) = &mut self.arrivals {
+            arrivals.finish(answers, operations);
         }
+    }
+
+    pub(crate) fn start_headline_catch_up(&mut self, now: Time) {
+        self.tell_arrivals(now, || Input::CatchUp(arrivals::HEADLINE_CATCH_UP));
+    }
+
+    /// The times of propagation and of catching up; `None` if following them became too expensive.
+    pub(crate) fn finish_headline_arrivals(&mut self, operations: &[OperationOutcome]) -> Option<[EventValues; 2]> {
+        self.arrivals.take().map(|mut arrivals| arrivals.finish_headlines(operations))
     }
 
     #[inline(always)]
     fn tell_arrivals(&mut self, now: Time, input: impl FnOnce() -> Input) {
         if let Some(arrivals) = &mut self.arrivals {
             arrivals.add(now, input());
+            if arrivals.is_too_expensive() {
+                self.arrivals = None;
+            }
         }
     }
 
@@ -121,8 +139,11 @@ impl Convergence {
             return;
         }
         self.agreement.replace(previous, Some(digest));
+        self.connected.replace_digest(node, previous, Some(digest));
         self.update_convergence(now);
-        self.tell_arrivals(now, || Input::Published(node, digest));
+        if self.updates.guarantee != UpdateGuarantee::All {
+            self.tell_arrivals(now, || Input::Published(node, digest));
+        }
     }
 
     pub(crate) fn published_digest(&self, node: NodeId) -> Option<u64> {
@@ -145,7 +166,7 @@ impl Convergence {
     pub(crate) fn acknowledge(&mut self, now: Time, operation: OpId, responder: NodeId) {
         self.updates.acknowledge(operation, responder);
         if let Some(arrivals) = &mut self.arrivals {
-            arrivals.acknowledge(now, operation, &self.updates.acknowledged_updates(operation).collect::<Vec<_>>());
+            arrivals.acknowledge(now, operation, self.updates.acknowledged_updates(operation));
         }
         self.update_convergence(now);
     }
@@ -192,8 +213,10 @@ impl Convergence {
         }
         self.participation[node.index()] = Participation::Absent;
         if let Some(published) = self.published_digests.get_mut(node.index()) {
+            self.connected.replace_digest(node, *published, None);
             self.agreement.replace(published.take(), None);
         }
+        self.connected.set_counted(node, false);
         self.updates.remove_replica(now, node);
         self.tell_arrivals(now, || Input::Left(node));
         self.update_convergence(now);
@@ -219,6 +242,7 @@ impl Convergence {
     fn rejoin(&mut self, now: Time, node: NodeId) {
         self.participation[node.index()] = Participation::Live;
         self.updates.add_replica();
+        self.count_if_connected(node);
         for index in self.held_while_absent.remove(&node).into_iter().flatten() {
             self.updates.record_holder(now, node, index);
         }

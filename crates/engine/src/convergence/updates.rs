@@ -25,6 +25,8 @@ pub(super) struct UpdateTracker {
     index_of_update: HashMap<u64, u32>,
     /// Indexed by `OpId`: the head of a linked list of the operation's updates, newest first.
     last_update_of_operation: Vec<Option<u32>>,
+    /// [`UpdateTracker::is_spread_unevenly`] has passed the updates before this one, and they have not changed since.
+    even_until: u32,
 }
 
 /// An update, and what is known about its spread.
@@ -78,6 +80,7 @@ impl UpdateTracker {
             curves: CoverageCurves::new(round_length),
             index_of_update: HashMap::default(),
             last_update_of_operation: Vec::new(),
+            even_until: 0,
         }
     }
 
@@ -143,6 +146,30 @@ impl UpdateTracker {
         let last = self.last_update_of_operation.get(operation.index()).copied().flatten();
         let updates = successors(last, |index| self.updates[*index as usize].previous_update_of_operation);
         updates.filter(|index| self.updates[*index as usize].acknowledged)
+    }
+
+    pub(super) fn has_update(&self, operation: OpId) -> bool {
+        self.last_update_of_operation.get(operation.index()).is_some_and(Option::is_some)
+    }
+
+    /// Whether some of these replicas, but not all, hold a required update that has no successor.
+    pub(super) fn is_spread_unevenly(&mut self, replicas: &[u64]) -> bool {
+        while let Some(tracked) = self.updates.get(self.even_until as usize) {
+            if tracked.required && tracked.successor.is_none() && tracked.holders < self.live_replicas {
+                let holders = &self.holder_bits[self.even_until as usize * self.words_per_update..];
+                let words = || replicas.iter().zip(holders);
+                if words().any(|(all, holders)| all & holders != 0) && words().any(|(all, holders)| all & !holders != 0) {
+                    return true;
+                }
+            }
+            self.even_until += 1;
+        }
+        false
+    }
+
+    /// Call this if the `replicas` of [`UpdateTracker::is_spread_unevenly`] have gained a member.
+    pub(super) fn forget_even_spread(&mut self) {
+        self.even_until = 0;
     }
 
     pub(super) fn is_spreading(&self, operation: OpId) -> bool {
@@ -249,6 +276,7 @@ impl UpdateTracker {
     /// Applies `change` to an update and keeps `missing_count` up to date.
     fn modify(&mut self, index: u32, change: impl FnOnce(&mut TrackedUpdate)) {
         let tracked = &mut self.updates[index as usize];
+        self.even_until = self.even_until.min(index);
         let was_missing = tracked.is_missing(self.guarantee, self.live_replicas);
         change(tracked);
         let is_now_missing = tracked.is_missing(self.guarantee, self.live_replicas);

@@ -1,6 +1,7 @@
 //! A disk's queue of pending forced writes (`fsync`). The disk completes one write at a time, in FIFO order.
 
 use crate::additions::DiskLoad;
+use crate::chain::Chain;
 use crate::service::Server;
 use crate::time::{Nanos, Time};
 use std::collections::VecDeque;
@@ -9,8 +10,8 @@ use std::collections::VecDeque;
 pub(crate) struct PendingSync {
     /// The number of records that the write covers, counted from the node's last start.
     pub(crate) upto: u32,
-    /// The causal depth (length of the preceding message chain) of the event that requested the write.
-    pub(crate) depth: u16,
+    /// The chain of the event that requested the write.
+    pub(crate) chain: Chain,
     /// The node's sequence number for the request, which becomes part of the completion event's ordering key.
     pub(crate) sequence: u32,
     pub(crate) requested_at: Time,

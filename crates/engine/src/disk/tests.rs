@@ -199,7 +199,13 @@ fn the_hash_covers_a_disks_content_but_not_its_history() {
     let plain = disk_with(&RECORDS);
     let mut busy = plain.clone();
     busy.start_sync();
-    busy.queue().push(PendingSync { upto: 4, depth: 0, sequence: 0, requested_at: Time(7), duration: 9 });
+    busy.queue().push(PendingSync {
+        upto: 4,
+        chain: crate::chain::Chain::EMPTY,
+        sequence: 0,
+        requested_at: Time(7),
+        duration: 9,
+    });
     busy.queue().set_slowdown(Time(8), 5_000);
     assert_eq!(hash_of(&plain), hash_of(&busy));
     let mut corrupted = plain.clone();

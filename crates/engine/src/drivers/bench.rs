@@ -4,6 +4,7 @@
 
 use super::UntimedWorld;
 use crate::actor::{Actor, Timer};
+use crate::chain::Chain;
 use crate::id::{NodeId, OpId};
 use crate::latency::Distribution;
 use crate::ledger::LinkClass;
@@ -78,7 +79,11 @@ impl<A: Actor> Bench<A> {
     /// Delivers a message that no replica has sent.
     pub fn inject(&mut self, from: NodeId, to: NodeId, message: A::Message) {
         let class = if from == to { LinkClass::LOCAL } else { LinkClass(0) };
-        self.world.handle_arrival(Envelope { key: Key::new(0, from.0, u32::MAX), class, origin: from, message }, to, 0);
+        self.world.handle_arrival(
+            Envelope { key: Key::new(0, from.0, u32::MAX), class, origin: from, message },
+            to,
+            Chain::EMPTY,
+        );
     }
 
     pub fn is_armed(&self, node: NodeId, timer: A::Timer) -> bool {
@@ -108,8 +113,8 @@ impl<A: Actor> Bench<A> {
     fn run_first_event(&mut self, is_selected: impl Fn(NodeId, Event) -> bool) -> bool {
         let events = &mut self.world.schedule.events;
         let Some(&(to, event)) = events.keys().find(|(to, event)| is_selected(*to, *event)) else { return false };
-        let depth = events.remove(&(to, event)).unwrap_or(0);
-        self.world.handle_event(to, depth, event);
+        let chain = events.remove(&(to, event)).unwrap_or(Chain::EMPTY);
+        self.world.handle_event(to, chain, event);
         true
     }
 

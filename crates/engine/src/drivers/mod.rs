@@ -20,8 +20,8 @@ type UntimedWorld<A> = World<A, NullObserver, UnorderedSchedule<<A as Actor>::Me
 impl<A: Actor> UntimedWorld<A> {
     /// Delivers a message that was in flight.
     fn deliver_sent(&mut self, sent: SentMessage<A::Message>) {
-        let (to, depth) = (sent.to, sent.depth);
-        self.handle_arrival(sent.into_envelope(), to, depth);
+        let (to, chain) = (sent.to, sent.chain);
+        self.handle_arrival(sent.into_envelope(), to, chain);
     }
 
     /// Drops the events that do not survive a node's crash: its messages to itself and its pending forced writes.

@@ -97,7 +97,7 @@ fn follow_in<A: Actor>(mut world: UntimedWorld<A>, recording: &Recording) -> Res
                 }
                 world.handle_due_timer(node, timer);
             }
-            StepKind::EventHandled { to, depth, event } => world.handle_event(to, depth, event),
+            StepKind::EventHandled { to, chain, event } => world.handle_event(to, chain, event),
             StepKind::TimelineEvent(event) => world.handle_timeline_event(event),
         }
     }

@@ -4,6 +4,7 @@ use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
 use crate::actor::Actor;
 use crate::additions::{HasAdditions, OutcomeAdditions};
+use crate::chain::Chain;
 use crate::description::RunDescription;
 use crate::event_log::EventLog;
 use crate::fault::absent_at_start;
@@ -12,7 +13,7 @@ use crate::ledger::{Ledger, Observer};
 use crate::outcome::{Digest, NodeTotals, OperationStatus, Outcome, RunError, StopReason};
 use crate::queue::{Entry, Key, Payload, Tag};
 use crate::random::{Purpose, RandomStreams, mix};
-use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, partition_epoch, timer_index};
+use crate::schedule::{DueEvent, Event, Schedule, TimedSchedule, chain_of, partition_epoch, timer_index};
 use crate::setup::{Setup, StopCondition, Workload};
 use crate::time::Time;
 use crate::timers::{Slots, TimerSlot};
@@ -73,7 +74,7 @@ pub struct Step {
 pub(crate) enum StepKind {
     Arrive { from: NodeId, to: NodeId, sequence: u32 },
     TimerFires { node: NodeId, timer: u8 },
-    EventHandled { to: NodeId, depth: u16, event: Event },
+    EventHandled { to: NodeId, chain: Chain, event: Event },
     TimelineEvent(TimelineEvent),
 }
 
@@ -103,6 +104,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         }
         world.start_sampling();
         world.start_gathering();
+        world.start_headlines();
         world.plan_probes();
         world.start();
         let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None };
@@ -202,7 +204,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
     /// Processes an entry that holds neither a timer nor a message from the fast path. Never inlined, to keep the main loop small.
     #[inline(never)]
     fn process_other_entry(&mut self, key: Key, to: NodeId, tag: Tag, payload: Payload) {
-        let depth = tag.depth();
+        let chain = chain_of(tag);
         let is_cancelled = match self.world.admit(key) {
             Admission::Postponed(later) => return self.world.schedule.put_back(later, to.0, tag, payload),
             admission => admission == Admission::Lost,
@@ -213,11 +215,11 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             DueEvent::Message(class, message) => {
                 let from = NodeId(self.world.ranks.id(key.rank()));
                 self.record_step(|| StepKind::Arrive { from, to, sequence: key.sequence() });
-                self.world.handle_arrival(Envelope { key, class, origin: from, message }, to, depth);
+                self.world.handle_arrival(Envelope { key, class, origin: from, message }, to, chain);
             }
             DueEvent::Event(event) => {
-                self.record_step(|| StepKind::EventHandled { to, depth, event });
-                self.world.handle_event(to, depth, event);
+                self.record_step(|| StepKind::EventHandled { to, chain, event });
+                self.world.handle_event(to, chain, event);
             }
         }
     }
@@ -414,6 +416,7 @@ impl<A: Actor> Simulation<A, Ledger> {
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
         let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
         links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
+        let event_answers = world.finish_gathering();
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
         OutcomeAdditions {
@@ -433,7 +436,8 @@ impl<A: Actor> Simulation<A, Ledger> {
             state_difference: None,
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),
-            event_answers: world.finish_gathering(),
+            event_answers,
+            headlines: world.finish_headlines(if end == Time::NEVER { Time(world.run.duration) } else { world.now }),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),

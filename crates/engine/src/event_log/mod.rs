@@ -5,6 +5,7 @@ mod datum;
 mod fact_fields;
 
 use crate::actor::{Actor, Fact, FactKind, Leadership, Message};
+use crate::chain::Chain;
 use crate::collections::HashMap;
 use crate::convergence::UpdateGuarantee;
 use crate::description::RunDescription;
@@ -17,6 +18,7 @@ use crate::time::{Nanos, Time};
 use crate::trace::{MessageHeader, MessageKey, TraceEventKind};
 pub use datum::{Datum, LazyDatum};
 pub use fact_fields::{FactField, ReadFactField};
+use std::collections::VecDeque;
 
 /// Makes a traced run keep an [`EventLog`], whatever its trace selects.
 pub fn request_event_log(settings: &mut Settings) {
@@ -33,6 +35,8 @@ pub struct EventLog {
     pub absent_at_start: NodeSet,
     /// The index of the entry of each message in flight. Never iterated.
     in_flight: HashMap<MessageKey, usize>,
+    /// The indices of the entries of each node's forced writes that have not completed. Never iterated.
+    syncing: HashMap<NodeId, VecDeque<usize>>,
     /// Set if the next message is a retry.
     pub(crate) next_retry: Option<RetryCause>,
 }
@@ -65,6 +69,7 @@ pub enum LogEntry {
     SyncRequested {
         node: NodeId,
         records: u32,
+        ancestry: Ancestry,
     },
     /// A disk completes its writes in the order of their requests.
     SyncCompleted(NodeId),
@@ -97,14 +102,32 @@ pub struct SentMessage {
 
 #[derive(Clone, PartialEq, Debug)]
 pub enum MessageBody {
-    Protocol { kind: usize, fields: LazyDatum },
+    Protocol { kind: usize, fields: LazyDatum, ancestry: Ancestry },
     Request(OpId),
     Response(OpId),
 }
 
+/// What has led to a message or a forced write.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Ancestry {
+    /// The entry of the message or forced write whose handler has caused it; `None` after a timer or a start.
+    pub parent: Option<usize>,
+    pub depth: u16,
+}
+
+impl Ancestry {
+    fn of(chain: Chain) -> Ancestry {
+        Ancestry { parent: chain.parent(), depth: chain.depth() }
+    }
+}
+
 impl MessageBody {
-    pub(crate) fn of(message: &impl Message) -> MessageBody {
-        MessageBody::Protocol { kind: message.kind(), fields: LazyDatum::new(message.clone(), Datum::of) }
+    pub(crate) fn of(message: &impl Message, chain: Chain) -> MessageBody {
+        MessageBody::Protocol {
+            kind: message.kind(),
+            fields: LazyDatum::new(message.clone(), Datum::of),
+            ancestry: Ancestry::of(chain),
+        }
     }
 }
 
@@ -127,6 +150,7 @@ impl EventLog {
             stateless_nodes: (0..run.nodes).map(NodeId).filter(|node| !A::keeps_state(options, *node, run.nodes)).collect(),
             absent_at_start: absent_at_start(&run.faults),
             in_flight: HashMap::default(),
+            syncing: HashMap::default(),
             next_retry: None,
         })
     }
@@ -150,6 +174,26 @@ impl EventLog {
         }
         let retry = self.next_retry.take();
         self.add(at, LogEntry::Sent(Box::new(SentMessage { from, to, bytes, arrival, retry, body })));
+    }
+
+    pub(crate) fn entry_of(&self, message: MessageKey) -> usize {
+        self.in_flight[&message]
+    }
+
+    pub(crate) fn add_sync(&mut self, at: Time, node: NodeId, records: u32, chain: Chain) {
+        self.syncing.entry(node).or_default().push_back(self.entries.len());
+        self.add(at, LogEntry::SyncRequested { node, records, ancestry: Ancestry::of(chain) });
+    }
+
+    pub(crate) fn take_oldest_sync(&mut self, node: NodeId) -> usize {
+        self.syncing.get_mut(&node).and_then(VecDeque::pop_front).expect("a completed write was requested")
+    }
+
+    pub(crate) fn add_status(&mut self, at: Time, node: NodeId, change: TraceEventKind) {
+        if change == TraceEventKind::Crash {
+            self.syncing.remove(&node);
+        }
+        self.add(at, LogEntry::Status(node, change));
     }
 
     pub(crate) fn add_copy(&mut self, at: Time, original: MessageKey, copy: MessageKey, arrival: Time) {

@@ -117,9 +117,7 @@ impl Gatherer {
         asked: &Arc<EventQueries>,
         message_kinds: &'static [MessageKind],
         fact_kinds: &'static [FactKind],
-        convergence: &mut Convergence,
     ) -> Box<Gatherer> {
-        convergence.track_arrivals(&asked.queries);
         let begin = |query: &Query| {
             let counts_from_zero = matches!(query, Query::First { since: None, .. } | Query::Last { since: None, .. });
             Progress { start: counts_from_zero.then_some(Time::ZERO), ..Progress::default() }

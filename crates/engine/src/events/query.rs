@@ -13,6 +13,8 @@ pub struct EventQueries {
     pub queries: Vec<Query>,
     /// The kind of each planned operation. The engine knows only the kinds of those that it generates.
     pub planned_accesses: Vec<Access>,
+    /// Whether the outcome gets [`Headlines`](crate::headlines::Headlines).
+    pub measures_headlines: bool,
 }
 
 /// Each query yields [`EventValues`](super::EventValues). Times are in ns.

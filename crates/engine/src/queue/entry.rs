@@ -53,6 +53,18 @@ impl Tag {
         Self(class << 30 | timer << 24 | (incarnation as u32) << 16 | depth as u32)
     }
 
+    /// Like [`Tag::new`], with the incarnation and the depth in one word.
+    #[inline(always)]
+    pub(crate) const fn with_low_fields(class: u32, timer: u32, low_fields: u32) -> Self {
+        debug_assert!(low_fields >> 24 == 0, "the incarnation and the depth must fit into 24 bits");
+        Self(Self::new(class, timer, 0, 0).0 | low_fields)
+    }
+
+    #[inline(always)]
+    pub(crate) const fn low_fields(self) -> u32 {
+        self.0 & 0x00ff_ffff
+    }
+
     /// The class of the event, such as message or timer: 0 to [`Tag::CLASS_MAX`].
     #[inline]
     pub const fn class(self) -> u32 {
@@ -65,7 +77,7 @@ impl Tag {
         self.0 >> 24 & Self::TIMER_MAX
     }
 
-    /// A byte for the destination's incarnation (its crash count modulo 256). For messages, it holds the link class instead.
+    /// A byte for the destination's incarnation (its crash count modulo 256). The engine stores other small numbers here.
     #[inline]
     pub const fn incarnation(self) -> u8 {
         (self.0 >> 16) as u8

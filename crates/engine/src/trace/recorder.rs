@@ -11,6 +11,7 @@ use super::{
 };
 use crate::actor::{Actor, Fact};
 use crate::additions::HasAdditions;
+use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::event_log::{EventLog, LogEntry};
 use crate::fault::Fault;
@@ -174,6 +175,20 @@ impl<A: Actor> Recorder<A> {
     #[inline(always)]
     pub(crate) fn log(&mut self, add: impl FnOnce(&mut EventLog)) {
         self.record(|recording| recording.log(add));
+    }
+
+    /// Names a message that has arrived as the parent of what follows from it. Call this before its delivery is recorded.
+    #[inline(always)]
+    pub(crate) fn link_message(&mut self, mut chain: Chain, message: MessageKey) -> Chain {
+        self.log(|log| chain = chain.with_parent(log.entry_of(message)));
+        chain
+    }
+
+    /// Like [`Recorder::link_message`], for the forced write of `node` that has just completed.
+    #[inline(always)]
+    pub(crate) fn link_sync(&mut self, mut chain: Chain, node: NodeId) -> Chain {
+        self.log(|log| chain = chain.with_parent(log.take_oldest_sync(node)));
+        chain
     }
 
     /// Calls `add` if the run keeps a wait graph.
@@ -423,7 +438,6 @@ impl<A: Actor> Recording<A> {
     /// Adds a node's request for a forced write of its first `upto` records.
     #[cold]
     pub(crate) fn add_sync_request(&mut self, at: Time, node: NodeId, upto: u32) {
-        self.log(|log| log.add(at, LogEntry::SyncRequested { node, records: upto }));
         self.waits(|waits| waits.request_write(at, node));
         if self.should_store(at, node, node) {
             let request = self.push_effect(at, node, TraceEventKind::Sync(upto));
@@ -528,7 +542,7 @@ impl<A: Actor> Recording<A> {
     /// Records a crash, restart, pause or resume.
     #[cold]
     pub(crate) fn add_status(&mut self, at: Time, node: NodeId, change: TraceEventKind) {
-        self.log(|log| log.add(at, LogEntry::Status(node, change)));
+        self.log(|log| log.add_status(at, node, change));
         self.waits(|waits| waits.change_status(at, node, change));
         if change == TraceEventKind::Crash && !self.links_syncs_across_crashes {
             self.causes.sync_requests.remove(&node);

@@ -7,6 +7,7 @@ use super::stream::{ReplicaReport, WorldEvent};
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
+use crate::chain::Chain;
 use crate::compat::repeats::nesting_step;
 use crate::compat::stand_aside::STANDS_ASIDE;
 use crate::context::Effect;
@@ -38,10 +39,9 @@ macro_rules! take_content {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Applies the pending effects of node `id` in order. `depth` is the handler's causal depth: the number of messages in the
-    /// chain that led to the handler.
+    /// Applies the pending effects of node `id` in order. `chain` has led to the handler.
     #[inline(never)]
-    pub(super) fn apply_effects(&mut self, id: NodeId, mut depth: u16) {
+    pub(super) fn apply_effects(&mut self, id: NodeId, mut chain: Chain) {
         self.handling_node = id;
         // Effects may be large, so they are matched in place. A crash or a full disk clears the list, which ends the loop. The
         // list cannot grow: the only handler that can run here is `disk_full`, which starts and ends with an empty list.
@@ -53,19 +53,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 Effect::Send(to, _) if watches_actions => {
                     self.check_action(id, index);
                     let message = take_content!(&mut self.effects[index], Effect::Send(_, message) => message);
-                    self.send(id, to, depth.saturating_add(1), message);
+                    self.send(id, to, chain.extended(), message);
                 }
                 Effect::Send(..) => {
-                    index = self.apply_sends(id, depth, index);
+                    index = self.apply_sends(id, chain, index);
                     continue;
                 }
-                Effect::SetTimer(timer, low, high) => self.set_timer(id, depth, timer, low, high),
+                Effect::SetTimer(timer, low, high) => self.set_timer(id, chain, timer, low, high),
                 Effect::AddCause(operation) if self.run.settings.is_past(operation) => {}
                 Effect::AddCause(operation) => {
                     self.recorder.record(|trace| trace.add_cause(self.now, id, operation));
-                    depth = depth.max(self.operations.outcomes[operation.index()].depth);
+                    chain = chain.at_least(self.operations.outcomes[operation.index()].depth);
                 }
-                _ => self.apply_other_effect(id, depth, index),
+                _ => self.apply_other_effect(id, chain, index),
             }
             index += 1;
         }
@@ -74,8 +74,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Applies the send at `index`, and the sends that directly follow it if they take the fast path. Returns the next index.
     #[inline(always)]
-    fn apply_sends(&mut self, id: NodeId, depth: u16, mut index: usize) -> usize {
-        if let Some((mut sender, effects)) = self.fast_sender(id, depth.saturating_add(1)) {
+    fn apply_sends(&mut self, id: NodeId, chain: Chain, mut index: usize) -> usize {
+        if let Some((mut sender, effects)) = self.fast_sender(id, chain.extended()) {
             loop {
                 let Some(effect) = effects.get_mut(index) else { return index };
                 let Effect::Send(to, message) = &*effect else { return index };
@@ -84,34 +84,34 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 index += 1;
             }
         }
-        self.apply_slow_send(id, depth, index);
+        self.apply_slow_send(id, chain, index);
         index + 1
     }
 
     #[cold]
     #[inline(never)]
-    fn apply_slow_send(&mut self, id: NodeId, depth: u16, index: usize) {
+    fn apply_slow_send(&mut self, id: NodeId, chain: Chain, index: usize) {
         let Effect::Send(to, _) = self.effects[index] else { unreachable!("the effect was matched before") };
         let message = take_content!(&mut self.effects[index], Effect::Send(_, message) => message);
-        self.send_slow_path(id, to, depth.saturating_add(1), message);
+        self.send_slow_path(id, to, chain.extended(), message);
     }
 
     /// Equivalent to [`World::apply_effects`], but faster for a handler with at most one effect, which is the usual answer to a
     /// message. If the handler is inlined too, the compiler knows the number of effects.
     #[inline(always)]
-    pub(super) fn apply_few_effects(&mut self, id: NodeId, depth: u16) {
+    pub(super) fn apply_few_effects(&mut self, id: NodeId, chain: Chain) {
         match self.effects[..] {
             [] => {}
             [Effect::Send(to, _)] if !self.watches_actions() => {
                 let message = take_content!(&mut self.effects[0], Effect::Send(_, message) => message);
                 self.forget_effects();
-                self.send(id, to, depth.saturating_add(1), message);
+                self.send(id, to, chain.extended(), message);
             }
             [Effect::SetTimer(timer, low, high)] => {
                 self.forget_effects();
-                self.set_timer(id, depth, timer, low, high);
+                self.set_timer(id, chain, timer, low, high);
             }
-            _ => self.apply_effects(id, depth),
+            _ => self.apply_effects(id, chain),
         }
     }
 
@@ -125,17 +125,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Applies the effect at `index`, unless `apply_effects` handles it. Never inlined, so that the hot path stays
     /// small. Each arm only calls another function, so that this one needs no stack frame.
     #[inline(never)]
-    fn apply_other_effect(&mut self, id: NodeId, depth: u16, index: usize) {
+    fn apply_other_effect(&mut self, id: NodeId, chain: Chain, index: usize) {
         match self.effects[index] {
-            Effect::Fact(_) => self.record_fact(id, depth, index),
-            Effect::Append(_) => self.apply_append(id, depth, index),
-            Effect::Sync => self.sync(id, depth),
+            Effect::Fact(_) => self.record_fact(id, chain, index),
+            Effect::Append(_) => self.apply_append(id, chain, index),
+            Effect::Sync => self.sync(id, chain),
             Effect::Publish(digest) => self.publish(id, digest),
             Effect::Accept(operation, _) if self.has_no_client(operation) => {}
             Effect::Accept(operation, update) => self.accept_update(id, operation, update),
             Effect::Holds(origin, first, last) => self.record_held_updates(id, origin, first, last),
             Effect::Supersede(old, new) => self.supersede(id, old, new),
-            _ => self.apply_rare_effect(id, depth, index),
+            _ => self.apply_rare_effect(id, chain, index),
         }
     }
 
@@ -146,7 +146,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     #[inline(never)]
-    fn apply_rare_effect(&mut self, id: NodeId, depth: u16, index: usize) {
+    fn apply_rare_effect(&mut self, id: NodeId, chain: Chain, index: usize) {
         if let Effect::Reply(operation, _) | Effect::Refuse(operation) | Effect::Redirect(operation, _) = self.effects[index]
             && self.has_no_client(operation)
         {
@@ -156,7 +156,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.check_action(id, index);
         }
         match take_effect(&mut self.effects[index]) {
-            Effect::Broadcast(message) => self.broadcast(id, depth.saturating_add(1), &message),
+            Effect::Broadcast(message) => self.broadcast(id, chain.extended(), &message),
             Effect::AddRecipient(STANDS_ASIDE) => self.record_standing_aside(id),
             Effect::AddRecipient(to) => match nesting_step(to) {
                 Some(step) => self.retries.nest(step),
@@ -164,13 +164,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             },
             Effect::Multicast(message) => {
                 let mut to = std::mem::take(&mut self.multicast_recipients);
-                self.multicast(id, &mut to, depth.saturating_add(1), &message);
+                self.multicast(id, &mut to, chain.extended(), &message);
                 self.multicast_recipients = to;
             }
             Effect::CancelTimer(timer) => self.nodes[id.index()].timers.slots_mut()[timer.index()].cancel(),
-            Effect::Reply(operation, response) => self.reply(id, operation, depth, ReplyBody::Response(response)),
-            Effect::Refuse(operation) => self.reply(id, operation, depth, ReplyBody::Refusal),
-            Effect::Redirect(operation, to) => self.reply(id, operation, depth, ReplyBody::Redirect(to)),
+            Effect::Reply(operation, response) => self.reply(id, operation, chain, ReplyBody::Response(response)),
+            Effect::Refuse(operation) => self.reply(id, operation, chain, ReplyBody::Refusal),
+            Effect::Redirect(operation, to) => self.reply(id, operation, chain, ReplyBody::Redirect(to)),
             Effect::Withdraw => self.emit(WorldEvent::Reported(id, ReplicaReport::Withdrew)),
             Effect::Halt => {
                 self.crash(id);
@@ -180,9 +180,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     #[inline(never)]
-    fn apply_append(&mut self, id: NodeId, depth: u16, index: usize) {
+    fn apply_append(&mut self, id: NodeId, chain: Chain, index: usize) {
         let record = take_content!(&mut self.effects[index], Effect::Append(record) => record);
-        self.append(id, depth, record);
+        self.append(id, chain, record);
     }
 
     #[inline(never)]
@@ -202,9 +202,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
     #[inline(always)]
-    fn set_timer(&mut self, id: NodeId, depth: u16, timer: A::Timer, low: Nanos, high: Nanos) {
+    fn set_timer(&mut self, id: NodeId, chain: Chain, timer: A::Timer, low: Nanos, high: Nanos) {
         if A::timer_role(timer) == TimerRole::Continuation {
-            self.suspend_handler(id, depth);
+            self.suspend_handler(id, chain);
         }
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
@@ -268,7 +268,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Passes a fact (an event that the actor announced) to the observers, the leader tracker and the fault triggers.
     #[inline(never)]
-    fn record_fact(&mut self, id: NodeId, depth: u16, index: usize) {
+    fn record_fact(&mut self, id: NodeId, chain: Chain, index: usize) {
         let fact = take_content!(&mut self.effects[index], Effect::Fact(fact) => fact);
         self.emit(WorldEvent::Fact(id, &fact));
         let kind = fact.kind();
@@ -283,7 +283,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         if fact.is_kept() {
             self.facts.push((self.now, id, fact));
-            self.fact_depths.push(depth);
+            self.fact_depths.push(chain.depth());
         }
         if let Some(kind) = kind {
             self.last_announcers[kind] = Some(id);

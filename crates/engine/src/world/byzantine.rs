@@ -6,6 +6,7 @@ use super::operations::{ClientReply, ReplyBody};
 use super::twins::{TwinEvent, Twins};
 use super::{NodeStatus, World};
 use crate::actor::{Actor, Message};
+use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::falsify::falsify;
 use crate::fault::{Behaviour, BehaviourKind};
@@ -46,17 +47,17 @@ pub(crate) struct ByzantineNodes<A: Actor> {
 
 #[derive(Clone)]
 pub(super) enum DelayedSend<A: Actor> {
-    /// A message to another replica: recipient, causal depth and content.
-    Message(NodeId, u16, A::Message),
-    /// A response to a client, with its causal depth.
-    Reply(ClientReply<A>, u16),
+    /// A message to another replica: recipient, chain and content.
+    Message(NodeId, Chain, A::Message),
+    /// A response to a client, with its chain.
+    Reply(ClientReply<A>, Chain),
     /// A message that waits while its sender signs or verifies. The byzantine filter is applied when the wait ends.
-    UnfilteredMessage(NodeId, u16, A::Message),
+    UnfilteredMessage(NodeId, Chain, A::Message),
     /// Like `UnfilteredMessage`, for a response to a client.
-    UnfilteredReply(ClientReply<A>, u16),
+    UnfilteredReply(ClientReply<A>, Chain),
     /// A signed message in its host's outbox. The byzantine filter is applied when it leaves.
-    OutgoingMessage(NodeId, u16, A::Message),
-    OutgoingReply(ClientReply<A>, u16),
+    OutgoingMessage(NodeId, Chain, A::Message),
+    OutgoingReply(ClientReply<A>, Chain),
     /// An event of the node's twin. Like a send, it waits while the node is paused, and a crash cancels it.
     Twin(TwinEvent<A::Message>),
 }
@@ -150,22 +151,22 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Shows a message to the adversary, and runs the handler of its byzantine receiver.
     #[cold]
     #[inline(never)]
-    pub(super) fn deliver_to_byzantine(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+    pub(super) fn deliver_to_byzantine(&mut self, envelope: Envelope<A::Message>, to: NodeId, chain: Chain) {
         self.byzantine.seen_messages.add(&envelope.message);
         if self.byzantine.twins.contains(to) {
-            return self.deliver_to_twins(envelope, to, depth);
+            return self.deliver_to_twins(envelope, to, chain);
         }
-        self.run_handler(to, depth, |actor, ctx| actor.message(ctx, envelope.origin, envelope.message));
+        self.run_handler(to, chain, |actor, ctx| actor.message(ctx, envelope.origin, envelope.message));
     }
 
     /// Sends a byzantine node's message through its filter.
     #[cold]
     #[inline(never)]
-    pub(super) fn send_byzantine(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_byzantine(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         self.byzantine.seen_messages.add(&message);
         let (original, additions) = (message.clone(), RefCell::default());
-        if let Some(message) = self.filter_message(from, to, depth, message, &additions) {
-            self.route_message(from, to, depth, message);
+        if let Some(message) = self.filter_message(from, to, chain, message, &additions) {
+            self.route_message(from, to, chain, message);
             self.recorder.record(|trace| trace.next_lie = None);
         }
         for (to, addition) in additions.into_inner() {
@@ -174,7 +175,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let Some(active_behaviour) = self.byzantine.active.get(&from).filter(|_| is_up) else { return };
             let Some(message) = addition.into_type_of(&original) else { continue };
             self.fault_records[active_behaviour.fault_index].messages_changed += 1;
-            if to == from { self.send_loopback(from, depth, message) } else { self.route_message(from, to, depth, message) }
+            if to == from { self.send_loopback(from, chain, message) } else { self.route_message(from, to, chain, message) }
         }
     }
 
@@ -184,7 +185,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         &mut self,
         from: NodeId,
         to: NodeId,
-        depth: u16,
+        chain: Chain,
         message: A::Message,
         additions: &RefCell<Vec<(NodeId, Addition)>>,
     ) -> Option<A::Message> {
@@ -227,7 +228,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             BehaviourKind::Delaying => {
                 record.messages_changed += 1;
                 let delay = active_behaviour.delay.as_ref().expect("a delaying node has a sampler").sample(draw);
-                self.delay_send(from, depth, delay, DelayedSend::Message(to, depth, message));
+                self.delay_send(from, chain, delay, DelayedSend::Message(to, chain, message));
                 None
             }
             BehaviourKind::Equivocating => {
@@ -255,7 +256,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     active_behaviour.recent_messages.pop_front();
                 }
                 active_behaviour.recent_messages.push_back(message.clone());
-                self.route_message(from, to, depth, message);
+                self.route_message(from, to, chain, message);
                 // Sending the original may have triggered a fault that crashed the node.
                 replayed.filter(|_| self.nodes[from.index()].status != NodeStatus::Down)
             }
@@ -263,13 +264,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Schedules `send` to happen after `delay`.
-    pub(super) fn delay_send(&mut self, from: NodeId, depth: u16, delay: Nanos, send: DelayedSend<A>) {
+    pub(super) fn delay_send(&mut self, from: NodeId, chain: Chain, delay: Nanos, send: DelayedSend<A>) {
         let node = &mut self.nodes[from.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(from)) };
         // Exploration and replay choose the order of events themselves, so they ignore the delay.
         let key = Key::new((self.now + if S::TIMED { delay } else { 0 }).0, node.rank, sequence);
         let number = self.hold_send(from, send);
-        self.schedule.push_event(key, from, depth, Event::DelayedSend(number));
+        self.schedule.push_event(key, from, chain, Event::DelayedSend(number));
     }
 
     /// Keeps a send with its cause, and returns its number for [`World::release_delayed`].
@@ -300,7 +301,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Applies a byzantine node's behaviour to its response, which may be dropped, delayed or [forged](Actor::forge_response).
     #[cold]
     #[inline(never)]
-    pub(super) fn reply_byzantine(&mut self, from: NodeId, depth: u16, reply: ClientReply<A>) {
+    pub(super) fn reply_byzantine(&mut self, from: NodeId, chain: Chain, reply: ClientReply<A>) {
         let active_behaviour = &self.byzantine.active[&from];
         let fault_index = active_behaviour.fault_index;
         match active_behaviour.behaviour.kind() {
@@ -309,9 +310,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 self.fault_records[fault_index].messages_changed += 1;
                 let draw = self.byzantine.draw(from);
                 let delay = self.byzantine.active[&from].delay.as_ref().expect("a delaying node has a sampler").sample(draw);
-                self.delay_send(from, depth, delay, DelayedSend::Reply(reply, depth));
+                self.delay_send(from, chain, delay, DelayedSend::Reply(reply, chain));
             }
-            BehaviourKind::Replaying(_) | BehaviourKind::Twins(_) => self.send_reply(reply, depth),
+            BehaviourKind::Replaying(_) | BehaviourKind::Twins(_) => self.send_reply(reply, chain),
             behaviour @ (BehaviourKind::Equivocating | BehaviourKind::Forging(_) | BehaviourKind::Falsifying(_)) => {
                 // Do not advance the node's draw counter, so that responses do not affect the draws for other messages.
                 let draw = mix(active_behaviour.seed, u64::from(reply.operation.0));
@@ -326,7 +327,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     _ => None,
                 };
                 self.fault_records[fault_index].messages_changed += u64::from(forged.is_some());
-                self.send_reply(ClientReply { body: forged.map_or(reply.body, ReplyBody::Response), ..reply }, depth);
+                self.send_reply(ClientReply { body: forged.map_or(reply.body, ReplyBody::Response), ..reply }, chain);
             }
         }
     }
@@ -343,12 +344,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let node = &self.nodes[from.index()];
         match delayed {
             _ if node.status == NodeStatus::Down || node.incarnation != incarnation => {}
-            DelayedSend::Message(to, depth, message) => self.route_message(from, to, depth, message),
-            DelayedSend::Reply(reply, depth) => self.send_reply(reply, depth),
-            DelayedSend::UnfilteredMessage(to, depth, message) => self.send_through_host(from, to, depth, message),
-            DelayedSend::UnfilteredReply(reply, depth) => self.reply_through_host(reply, depth),
-            DelayedSend::OutgoingMessage(to, depth, message) => self.filter_and_route(from, to, depth, message),
-            DelayedSend::OutgoingReply(reply, depth) => self.filter_and_reply(reply, depth),
+            DelayedSend::Message(to, chain, message) => self.route_message(from, to, chain, message),
+            DelayedSend::Reply(reply, chain) => self.send_reply(reply, chain),
+            DelayedSend::UnfilteredMessage(to, chain, message) => self.send_through_host(from, to, chain, message),
+            DelayedSend::UnfilteredReply(reply, chain) => self.reply_through_host(reply, chain),
+            DelayedSend::OutgoingMessage(to, chain, message) => self.filter_and_route(from, to, chain, message),
+            DelayedSend::OutgoingReply(reply, chain) => self.filter_and_reply(reply, chain),
             DelayedSend::Twin(event) => self.handle_twin_event(from, event),
         }
         self.retries.end_scope();

@@ -2,7 +2,7 @@
 //!
 //! A client has a node id but no actor, and is located next to one replica, its *home*. Its connection has the configured client
 //! latency, or none. If clients are placed at sites (regions), messages to and from any other replica also cross the link between
-//! that replica and the home. `depth` is the number of messages in the chain that led to an event.
+//! that replica and the home. `chain` has the messages that led to an event.
 
 use super::byzantine::DelayedSend;
 use super::inbound::InboundMessage;
@@ -12,6 +12,7 @@ use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use super::{StepEntry, World};
 use crate::actor::Actor;
+use crate::chain::Chain;
 use crate::id::{NodeId, OpId};
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::network::{Endpoints, Transit};
@@ -97,7 +98,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             delay = self.active_script.as_mut().map_or(delay, |script| delay.max(script.least_timer_duration(id)));
         }
         if let Some(key) = self.next_client_key(client, delay) {
-            self.schedule.push_event(key, self.client_node(client), 0, event);
+            self.schedule.push_event(key, self.client_node(client), Chain::EMPTY, event);
         }
     }
 
@@ -173,6 +174,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Sends a request to a replica. `follow_up` is `None` in the first round, and (round, request) in later rounds.
     pub(super) fn send_request(&mut self, operation: OpId, to: NodeId, depth: u16, follow_up: Option<(u32, A::Request)>) {
+        let chain = Chain::new(depth, self.work_of_request(operation));
         let client = self.operations.outcomes[operation.index()].client;
         let message_number = self.operations.take_message_number();
         if let Some(follow_up) = follow_up {
@@ -182,7 +184,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let content = Content::Request(operation, message_number);
         let Some(path) = self.path(client, to) else {
             self.emit(handed_over(header, content));
-            return self.handle_event(to, depth, Event::RequestArrival(operation, message_number));
+            return self.handle_event(to, chain, Event::RequestArrival(operation, message_number));
         };
         let bytes = self.wire_bytes(&path, self.links.wire_len(&self.operations.request(operation, message_number)));
         let (delay, departure) = self.client_delay(&path, bytes);
@@ -191,7 +193,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Err(cause) => self.drop_request(&path, message_number, cause),
             Ok(delay) => {
                 if let Some(key) = self.next_client_key(client, delay) {
-                    self.schedule.push_event(key, to, depth.saturating_add(1), Event::RequestArrival(operation, message_number));
+                    self.schedule.push_event(key, to, chain.extended(), Event::RequestArrival(operation, message_number));
                     self.track_inbound_on(&path, departure, key, bytes, self.request_kind(), MessageKey::Request(message_number));
                 }
             }
@@ -213,11 +215,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    #[inline(always)]
     fn request_header(&self, operation: OpId, to: NodeId, message_number: u32) -> MessageHeader {
         let from = self.client_node_of(operation);
         MessageHeader { message: MessageKey::Request(message_number), from, to, kind: self.request_kind() as u16 }
     }
 
+    #[inline(always)]
     fn reply_header(&self, message: MessageKey, reply: &ClientReply<A>) -> MessageHeader {
         let to = self.client_node_of(reply.operation);
         MessageHeader { message, from: reply.from, to, kind: self.response_kind() as u16 }
@@ -241,7 +245,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Passes a request to the handler of replica `id`. Notes the request's round, so that the reply can be matched to it.
-    pub(super) fn handle_request(&mut self, id: NodeId, depth: u16, operation: OpId, message_number: u32) {
+    pub(super) fn handle_request(&mut self, id: NodeId, chain: Chain, operation: OpId, message_number: u32) {
         let request = match self.operations.follow_up_requests.remove(&message_number) {
             None => self.operations.exchanges[operation.index()].0.clone(),
             Some((round, request)) => {
@@ -253,18 +257,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
         };
         let header = self.request_header(operation, id, message_number);
+        let chain = self.recorder.link_message(chain, header.message);
         let class = self.path_for_operation(operation, id).map(|_| LinkClass::CLIENT);
         self.emit(WorldEvent::RequestDelivered { header, class, operation, request: &request });
         if self.byzantine.twins.contains(id) {
-            return self.pass_request_to_twins(id, depth, operation, request);
+            return self.pass_request_to_twins(id, chain, operation, request);
         }
-        self.run_request_handler(id, depth, operation, request);
+        self.run_request_handler(id, chain, operation, request);
     }
 
     #[inline]
-    pub(super) fn run_request_handler(&mut self, id: NodeId, depth: u16, operation: OpId, request: A::Request) {
+    pub(super) fn run_request_handler(&mut self, id: NodeId, chain: Chain, operation: OpId, request: A::Request) {
         self.signatures.start_request(self.client_node_of(operation), operation, &request);
-        self.run_handler(id, depth, |actor, ctx| {
+        self.run_handler(id, chain, |actor, ctx| {
             actor.request(ctx, operation, request);
             ctx.signatures.end_request();
         });
@@ -294,15 +299,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    pub(super) fn reply(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
+    pub(super) fn reply(&mut self, id: NodeId, operation: OpId, chain: Chain, body: ReplyBody<A::Response>) {
         self.log_step(|_| StepEntry::Replied);
         if !self.byzantine.twins.contains(id) || self.admit_twin_reply(id, Side::Original, operation) {
-            self.reply_after_signing(id, operation, depth, body);
+            self.reply_after_signing(id, operation, chain, body);
         }
     }
 
     /// Sends a replica's reply, once the replica has finished its pending signature work.
-    pub(super) fn reply_after_signing(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
+    pub(super) fn reply_after_signing(&mut self, id: NodeId, operation: OpId, chain: Chain, body: ReplyBody<A::Response>) {
         if let ReplyBody::Redirect(to) = &body {
             assert!(to.0 < self.run.nodes, "{id} redirected a client to {to}, which is not a replica");
         } else {
@@ -311,37 +316,37 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if matches!(body, ReplyBody::Response(_)) {
             self.record_answer(id);
         }
-        let depth = depth.max(self.operations.outcomes[operation.index()].depth);
+        let chain = chain.at_least(self.operations.outcomes[operation.index()].depth);
         let reply = ClientReply { operation, from: id, round: self.operations.latest_round_at(operation, id), body };
         if let Some(backlog) = self.signature_backlog(id) {
-            return self.delay_send(id, depth, backlog, DelayedSend::UnfilteredReply(reply, depth));
+            return self.delay_send(id, chain, backlog, DelayedSend::UnfilteredReply(reply, chain));
         }
-        self.reply_through_host(reply, depth);
+        self.reply_through_host(reply, chain);
     }
 
     /// Sends a reply once the host has spent its time on it.
-    pub(super) fn reply_through_host(&mut self, reply: ClientReply<A>, depth: u16) {
+    pub(super) fn reply_through_host(&mut self, reply: ClientReply<A>, chain: Chain) {
         if self.has_send_time(reply.from) {
-            return self.enqueue_send(reply.from, self.links.wire_len(&reply.body), DelayedSend::OutgoingReply(reply, depth));
+            return self.enqueue_send(reply.from, self.links.wire_len(&reply.body), DelayedSend::OutgoingReply(reply, chain));
         }
-        self.filter_and_reply(reply, depth);
+        self.filter_and_reply(reply, chain);
     }
 
     /// Sends a reply, through the byzantine filter if the sender is byzantine.
-    pub(super) fn filter_and_reply(&mut self, reply: ClientReply<A>, depth: u16) {
+    pub(super) fn filter_and_reply(&mut self, reply: ClientReply<A>, chain: Chain) {
         if !self.byzantine.is_honest(reply.from) {
-            return self.reply_byzantine(reply.from, depth, reply);
+            return self.reply_byzantine(reply.from, chain, reply);
         }
-        self.send_reply(reply, depth);
+        self.send_reply(reply, chain);
     }
 
     /// Sends a reply over the client's connection. Without latency, the client handles the reply immediately.
-    pub(super) fn send_reply(&mut self, reply: ClientReply<A>, depth: u16) {
+    pub(super) fn send_reply(&mut self, reply: ClientReply<A>, chain: Chain) {
         let Some(path) = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed) else {
             let header = self.reply_header(MessageKey::ImmediateResponse(reply.operation), &reply);
             self.emit(handed_over(header, Content::Response(reply.operation, &reply.body)));
             self.emit(WorldEvent::ResponseDelivered { header, class: None });
-            return self.handle_reply(reply, depth);
+            return self.handle_reply(reply, chain.depth());
         };
         let (id, to) = path.endpoints;
         let node = &mut self.nodes[id.index()];
@@ -359,7 +364,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Ok(delay) => {
                 self.operations.replies_in_flight.insert(message_number, reply);
                 let key = Key::new((self.now + delay).0, rank, sequence);
-                self.schedule.push_event(key, to, depth.saturating_add(1), Event::ReplyArrival(message_number));
+                self.schedule.push_event(key, to, chain.extended(), Event::ReplyArrival(message_number));
                 let trace_key = MessageKey::Response(message_number);
                 self.track_unsent(id, UnsentMessage { departure, to, arrival: key, trace_key, kind, class: LinkClass::CLIENT });
                 self.track_inbound_on(&path, departure, key, bytes, kind, trace_key);

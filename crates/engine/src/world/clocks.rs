@@ -3,6 +3,7 @@
 
 use super::World;
 use crate::actor::Actor;
+use crate::chain::Chain;
 use crate::clock::{Clock, Spread};
 use crate::collections::CompactSort;
 use crate::description::RunDescription;
@@ -156,7 +157,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         // A replay takes the times of the jumps from the recorded run.
         if S::TIMED {
             let key = Key::new((self.now + wait).0, node.rank, sequence);
-            self.schedule.push_event(key, id, 0, Event::ClockJump);
+            self.schedule.push_event(key, id, Chain::EMPTY, Event::ClockJump);
         }
     }
 
@@ -203,7 +204,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let deadline = new_clock.deadline_after(self.now, remaining).0.min(u64::MAX - 1);
             if slot.arm(deadline, slot.sequence) && S::TIMED {
                 let key = Key::new(deadline, node.rank, slot.sequence);
-                self.schedule.push_event(key, id, 0, Event::Timer(timer as u8));
+                self.schedule.push_event(key, id, Chain::EMPTY, Event::Timer(timer as u8));
             }
         }
     }

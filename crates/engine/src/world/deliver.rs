@@ -1,6 +1,5 @@
 //! Dispatches due events to their nodes: messages, timers, requests and completed writes. A paused node defers its events, and a
-//! node that is down drops them. Throughout, `depth` is the causal depth: the number of messages in the chain that led to the
-//! event. A *trigger* is a condition, such as the receipt of a message, that starts a fault.
+//! node that is down drops them. A *trigger* is a condition, such as the receipt of a message, that starts a fault.
 
 use super::actions::step;
 use super::costs::audit;
@@ -10,11 +9,12 @@ use super::stream::WorldEvent;
 use super::{Deferred, NodeStatus, World};
 use crate::actions::{CostEvent, Input};
 use crate::actor::{Actor, Message, Timer, TimerRole};
+use crate::chain::Chain;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::named_steps::StepAction;
 use crate::queue::{Entry, Key};
-use crate::schedule::{Event, Schedule, TimedSchedule};
+use crate::schedule::{Event, Schedule, TimedSchedule, chain_of_fast_message};
 use crate::timers::{Slots, TimerEntry};
 use crate::trace::MessageHeader;
 use crate::wire::Wire;
@@ -46,8 +46,14 @@ impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
     /// The fast path of [`World::handle_arrival`]. The caller must have checked [`World::is_deliverable`].
     #[inline(always)]
     pub(crate) fn deliver_directly(&mut self, Entry { key, destination, tag, payload }: Entry) {
-        let (from, to, depth) = (NodeId(self.ranks.id(key.rank())), NodeId(destination), tag.depth());
-        self.nodes[to.index()].count_delivery(&mut self.observer, key, LinkClass::FIRST, depth, self.schedule.message(&payload));
+        let (from, to, chain) = (NodeId(self.ranks.id(key.rank())), NodeId(destination), chain_of_fast_message(tag));
+        self.nodes[to.index()].count_delivery(
+            &mut self.observer,
+            key,
+            LinkClass::FIRST,
+            chain.depth(),
+            self.schedule.message(&payload),
+        );
         self.events += 1;
         if self.actions.has_invariants() {
             self.actions.note(&step!(self, to), &Input::Message(from, self.schedule.message(&payload)));
@@ -58,45 +64,46 @@ impl<A: Actor, O: Observer> World<A, O, TimedSchedule<A::Message>> {
         assert!(self.effects.capacity() > 0, "`World::new` makes room for effects");
         let (actor, mut ctx, schedule) = self.handler_parts(to);
         actor.message(&mut ctx, from, schedule.unpack_message(payload));
-        self.apply_few_effects(to, depth);
+        self.apply_few_effects(to, chain);
     }
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Handles a message that has reached the end of its link.
     #[inline(never)]
-    pub(crate) fn handle_arrival(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+    pub(crate) fn handle_arrival(&mut self, envelope: Envelope<A::Message>, to: NodeId, chain: Chain) {
         let node = &mut self.nodes[to.index()];
         if node.status != NodeStatus::Up {
-            return self.handle_arrival_while_paused_or_down(envelope, to, depth);
+            return self.handle_arrival_while_paused_or_down(envelope, to, chain);
         }
         // A partition never blocks a loopback message, even a one-way partition with the node on both sides.
         if envelope.class != LinkClass::LOCAL && self.partitions.blocks(envelope.origin, to) {
             return self.drop_at_partition(&envelope, to);
         }
-        self.deliver_or_enqueue(envelope, to, depth);
+        self.deliver_or_enqueue(envelope, to, chain);
     }
 
     /// Delivers a message immediately, or through the inbox if hosts have a service time or a trigger waits for a delivery.
     #[inline(always)]
-    pub(super) fn deliver_or_enqueue(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+    pub(super) fn deliver_or_enqueue(&mut self, envelope: Envelope<A::Message>, to: NodeId, chain: Chain) {
         if self.delivers_on_arrival || envelope.class == LinkClass::LOCAL {
-            return self.deliver(envelope, to, depth);
+            return self.deliver(envelope, to, chain);
         }
-        self.enqueue_work(to, depth, WorkItem::Message(envelope));
+        self.enqueue_work(to, chain, WorkItem::Message(envelope));
     }
 
     /// Runs the receiver's message handler.
     #[inline(always)]
-    pub(super) fn deliver(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+    pub(super) fn deliver(&mut self, envelope: Envelope<A::Message>, to: NodeId, chain: Chain) {
         let (key, from, class, message) = (envelope.key, envelope.origin, envelope.class, &envelope.message);
-        self.emit(WorldEvent::Delivered { key, from, to, class, depth, message, only_relays: false });
+        let chain = self.recorder.link_message(chain, key.into());
+        self.emit(WorldEvent::Delivered { key, from, to, class, depth: chain.depth(), message, only_relays: false });
         self.retries.receive(envelope.key, (envelope.origin, to));
         if self.byzantine.is_honest(to) {
             let Envelope { origin, message, .. } = envelope;
-            self.run_handler(to, depth, |actor, ctx| actor.message(ctx, origin, message));
+            self.run_handler(to, chain, |actor, ctx| actor.message(ctx, origin, message));
         } else {
-            self.deliver_to_byzantine(envelope, to, depth);
+            self.deliver_to_byzantine(envelope, to, chain);
         }
         self.retries.end_scope();
     }
@@ -115,11 +122,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     #[cold]
-    fn handle_arrival_while_paused_or_down(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+    fn handle_arrival_while_paused_or_down(&mut self, envelope: Envelope<A::Message>, to: NodeId, chain: Chain) {
         if self.nodes[to.index()].status == NodeStatus::Down {
             self.drop_message(&envelope, to, DropCause::Down);
             if !self.partitions.blocks(envelope.origin, to) {
-                self.refuse_connection(to, envelope.origin, depth, &envelope.message);
+                self.refuse_connection(to, envelope.origin, chain.depth(), &envelope.message);
             }
             return;
         }
@@ -127,7 +134,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if envelope.class != LinkClass::LOCAL && self.partitions.blocks(envelope.origin, to) {
             return self.drop_at_partition(&envelope, to);
         }
-        self.deferred.entry(to).or_default().push(Deferred::Message(envelope, depth));
+        self.deferred.entry(to).or_default().push(Deferred::Message(envelope, chain));
     }
 
     /// Handles a timer's queue entry, which may be stale or need requeueing. Returns whether the timer was due.
@@ -152,7 +159,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn handle_due_timer(&mut self, id: NodeId, timer: u8) {
         let node = &mut self.nodes[id.index()];
         if node.status == NodeStatus::Paused {
-            self.deferred.entry(id).or_default().push(Deferred::Event(Event::Timer(timer), 0));
+            self.deferred.entry(id).or_default().push(Deferred::Event(Event::Timer(timer), Chain::EMPTY));
         } else {
             node.timers.slots_mut()[usize::from(timer)].cancel();
             self.fire_timer(id, timer);
@@ -169,36 +176,36 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Runs a timer's handler. A timer starts a new causal chain, at depth 0, unless it is a continuation.
+    /// Runs a timer's handler. A timer starts a new chain, unless it is a continuation.
     #[inline(always)]
     pub(crate) fn fire_timer(&mut self, id: NodeId, timer: u8) {
         self.emit(WorldEvent::TimerFired(id, timer));
         let timer = A::Timer::from_index(usize::from(timer));
-        let depth = match A::timer_role(timer) {
-            TimerRole::Continuation => self.continuation_depths.remove(&id).unwrap_or(0),
-            TimerRole::Event | TimerRole::Silent => 0,
+        let chain = match A::timer_role(timer) {
+            TimerRole::Continuation => self.continuation_chains.remove(&id).unwrap_or(Chain::EMPTY),
+            TimerRole::Event | TimerRole::Silent => Chain::EMPTY,
         };
-        self.run_handler(id, depth, |actor, ctx| actor.timer(ctx, timer));
+        self.run_handler(id, chain, |actor, ctx| actor.timer(ctx, timer));
     }
 
     /// Remembers the cause of the running handler for the node's continuation.
-    pub(super) fn suspend_handler(&mut self, id: NodeId, depth: u16) {
-        self.continuation_depths.insert(id, depth);
+    pub(super) fn suspend_handler(&mut self, id: NodeId, chain: Chain) {
+        self.continuation_chains.insert(id, chain);
         self.recorder.record(|trace| trace.suspend_send(self.now, id, continuation_number(id)));
     }
 
     /// Handles the events that the main loop does not dispatch itself.
     #[inline]
-    pub(crate) fn handle_event(&mut self, to: NodeId, depth: u16, event: Event) {
+    pub(crate) fn handle_event(&mut self, to: NodeId, chain: Chain, event: Event) {
         match event {
-            Event::ReplyArrival(number) => return self.receive_reply(number, depth),
+            Event::ReplyArrival(number) => return self.receive_reply(number, chain.depth()),
             Event::Timeout(operation) => return self.time_out_operation(operation),
             Event::WaitOver(operation, wait_generation) => return self.handle_wait_expiry(operation, wait_generation),
             Event::NextOperation => return self.start_next_operation(to.0 - self.run.nodes),
-            Event::HopArrival(number) => return self.receive_hop(to, depth, number),
+            Event::HopArrival(number) => return self.receive_hop(to, chain, number),
             Event::ServiceDone(number) => return self.finish_service(to, number),
             Event::ClockJump => return self.apply_random_jump(to),
-            Event::Synced(incarnation, upto) => return self.complete_write(to, depth, incarnation, upto),
+            Event::Synced(incarnation, upto) => return self.complete_write(to, chain, incarnation, upto),
             Event::RequestArrival(operation, number)
                 if self.partitions.any_active && self.drop_request_if_partitioned(to, operation, number) =>
             {
@@ -207,15 +214,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Event::Timer(_) | Event::RequestArrival(..) | Event::DelayedSend(_) => {}
         }
         match self.nodes[to.index()].status {
-            NodeStatus::Up => self.handle_replica_event(to, depth, event),
-            NodeStatus::Paused => self.deferred.entry(to).or_default().push(Deferred::Event(event, depth)),
+            NodeStatus::Up => self.handle_replica_event(to, chain, event),
+            NodeStatus::Paused => self.deferred.entry(to).or_default().push(Deferred::Event(event, chain)),
             NodeStatus::Down => self.drop_event(to, event),
         }
     }
 
     /// Handles a timer, a request or a delayed send at a replica that is up.
     #[inline(never)]
-    fn handle_replica_event(&mut self, id: NodeId, depth: u16, event: Event) {
+    fn handle_replica_event(&mut self, id: NodeId, chain: Chain, event: Event) {
         let now = self.now.0;
         match event {
             Event::Timer(timer) => {
@@ -229,12 +236,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 let digest = self.operations.request(operation, number).wire_digest();
                 self.add_to_digest(id, REQUEST_MARK ^ digest ^ u64::from(operation.0));
                 let outcome = &mut self.operations.outcomes[operation.index()];
-                outcome.depth = outcome.depth.max(depth);
+                outcome.depth = outcome.depth.max(chain.depth());
                 let request = WorkItem::Request(operation, number);
                 if self.delivers_on_arrival {
-                    return self.perform_work(id, depth, request);
+                    return self.perform_work(id, chain, request);
                 }
-                self.enqueue_work(id, depth, request);
+                self.enqueue_work(id, chain, request);
             }
             Event::DelayedSend(number) => self.release_delayed(id, number),
             _ => unreachable!("`handle_event` handles all other events"),
@@ -251,10 +258,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 (status, event) if status == NodeStatus::Down || node.incarnation != incarnation => {
                     self.drop_deferred_item(id, event)
                 }
-                (_, Deferred::Message(envelope, depth)) => self.deliver_or_enqueue(envelope, id, depth),
-                (_, Deferred::Hop(message, depth)) => self.handle_hop(id, depth, message),
-                (_, Deferred::Event(Event::Synced(incarnation, upto), depth)) => self.notify_synced(id, depth, incarnation, upto),
-                (_, Deferred::Event(event, depth)) => self.handle_replica_event(id, depth, event),
+                (_, Deferred::Message(envelope, chain)) => self.deliver_or_enqueue(envelope, id, chain),
+                (_, Deferred::Hop(message, chain)) => self.handle_hop(id, chain, message),
+                (_, Deferred::Event(Event::Synced(incarnation, upto), chain)) => self.notify_synced(id, chain, incarnation, upto),
+                (_, Deferred::Event(event, chain)) => self.handle_replica_event(id, chain, event),
             }
         }
     }

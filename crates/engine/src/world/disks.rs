@@ -1,7 +1,7 @@
 //! The replicas' disks: appends, forced writes (`fsync`) and disk faults.
 //!
 //! Forced writes that take time form a queue, and only the completion of the first is scheduled. A change of the disk's speed
-//! therefore has to reschedule only that one event. `depth` is the number of messages in the chain that led to an event, and a
+//! therefore has to reschedule only that one event. `chain` has the messages that led to an event, and a
 //! node's `incarnation` is its crash count.
 
 use super::actions::{report_durable, step};
@@ -12,6 +12,7 @@ use super::{Deferred, NodeStatus, StepEntry, World};
 use crate::actions::CostEvent;
 use crate::actor::Actor;
 use crate::additions::DiskLoad;
+use crate::chain::Chain;
 use crate::description::RunDescription;
 use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
@@ -32,7 +33,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// These constants are hashed into a node's event digest, to distinguish the kinds of disk event.
-
 const SLOWED_MARK: u64 = 32 << 56;
 const FILLED_MARK: u64 = 33 << 56;
 const FREED_MARK: u64 = 34 << 56;
@@ -127,7 +127,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.disks.by_node.get(id.index()).map_or_else(Vec::new, |disk| disk.records().to_vec())
     }
 
-    pub(super) fn append(&mut self, id: NodeId, depth: u16, record: A::Record) {
+    pub(super) fn append(&mut self, id: NodeId, chain: Chain, record: A::Record) {
         audit!(self, id, CostEvent::Appended(&record));
         let bytes = frame_bytes(&record, self.links.value_size);
         let kind = self.disk(id).kind;
@@ -142,7 +142,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.disks.totals.bytes += bytes;
             self.recorder.waits(|waits| waits.append(id));
         } else {
-            self.handle_full_disk(id, depth, record_number);
+            self.handle_full_disk(id, chain, record_number);
         }
     }
 
@@ -155,7 +155,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Handles a record that did not fit on the disk. Discards the handler's remaining effects, which may rely on the record.
     #[cold]
-    fn handle_full_disk(&mut self, id: NodeId, depth: u16, record_number: u64) {
+    fn handle_full_disk(&mut self, id: NodeId, chain: Chain, record_number: u64) {
         self.effects.clear();
         self.multicast_recipients.clear();
         self.retries.end_scope();
@@ -164,7 +164,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.disks.node_in_disk_full_handler.replace(id) == Some(id) {
             self.crash(id);
         } else {
-            self.run_handler(id, depth, |actor, ctx| actor.disk_full(ctx, record_number));
+            self.run_handler(id, chain, |actor, ctx| actor.disk_full(ctx, record_number));
             self.disks.node_in_disk_full_handler = None;
         }
         if self.nodes[id.index()].status == NodeStatus::Down {
@@ -175,13 +175,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Requests a forced write of all records appended so far.
     #[inline(never)]
-    pub(super) fn sync(&mut self, id: NodeId, depth: u16) {
+    pub(super) fn sync(&mut self, id: NodeId, chain: Chain) {
         audit!(self, id, CostEvent::Sync);
         let disk = self.disk(id);
         let (upto, draw_index, kind) = (disk.appended_count() as u32, disk.start_sync(), disk.kind);
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
-        self.emit(WorldEvent::SyncRequested { node: id, records: upto });
+        let chain = self.classify_work(chain, None);
+        self.emit(WorldEvent::SyncRequested { node: id, records: upto, chain });
         let node = &self.nodes[id.index()];
         let DiskStates { key, kinds, .. } = &self.disks;
         // Exploration chooses which write completes next, so it needs no durations.
@@ -189,13 +190,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             None => {
                 let key = Key::new(self.now.0, node.rank, sequence);
                 let completion = Event::Synced(node.incarnation, upto);
-                self.schedule.push_event(key, id, depth, completion);
+                self.schedule.push_event(key, id, chain, completion);
                 self.log_step(|_| StepEntry::Write(id, completion));
             }
             Some(latency) => {
                 let drawn = latency.sample(key.draw(id.0, draw_index.wrapping_mul(2)));
                 let duration = self.resolve_draw(NodeDraw::Write, id, drawn, 0..=Nanos::MAX);
-                let write = PendingSync { upto, depth, sequence, requested_at: self.now, duration };
+                let write = PendingSync { upto, chain, sequence, requested_at: self.now, duration };
                 if self.disks.by_node[id.index()].queue().push(write) {
                     self.start_write(id);
                 }
@@ -220,12 +221,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some((write, end)) = self.disks.by_node[id.index()].queue().current() else { return };
         let node = &self.nodes[id.index()];
         let key = Key::new(end.0, node.rank, write.sequence);
-        self.schedule.push_event(key, id, write.depth, Event::Synced(node.incarnation, write.upto));
+        self.schedule.push_event(key, id, write.chain, Event::Synced(node.incarnation, write.upto));
     }
 
     /// Handles the completion of a forced write, unless the node has crashed since. A paused node is notified when it resumes.
     #[inline(never)]
-    pub(super) fn complete_write(&mut self, id: NodeId, mut depth: u16, incarnation: u16, mut upto: u32) {
+    pub(super) fn complete_write(&mut self, id: NodeId, mut chain: Chain, incarnation: u16, mut upto: u32) {
         if self.nodes[id.index()].incarnation != incarnation {
             return;
         }
@@ -233,9 +234,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if let Some(queue) = self.disks.by_node[id.index()].existing_queue().filter(|_| self.exploration_script.is_none()) {
             // If no write ends now, this event is stale: the disk's speed has changed since it was scheduled.
             let Some(write) = queue.finish(self.now) else { return };
-            (depth, upto, requested_at) = (write.depth, write.upto, write.requested_at);
+            (chain, upto, requested_at) = (write.chain, write.upto, write.requested_at);
             self.start_write(id);
         }
+        let chain = self.recorder.link_sync(chain, id);
         self.emit(WorldEvent::SyncCompleted { node: id, requested_at });
         let disk = &mut self.disks.by_node[id.index()];
         let durable_before = disk.durable_count();
@@ -249,17 +251,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.notify_triggers(id, NodeAction::Synced);
         if self.nodes[id.index()].status == NodeStatus::Paused {
             let event = Event::Synced(incarnation, upto);
-            return self.deferred.entry(id).or_default().push(Deferred::Event(event, depth));
+            return self.deferred.entry(id).or_default().push(Deferred::Event(event, chain));
         }
-        self.notify_synced(id, depth, incarnation, upto);
+        self.notify_synced(id, chain, incarnation, upto);
     }
 
     /// Tells the actor that its first `upto` records are durable, unless the node has crashed since it requested the write.
     #[inline]
-    pub(super) fn notify_synced(&mut self, id: NodeId, depth: u16, incarnation: u16, upto: u32) {
+    pub(super) fn notify_synced(&mut self, id: NodeId, chain: Chain, incarnation: u16, upto: u32) {
         if self.nodes[id.index()].incarnation == incarnation {
             self.emit(WorldEvent::SyncNotified { node: id, records: upto });
-            self.run_handler(id, depth, |actor, ctx| actor.synced(ctx, u64::from(upto)));
+            self.run_handler(id, chain, |actor, ctx| actor.synced(ctx, u64::from(upto)));
         }
     }
 

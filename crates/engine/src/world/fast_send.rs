@@ -3,7 +3,9 @@
 
 use super::{Node, World};
 use crate::actor::{Actor, Message};
+use crate::chain::Chain;
 use crate::context::Effect;
+use crate::headlines::TrafficMeter;
 use crate::id::NodeId;
 use crate::ledger::{LinkClass, Observer};
 use crate::network::FastPath;
@@ -20,8 +22,9 @@ pub(super) struct FastSender<'w, A: Actor, O: Observer, S> {
     node: &'w mut Node<A, O>,
     replica_count: usize,
     now: Time,
-    /// The length of the causal chain that ends with a message of this sender.
-    depth: u16,
+    /// The chain that ends with a message of this sender.
+    chain: Chain,
+    traffic: Option<&'w mut TrafficMeter>,
     link: &'w FastPath,
     stream_key: &'w StreamKey,
     blocked: BlockedRecipients<'w>,
@@ -45,14 +48,15 @@ type SenderAndEffects<'w, A, O, S> = (FastSender<'w, A, O, S>, &'w mut [Effect<A
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// `None` if no message can take the fast path now.
     #[inline(always)]
-    pub(super) fn fast_sender(&mut self, id: NodeId, depth: u16) -> Option<SenderAndEffects<'_, A, O, S>> {
+    pub(super) fn fast_sender(&mut self, id: NodeId, chain: Chain) -> Option<SenderAndEffects<'_, A, O, S>> {
         let sender = FastSender {
             id,
             link: self.links.fast_path()?,
             replica_count: self.nodes.len(),
             node: &mut self.nodes[id.index()],
             now: self.now,
-            depth,
+            chain,
+            traffic: self.headlines.as_mut().map(|headlines| &mut headlines.traffic),
             stream_key: &self.stream_keys.network,
             blocked: self.partitions.blocked_from(id),
             partition_epoch: self.partitions.epoch(),
@@ -84,8 +88,13 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> FastSender<'_, A, O, S> {
     #[inline(always)]
     pub(super) fn send(&mut self, Arrival { to, key, delay }: Arrival, message: A::Message) {
         let (kind, bytes) = (message.kind(), message.wire_len());
+        let mut chain = self.chain;
+        if let Some(traffic) = &mut self.traffic {
+            chain = chain.with_work(traffic.classify(chain, Some(kind)));
+            traffic.count_message(chain.work(), kind, (self.id, to), bytes);
+        }
         // The queue comes first, because the processor can overlap its chain of loads with the observer's work.
-        self.schedule.push_unblocked_message(key, to, self.depth, self.partition_epoch, message);
+        self.schedule.push_unblocked_message(key, to, chain, self.partition_epoch, message);
         self.observer.on_send(&mut self.node.observer_state, kind, LinkClass::FIRST, || bytes, Some(delay));
     }
 }

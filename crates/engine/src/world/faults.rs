@@ -8,6 +8,7 @@ use super::triggers::is_recovery;
 use super::{NodeStatus, TimelineEvent, World, configured_drift};
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
+use crate::chain::Chain;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
@@ -305,7 +306,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return false;
         }
         self.set_status(id, StatusChange::Restart);
-        self.convergence.restart(self.now, id);
         let (damage, is_new) = self.read_disk(id);
         let record_count = self.lend_records(id, |world, records| {
             let (actor, mut ctx, _) = world.handler_parts(id);
@@ -313,7 +313,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             actor.recover(&mut ctx, records);
             records.len()
         });
-        self.finish_handler(id, 0);
+        self.finish_handler(id, Chain::EMPTY);
         self.restart_twin(id, record_count, damage, is_new);
         true
     }

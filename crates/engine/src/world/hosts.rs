@@ -1,6 +1,6 @@
 //! Models the processing time of hosts, the machines that run replicas. Messages and requests queue in an inbox and are served
 //! one at a time in FIFO order. The handler runs when the service time has elapsed. A full inbox drops new arrivals or crashes
-//! the host, depending on its overflow policy. `depth` is the number of messages in the chain that led to an event.
+//! the host, depending on its overflow policy. `chain` has the messages that led to an event.
 
 mod outbox;
 
@@ -8,6 +8,7 @@ use super::triggers::NodeAction;
 use super::{NodeStatus, TimelineEvent, World};
 use crate::actor::{Actor, Message, MessageKind};
 use crate::bottlenecks::TimePerByte;
+use crate::chain::Chain;
 use crate::description::RunDescription;
 use crate::histogram::WaitTimes;
 use crate::id::{NodeId, OpId};
@@ -64,7 +65,7 @@ pub(crate) struct Envelope<M> {
 #[derive(Clone, Debug)]
 struct QueuedWork<M> {
     work: WorkItem<M>,
-    depth: u16,
+    chain: Chain,
     arrived_at: Time,
 }
 
@@ -203,15 +204,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Queues a message or request in the host's inbox, or handles it immediately if it has no service time.
     #[cold]
     #[inline(never)]
-    pub(super) fn enqueue_work(&mut self, id: NodeId, depth: u16, work: WorkItem<A::Message>) {
+    pub(super) fn enqueue_work(&mut self, id: NodeId, chain: Chain, work: WorkItem<A::Message>) {
         // Exploration may deliver any message next, so it needs no queues.
         let host = self.hosts.by_node.get_mut(id.index()).filter(|_| self.exploration_script.is_none());
         let Some((host, kind)) = host.and_then(|host| host.kind.map(|kind| (host, kind))) else {
-            return self.perform_work(id, depth, work);
+            return self.perform_work(id, chain, work);
         };
         let HostKind { services, inbox_capacity, overflow, .. } = &self.hosts.kinds[kind as usize];
         if services[work.service_index()].is_none() {
-            return self.perform_work(id, depth, work);
+            return self.perform_work(id, chain, work);
         }
         if inbox_capacity.is_some_and(|capacity| host.inbox.len() >= capacity as usize) {
             let overflow = *overflow;
@@ -220,7 +221,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.handle_overflow(id, overflow);
         }
         self.recorder.waits(|waits| waits.advance(self.now, id, work.key(), Delay::HostQueue));
-        host.inbox.push_back(QueuedWork { work, depth, arrived_at: self.now });
+        host.inbox.push_back(QueuedWork { work, chain, arrived_at: self.now });
         if host.job.is_none() {
             self.start_service(id);
         }
@@ -271,7 +272,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let key = Key::new(end.0, node.rank, sequence);
-        self.schedule.push_event(key, id, 0, Event::ServiceDone(generation));
+        self.schedule.push_event(key, id, Chain::EMPTY, Event::ServiceDone(generation));
     }
 
     /// Handles the end of a service, unless the host was interrupted since this event was scheduled.
@@ -289,7 +290,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             if !self.has_send_time(id) {
                 self.start_service(id);
             }
-            self.perform_work(id, job.depth, job.work);
+            self.perform_work(id, job.chain, job.work);
         }
         self.start_next_job(id);
     }
@@ -306,16 +307,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Passes a message or request to its handler. Cold, so that handlers are inlined into [`World::deliver_or_enqueue`] instead.
     #[cold]
     #[inline(never)]
-    pub(super) fn perform_work(&mut self, id: NodeId, depth: u16, work: WorkItem<A::Message>) {
+    pub(super) fn perform_work(&mut self, id: NodeId, chain: Chain, work: WorkItem<A::Message>) {
         match work {
             WorkItem::Message(envelope) => {
                 let (kind, class) = (envelope.message.kind(), envelope.class);
-                self.deliver(envelope, id, depth);
+                self.deliver(envelope, id, chain);
                 if class.joins_replicas() {
                     self.notify_triggers(id, NodeAction::Received(kind));
                 }
             }
-            WorkItem::Request(operation, number) => self.handle_request(id, depth, operation, number),
+            WorkItem::Request(operation, number) => self.handle_request(id, chain, operation, number),
         }
     }
 

@@ -1,7 +1,7 @@
 //! The simulated system: replicas, clients, links, disks, clocks and faults. The world defines what each event does; a driver
 //! (simulation, exploration or replay) decides which event happens next.
 //!
-//! An event's causal `depth` is the number of messages in the chain that led to it. A *fact* is an event that an actor announces
+//! An event's causal `chain` has the messages that led to it. A *fact* is an event that an actor announces
 //! about itself. A *trigger* is a condition that starts a fault. A *population* is a group of clients that generate operations.
 
 mod actions;
@@ -36,6 +36,7 @@ mod unsent;
 
 use crate::actor::{Actor, Message, Timer};
 use crate::branch::Priorities;
+use crate::chain::Chain;
 use crate::choices::{ChoiceScript, ChoiceSource};
 use crate::clock::Clock;
 use crate::collections::ChunkMap;
@@ -47,6 +48,7 @@ use crate::description::RunDescription;
 use crate::events::Gatherer;
 use crate::fault::absent_at_start;
 use crate::fault::timeline::FaultLog;
+use crate::headlines::HeadlineMeter;
 use crate::id::{NodeId, NodeSet};
 use crate::leaders::LeaderTracker;
 use crate::ledger::{CLIENT_KINDS, LinkClass, Observer};
@@ -139,6 +141,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     sampler: Option<Box<Sampler>>,
     /// `None` unless the run has queries about its events.
     gatherer: Option<Box<Gatherer>>,
+    /// `None` unless the run was asked for the headline measures.
+    headlines: Option<Box<HeadlineMeter>>,
     /// Whether the run has a recorder, a sampler or a gatherer.
     has_optional_observers: bool,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
@@ -189,8 +193,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     pub(crate) disks: DiskStates<A::Record>,
     /// The events that wait for each paused node, in order of arrival.
     deferred: ChunkMap<NodeId, Vec<Deferred<A::Message>>>,
-    /// The causal depth of the handler that armed each node's [continuation](crate::actor::TimerRole::Continuation).
-    continuation_depths: ChunkMap<NodeId, u16>,
+    /// The chain of the handler that armed each node's [continuation](crate::actor::TimerRole::Continuation).
+    continuation_chains: ChunkMap<NodeId, Chain>,
     /// The effects that the running handler has pushed and that have not been applied yet.
     effects: Vec<Effect<A>>,
     /// The node whose effects are being applied.
@@ -248,12 +252,12 @@ pub(crate) enum NodeStatus {
     Paused,
 }
 
-/// An event that waits for a paused node to resume, with its causal depth.
+/// An event that waits for a paused node to resume, with its chain.
 #[derive(Clone)]
 enum Deferred<M> {
-    Message(Envelope<M>, u16),
-    Hop(RelayedMessage<M>, u16),
-    Event(Event, u16),
+    Message(Envelope<M>, Chain),
+    Hop(RelayedMessage<M>, Chain),
+    Event(Event, Chain),
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -336,6 +340,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             observations,
             sampler: None,
             gatherer: None,
+            headlines: None,
             has_optional_observers: false,
             overflows: 0,
             dynamic_targets: ChunkMap::new(),
@@ -365,7 +370,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             clocks: clocks::build_clocks(run, clock_key),
             disks: DiskStates::new(run, streams.stream(Purpose::Disk)),
             deferred: ChunkMap::new(),
-            continuation_depths: ChunkMap::new(),
+            continuation_chains: ChunkMap::new(),
             effects: Vec::with_capacity(8),
             handling_node: NodeId(0),
             multicast_recipients: Vec::new(),
@@ -396,23 +401,23 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for node in (0..self.run.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
             report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
-            self.run_handler(NodeId(node), 0, |actor, ctx| actor.recover(ctx, &records));
+            self.run_handler(NodeId(node), Chain::EMPTY, |actor, ctx| actor.recover(ctx, &records));
         }
     }
 
-    /// Runs a handler of replica `id` at causal depth `depth`, and applies its effects.
+    /// Runs a handler of replica `id` at the end of `chain`, and applies its effects.
     #[inline]
-    fn run_handler(&mut self, id: NodeId, depth: u16, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
+    fn run_handler(&mut self, id: NodeId, chain: Chain, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
         let (actor, mut ctx, _) = self.handler_parts(id);
         handler(actor, &mut ctx);
-        self.finish_handler(id, depth);
+        self.finish_handler(id, chain);
     }
 
     #[inline(always)]
-    fn finish_handler(&mut self, id: NodeId, depth: u16) {
+    fn finish_handler(&mut self, id: NodeId, chain: Chain) {
         self.recorder.waits(|waits| waits.take_holds(self.now, id, &mut self.observations.holds));
         if !self.effects.is_empty() {
-            self.apply_effects(id, depth);
+            self.apply_effects(id, chain);
         }
         if self.inspects_states() {
             self.inspect_state(id);

@@ -1,5 +1,5 @@
 //! Relays messages between replicas that are not neighbours. Each hop counts as a message. A multicast or broadcast follows the
-//! sender's shortest-path tree and crosses each link once. `depth` is the number of messages in the chain that led to a hop.
+//! sender's shortest-path tree and crosses each link once. `chain` has the messages that led to a hop.
 //!
 //! The network relays messages without involving the actor, and without processing delay. Routing ignores crashes, so a message
 //! is lost at a relay that is down. A unicast is routed again at each hop. A multicast keeps the tree from the time of sending:
@@ -10,6 +10,7 @@ use super::stream::WorldEvent;
 use super::triggers::NodeAction;
 use super::{Deferred, NodeStatus, World};
 use crate::actor::{Actor, Message};
+use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -66,36 +67,36 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Sends a message to a replica that is not a neighbour.
-    pub(super) fn send_relayed(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        self.forward(from, from, Recipients::One(to), depth, message);
+    pub(super) fn send_relayed(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
+        self.forward(from, from, Recipients::One(to), chain, message);
     }
 
-    pub(super) fn broadcast(&mut self, from: NodeId, depth: u16, message: &A::Message) {
+    pub(super) fn broadcast(&mut self, from: NodeId, chain: Chain, message: &A::Message) {
         let everyone = (0..self.run.nodes).map(NodeId);
-        let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(everyone, from, depth, message) };
-        self.classify_message(message.kind(), (from, from), depth);
+        let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(everyone, from, chain, message) };
+        self.classify_message(message.kind(), (from, from), chain);
         for to in everyone.filter(|to| *to != from && tree.parent(*to).is_none()) {
-            self.record_missing_route(from, to, message);
+            self.record_missing_route(from, to, chain, message);
         }
         let recipient_count = self.run.nodes - 1;
-        self.forward(from, from, Recipients::All(tree), depth, message.clone());
+        self.forward(from, from, Recipients::All(tree), chain, message.clone());
         self.notify_sends(from, message.kind(), recipient_count as usize);
     }
 
     /// Sends a message to these replicas, except the sender. Leaves the list empty.
-    pub(super) fn multicast(&mut self, from: NodeId, to: &mut Vec<NodeId>, depth: u16, message: &A::Message) {
+    pub(super) fn multicast(&mut self, from: NodeId, to: &mut Vec<NodeId>, chain: Chain, message: &A::Message) {
         to.sort_unstable();
         to.dedup();
         to.retain(|to| *to != from);
-        let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(to.drain(..), from, depth, message) };
-        self.classify_message(message.kind(), (from, from), depth);
+        let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(to.drain(..), from, chain, message) };
+        self.classify_message(message.kind(), (from, from), chain);
         let recipient_count = to.len();
         let (reachable, unreachable_recipients): (Vec<NodeId>, Vec<NodeId>) =
             to.drain(..).partition(|to| tree.parent(*to).is_some());
         for to in unreachable_recipients {
-            self.record_missing_route(from, to, message);
+            self.record_missing_route(from, to, chain, message);
         }
-        self.forward(from, from, Recipients::Subset(reachable, tree), depth, message.clone());
+        self.forward(from, from, Recipients::Subset(reachable, tree), chain, message.clone());
         self.notify_sends(from, message.kind(), recipient_count);
     }
 
@@ -123,9 +124,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    fn send_to_each(&mut self, to: impl Iterator<Item = NodeId>, from: NodeId, depth: u16, message: &A::Message) {
+    fn send_to_each(&mut self, to: impl Iterator<Item = NodeId>, from: NodeId, chain: Chain, message: &A::Message) {
         for to in to.filter(|to| *to != from) {
-            self.send(from, to, depth, message.clone());
+            self.send(from, to, chain, message.clone());
             if self.nodes[from.index()].status == NodeStatus::Down {
                 return; // a trigger crashed the sender
             }
@@ -133,30 +134,30 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Sends a message over the next links of its path.
-    fn forward(&mut self, relay: NodeId, origin: NodeId, to: Recipients, depth: u16, message: A::Message) {
+    fn forward(&mut self, relay: NodeId, origin: NodeId, to: Recipients, chain: Chain, message: A::Message) {
         match to {
             Recipients::One(to) if to == relay => {}
             Recipients::One(to) => match self.links.next_hop(relay, to) {
-                NextHop::Direct => self.send_hop(relay, to, origin, Recipients::One(to), depth, message),
-                NextHop::Via(next) => self.send_hop(relay, next, origin, Recipients::One(to), depth, message),
-                NextHop::Unreachable => self.record_relay_loss(relay, origin, &[to], &message),
+                NextHop::Direct => self.send_hop(relay, to, origin, Recipients::One(to), chain, message),
+                NextHop::Via(next) => self.send_hop(relay, next, origin, Recipients::One(to), chain, message),
+                NextHop::Unreachable => self.record_relay_loss(relay, origin, &[to], chain, &message),
             },
             Recipients::Subset(recipients, tree) => {
                 for (next, subtree_recipients) in split_by_child(&tree, relay, recipients) {
                     if self.links.are_neighbours(relay, next) {
                         let subtree_recipients = Recipients::Subset(subtree_recipients, tree.clone());
-                        self.send_hop(relay, next, origin, subtree_recipients, depth, message.clone());
+                        self.send_hop(relay, next, origin, subtree_recipients, chain, message.clone());
                     } else {
-                        self.record_relay_loss(relay, origin, &subtree_recipients, &message);
+                        self.record_relay_loss(relay, origin, &subtree_recipients, chain, &message);
                     }
                 }
             }
             Recipients::All(tree) => {
                 for &next in tree.children(relay) {
                     if self.links.are_neighbours(relay, next) {
-                        self.send_hop(relay, next, origin, Recipients::All(tree.clone()), depth, message.clone());
+                        self.send_hop(relay, next, origin, Recipients::All(tree.clone()), chain, message.clone());
                     } else {
-                        self.record_relay_loss(relay, origin, &tree.with_descendants(next), &message);
+                        self.record_relay_loss(relay, origin, &tree.with_descendants(next), chain, &message);
                     }
                 }
             }
@@ -164,17 +165,17 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Records the message as lost for recipients that have become unreachable.
-    fn record_relay_loss(&mut self, relay: NodeId, origin: NodeId, to: &[NodeId], message: &A::Message) {
+    fn record_relay_loss(&mut self, relay: NodeId, origin: NodeId, to: &[NodeId], chain: Chain, message: &A::Message) {
         for recipient in to {
             if relay != origin {
                 self.emit(WorldEvent::Relaying);
             }
-            self.record_missing_route(relay, *recipient, message);
+            self.record_missing_route(relay, *recipient, chain, message);
         }
     }
 
     /// Sends a message over one link of its path.
-    fn send_hop(&mut self, relay: NodeId, next: NodeId, origin: NodeId, to: Recipients, depth: u16, message: A::Message) {
+    fn send_hop(&mut self, relay: NodeId, next: NodeId, origin: NodeId, to: Recipients, chain: Chain, message: A::Message) {
         if relay != origin {
             self.emit(WorldEvent::Relaying);
         }
@@ -182,19 +183,20 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         // Lost messages get numbers too, because a replay does not know which were lost and must assign the same numbers.
         let number = self.next_hop_number;
         self.next_hop_number += 2;
-        let Some((arrival, message)) = self.send_over_link(relay, next, message) else { return };
+        let chain = self.classify_work(chain, Some(message.kind()));
+        let Some((arrival, message)) = self.send_over_link(relay, next, chain, message) else { return };
         let hop = RelayedMessage { message, origin, to, from: relay, class: arrival.class, key: arrival.key };
         if let Some(key) = arrival.copy_key {
             self.hops_in_flight.insert(number | 1, RelayedMessage { key, ..hop.clone() });
-            self.schedule.push_event(key, next, depth, Event::HopArrival(number | 1));
+            self.schedule.push_event(key, next, chain, Event::HopArrival(number | 1));
         }
         self.hops_in_flight.insert(number, hop);
-        self.schedule.push_event(arrival.key, next, depth, Event::HopArrival(number));
+        self.schedule.push_event(arrival.key, next, chain, Event::HopArrival(number));
     }
 
     /// Handles the arrival of the hop with this number at `relay`.
     #[inline(never)]
-    pub(super) fn receive_hop(&mut self, relay: NodeId, depth: u16, number: u64) {
+    pub(super) fn receive_hop(&mut self, relay: NodeId, chain: Chain, number: u64) {
         // A replay does not know which messages were duplicated, so it keeps each one for a possible duplicate (odd number).
         let hops = &mut self.hops_in_flight;
         let hop = if S::TIMED { hops.remove(&number) } else { hops.get(&(number & !1)).cloned() };
@@ -202,7 +204,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.nodes[relay.index()].status == NodeStatus::Down {
             self.drop_hop(relay, &hop);
             if hop.to.contains(relay) && !self.partitions.blocks(hop.from, relay) {
-                self.refuse_connection(relay, hop.origin, depth, &hop.message);
+                self.refuse_connection(relay, hop.origin, chain.depth(), &hop.message);
             }
             return;
         }
@@ -211,23 +213,32 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.blame_partition(hop.from, relay);
         }
         if self.nodes[relay.index()].status == NodeStatus::Paused {
-            return self.deferred.entry(relay).or_default().push(Deferred::Hop(hop, depth));
+            return self.deferred.entry(relay).or_default().push(Deferred::Hop(hop, chain));
         }
-        self.handle_hop(relay, depth, hop);
+        self.handle_hop(relay, chain, hop);
     }
 
     /// Forwards a message, and also delivers it if this replica is a recipient.
-    pub(super) fn handle_hop(&mut self, relay: NodeId, depth: u16, hop: RelayedMessage<A::Message>) {
+    pub(super) fn handle_hop(&mut self, relay: NodeId, chain: Chain, hop: RelayedMessage<A::Message>) {
         let RelayedMessage { message, origin, to, from, class, key } = hop;
+        let chain = self.recorder.link_message(chain, key.into());
         self.retries.start_relaying(key);
         if !to.contains(relay) || relay == origin {
             self.retries.forget(key);
-            self.emit(WorldEvent::Delivered { key, from, to: relay, class, depth, message: &message, only_relays: true });
-            return self.forward(relay, origin, to, depth.saturating_add(1), message);
+            self.emit(WorldEvent::Delivered {
+                key,
+                from,
+                to: relay,
+                class,
+                depth: chain.depth(),
+                message: &message,
+                only_relays: true,
+            });
+            return self.forward(relay, origin, to, chain.extended(), message);
         }
         self.recorder.waits(|waits| waits.relay(self.now, relay, key.into()));
-        self.forward(relay, origin, to, depth.saturating_add(1), message.clone());
-        self.deliver_or_enqueue(Envelope { key, class, origin, message }, relay, depth);
+        self.forward(relay, origin, to, chain.extended(), message.clone());
+        self.deliver_or_enqueue(Envelope { key, class, origin, message }, relay, chain);
     }
 
     pub(super) fn drop_hop(&mut self, relay: NodeId, hop: &RelayedMessage<A::Message>) {

@@ -3,6 +3,7 @@
 
 use super::World;
 use crate::actor::Actor;
+use crate::chain::{Chain, Work};
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::monitor::Monitor;
@@ -33,6 +34,6 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if A::monitor_sees_messages(&self.options) {
             self.monitor.message_sent(self.now, from, to, &message);
         }
-        self.route_without_triggers(from, to, depth, message);
+        self.route_without_triggers(from, to, Chain::new(depth, Work::IDLE), message);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{NodeStatus, World};
 use crate::actor::Actor;
+use crate::chain::Chain;
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::network::Endpoints;
@@ -11,10 +12,10 @@ use crate::schedule::Schedule;
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Decides whether the message that is about to be routed is a retry. For a multicast over a tree, `to` is the sender.
     #[inline]
-    pub(super) fn classify_message(&mut self, kind: usize, (from, to): Endpoints, depth: u16) {
+    pub(super) fn classify_message(&mut self, kind: usize, (from, to): Endpoints, chain: Chain) {
         if S::TIMED && self.retries.start_message(kind) {
             let is_faulty = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Down || !self.byzantine.is_honest(node);
-            let unentitled = match depth {
+            let unentitled = match chain.depth() {
                 _ if is_faulty(from) || is_faulty(to) => RetryCause::AfterLoss,
                 0 | 1 => RetryCause::Early,
                 _ => RetryCause::Prompted,

@@ -9,6 +9,7 @@ use super::triggers::NodeAction;
 use super::twins::Side;
 use super::unsent::{Departure, UnsentMessage};
 use crate::actor::{Actor, Message};
+use crate::chain::Chain;
 use crate::hint::cold_path;
 use crate::id::NodeId;
 use crate::ledger::{DropCause, LinkClass, Observer};
@@ -40,27 +41,28 @@ pub(super) fn counted_class(class: LinkClass, message: &impl Message) -> LinkCla
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    /// Sends a replica's message. `depth` is the length of the causal chain of messages that ends with this one.
+    /// Sends a replica's message. `chain` ends with this message.
     #[inline(always)]
-    pub(super) fn send(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        if let Some((mut sender, _)) = self.fast_sender(from, depth)
+    pub(super) fn send(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
+        if let Some((mut sender, _)) = self.fast_sender(from, chain)
             && let Some(arrival) = sender.draw_arrival(to, message.kind())
         {
             sender.send(arrival, message);
         } else {
             cold_path();
-            self.send_slow_path(from, to, depth, message);
+            self.send_slow_path(from, to, chain, message);
         }
     }
 
     /// Sends a loopback message, which is never lost. It is free and immediate, unless it has an [`Message::outside_delay`].
-    pub(super) fn send_loopback(&mut self, id: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_loopback(&mut self, id: NodeId, chain: Chain, message: A::Message) {
         let node = &mut self.nodes[id.index()];
         let Some(sequence) = node.take_sequence() else { return self.fail(RunError::SequenceOverflow(id)) };
         let key = Key::new((self.now + message.outside_delay().unwrap_or(0)).0, node.rank, sequence);
         let class = counted_class(LinkClass::LOCAL, &message);
+        let chain = self.classify_work(chain, Some(message.kind()));
         if class.joins_replicas() {
-            self.classify_message(message.kind(), (id, id), depth);
+            self.classify_message(message.kind(), (id, id), chain);
         }
         self.emit(WorldEvent::Sent(Sent {
             header: MessageHeader::new(key.into(), (id, id), message.kind()),
@@ -68,40 +70,40 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             bytes: self.links.wire_len(&message),
             delay: Ok(message.outside_delay().unwrap_or(0)),
             is_queued: false,
-            content: Content::Message(&message),
+            content: Content::Message(&message, chain),
         }));
-        self.schedule.push_message(key, id, depth, LinkClass::LOCAL, message);
+        self.schedule.push_message(key, id, chain, LinkClass::LOCAL, message);
     }
 
     /// The slow path of [`World::send`]: a partition, loss, bandwidth, routing, triggers, signatures or a byzantine sender may
     /// affect the message, or a trace records it.
     #[inline(never)]
-    pub(super) fn send_slow_path(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_slow_path(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         if to == from {
-            return self.send_loopback(from, depth, message);
+            return self.send_loopback(from, chain, message);
         }
         assert!(to.index() < self.nodes.len(), "{from} sent a message to {to}, but there are only {} replicas", self.nodes.len());
         if !self.byzantine.twins.contains(from) || self.admit_twin_message(from, Side::Original, to, &message) {
-            self.send_after_signing(from, to, depth, message);
+            self.send_after_signing(from, to, chain, message);
         }
     }
 
     /// Sends a message to another replica, once the sender has finished its pending signature work.
     #[inline]
-    pub(super) fn send_after_signing(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_after_signing(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         if let Some(backlog) = self.signature_backlog(from) {
-            return self.delay_send(from, depth, backlog, DelayedSend::UnfilteredMessage(to, depth, message));
+            return self.delay_send(from, chain, backlog, DelayedSend::UnfilteredMessage(to, chain, message));
         }
-        self.send_through_host(from, to, depth, message);
+        self.send_through_host(from, to, chain, message);
     }
 
     /// Sends a message once the host has spent its time on it.
     #[inline]
-    pub(super) fn send_through_host(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_through_host(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         if self.has_send_time(from) {
-            return self.enqueue_send(from, self.links.wire_len(&message), DelayedSend::OutgoingMessage(to, depth, message));
+            return self.enqueue_send(from, self.links.wire_len(&message), DelayedSend::OutgoingMessage(to, chain, message));
         }
-        self.filter_and_route(from, to, depth, message);
+        self.filter_and_route(from, to, chain, message);
     }
 
     /// How long a node's messages must wait until it has finished signing and verifying. `None` if they need not wait, and during
@@ -113,42 +115,49 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Routes a message, through the byzantine filter if the sender is byzantine.
     #[inline]
-    pub(super) fn filter_and_route(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn filter_and_route(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         if !self.byzantine.is_honest(from) {
-            return self.send_byzantine(from, to, depth, message);
+            return self.send_byzantine(from, to, chain, message);
         }
-        self.route_message(from, to, depth, message);
+        self.route_message(from, to, chain, message);
     }
 
     /// Sends a message that has passed the byzantine filter, either directly or through relays.
-    pub(super) fn route_message(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn route_message(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         let kind = message.kind();
-        self.route_without_triggers(from, to, depth, message);
+        self.route_without_triggers(from, to, chain, message);
         self.notify_triggers(from, NodeAction::Sent(kind));
     }
 
     #[inline]
-    pub(super) fn route_without_triggers(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        self.classify_message(message.kind(), (from, to), depth);
+    pub(super) fn route_without_triggers(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
+        self.classify_message(message.kind(), (from, to), chain);
         match self.links.next_hop(from, to) {
-            NextHop::Via(_) if self.relays_hop_by_hop() => self.send_relayed(from, to, depth, message),
-            NextHop::Direct | NextHop::Via(_) => self.send_to_neighbour(from, to, depth, message),
-            NextHop::Unreachable => self.record_missing_route(from, to, &message),
+            NextHop::Via(_) if self.relays_hop_by_hop() => self.send_relayed(from, to, chain, message),
+            NextHop::Direct | NextHop::Via(_) => self.send_to_neighbour(from, to, chain, message),
+            NextHop::Unreachable => self.record_missing_route(from, to, chain, &message),
         }
     }
 
-    fn send_to_neighbour(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
-        let Some((arrival, message)) = self.send_over_link(from, to, message) else { return };
+    fn send_to_neighbour(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
+        let chain = self.classify_work(chain, Some(message.kind()));
+        let Some((arrival, message)) = self.send_over_link(from, to, chain, message) else { return };
         if let Some(copy) = arrival.copy_key {
-            self.schedule.push_message(copy, to, depth, arrival.class, message.clone());
+            self.schedule.push_message(copy, to, chain, arrival.class, message.clone());
         }
-        self.schedule.push_message(arrival.key, to, depth, arrival.class, message);
+        self.schedule.push_message(arrival.key, to, chain, arrival.class, message);
     }
 
     /// Sends a message to a neighbour. Returns the arrival and the possibly corrupted message; `None` if it was dropped.
-    pub(super) fn send_over_link(&mut self, from: NodeId, to: NodeId, message: A::Message) -> Option<(LinkArrival, A::Message)> {
+    pub(super) fn send_over_link(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        chain: Chain,
+        message: A::Message,
+    ) -> Option<(LinkArrival, A::Message)> {
         let kind = message.kind();
-        let arrival = self.draw_transit(from, to, &message)?;
+        let arrival = self.draw_transit(from, to, chain, &message)?;
         let content = match arrival.corruption {
             None => Some(message),
             Some(TransitCorruption::Undetected(choice)) => message.forge(choice),
@@ -186,7 +195,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Records the sending of a message to a neighbour, and draws its arrival time. `None` if the message is lost.
-    fn draw_transit(&mut self, from: NodeId, to: NodeId, message: &A::Message) -> Option<LinkArrival> {
+    fn draw_transit(&mut self, from: NodeId, to: NodeId, chain: Chain, message: &A::Message) -> Option<LinkArrival> {
         let kind = message.kind();
         let sender = &mut self.nodes[from.index()];
         let Some(sequence) = sender.take_sequence() else {
@@ -228,7 +237,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             bytes,
             delay,
             is_queued,
-            content: Content::Message(message),
+            content: Content::Message(message, chain),
         }));
         if delay == Err(DropCause::Partition) {
             self.blame_partition(from, to);
@@ -264,7 +273,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     /// Records a message as sent and lost, because no route leads to its recipient.
     #[cold]
-    pub(super) fn record_missing_route(&mut self, from: NodeId, to: NodeId, message: &A::Message) {
+    pub(super) fn record_missing_route(&mut self, from: NodeId, to: NodeId, chain: Chain, message: &A::Message) {
+        let chain = self.classify_work(chain, Some(message.kind()));
         let sender = &mut self.nodes[from.index()];
         sender.sent = sender.sent.wrapping_add(1);
         self.emit(WorldEvent::Sent(Sent {
@@ -274,7 +284,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             bytes: self.links.wire_bytes(from, to, self.links.wire_len(message)),
             delay: Err(DropCause::NoRoute),
             is_queued: false,
-            content: Content::Message(message),
+            content: Content::Message(message, chain),
         }));
     }
 }

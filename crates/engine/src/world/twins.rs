@@ -9,6 +9,7 @@ use super::byzantine::DelayedSend;
 use super::hosts::Envelope;
 use super::{NodeStatus, World};
 use crate::actor::{Actor, Timer};
+use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::context::Context;
 use crate::disk::{Damage, Disk};
@@ -80,9 +81,9 @@ pub(super) enum TwinEvent<M> {
     /// The timer with this index is due, unless it was armed again after it got this number.
     Timer(usize, u64),
     /// A forced write completes.
-    Synced { twin: u64, upto: u64, depth: u16 },
+    Synced { twin: u64, upto: u64, chain: Chain },
     /// The twin's message to itself.
-    Loopback { twin: u64, message: M, depth: u16 },
+    Loopback { twin: u64, message: M, chain: Chain },
 }
 
 impl<A: Actor> Twins<A> {
@@ -138,7 +139,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(period) = period else { return twins.remove(id) };
         let twin = twins.nodes.remove(&id).and_then(|twinned| twinned.twin);
         twins.nodes.insert(id, TwinnedNode { period, fault_index, twin });
-        self.delay_send(id, 0, 0, DelayedSend::Twin(TwinEvent::Start));
+        self.delay_send(id, Chain::EMPTY, 0, DelayedSend::Twin(TwinEvent::Start));
     }
 
     /// The node's twin, unless it has crashed or halted.
@@ -176,7 +177,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.arm_twin_timer(id, index, Time(slot.deadline));
         }
         if is_writing {
-            self.sync_twin(id, 0);
+            self.sync_twin(id, Chain::EMPTY);
         }
     }
 
@@ -197,14 +198,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
         };
         self.install_twin(id, A::new(id, self.run.nodes, &self.options), records.clone());
-        self.run_twin_handler(id, 0, |actor, ctx| {
+        self.run_twin_handler(id, Chain::EMPTY, |actor, ctx| {
             (ctx.damage, ctx.disk_is_new) = (damage, disk_is_new);
             actor.recover(ctx, &records);
         });
     }
 
     /// Runs a handler of the node's twin, if that is running, and applies its effects.
-    fn run_twin_handler(&mut self, id: NodeId, depth: u16, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
+    fn run_twin_handler(&mut self, id: NodeId, chain: Chain, handler: impl FnOnce(&mut A, &mut Context<'_, A>)) {
         let Some(mut actor) = self.running_twin(id).and_then(|twin| twin.actor.take()) else { return };
         self.recorder.record(|trace| trace.start_twin_handler(self.now, id));
         // A fault may restart this node while the effects of another node are being applied.
@@ -215,7 +216,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let twin = self.byzantine.twins.nodes.get_mut(&id).and_then(|twinned| twinned.twin.as_mut());
         twin.expect("a handler cannot remove the twin").actor = Some(actor);
         self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, TWIN_MARK | effects.len() as u64);
-        self.apply_twin_effects(id, depth, effects);
+        self.apply_twin_effects(id, chain, effects);
     }
 
     pub(super) fn handle_twin_event(&mut self, id: NodeId, event: TwinEvent<A::Message>) {
@@ -226,15 +227,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 twin.timers.remove(&index);
                 self.recorder.record(|trace| trace.add_timer(self.now, id, index as u8));
                 self.events += 1;
-                self.run_twin_handler(id, 0, |actor, ctx| actor.timer(ctx, A::Timer::from_index(index)));
+                self.run_twin_handler(id, Chain::EMPTY, |actor, ctx| actor.timer(ctx, A::Timer::from_index(index)));
             }
-            (TwinEvent::Synced { twin: number, upto, depth }, Some(twin)) if twin.number == number => {
+            (TwinEvent::Synced { twin: number, upto, chain }, Some(twin)) if twin.number == number => {
                 twin.durable_count = (upto - twin.wiped_count) as usize;
-                self.run_twin_handler(id, depth, |actor, ctx| actor.synced(ctx, upto));
+                self.run_twin_handler(id, chain, |actor, ctx| actor.synced(ctx, upto));
             }
-            (TwinEvent::Loopback { twin: number, message, depth }, Some(twin)) if twin.number == number => {
+            (TwinEvent::Loopback { twin: number, message, chain }, Some(twin)) if twin.number == number => {
                 self.events += 1;
-                self.run_twin_handler(id, depth, |actor, ctx| actor.message(ctx, id, message));
+                self.run_twin_handler(id, chain, |actor, ctx| actor.message(ctx, id, message));
             }
             _ => {}
         }
@@ -245,29 +246,29 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(twin) = self.running_twin(id) else { return };
         twin.timers.insert(index, number);
         let delay = deadline.0.min(u64::MAX - 1).saturating_sub(self.now.0);
-        self.delay_send(id, 0, delay, DelayedSend::Twin(TwinEvent::Timer(index, number)));
+        self.delay_send(id, Chain::EMPTY, delay, DelayedSend::Twin(TwinEvent::Timer(index, number)));
     }
 
     /// Forces the twin's log to disk. The write takes as long as one of the original, but no fault of the disk affects it.
-    pub(super) fn sync_twin(&mut self, id: NodeId, depth: u16) {
+    pub(super) fn sync_twin(&mut self, id: NodeId, chain: Chain) {
         let draw = self.byzantine.draw(id);
         let drawn = self.disks.sync_latency(id).map(|latency| latency.sample(draw));
         let duration = drawn.map_or(0, |drawn| self.resolve_draw(NodeDraw::Write, id, drawn, 0..=Nanos::MAX));
         let now = self.now;
         let Some(twin) = self.running_twin(id) else { return };
         twin.disk_free_at = twin.disk_free_at.max(now) + duration;
-        let event = TwinEvent::Synced { twin: twin.number, upto: twin.wiped_count + twin.records.len() as u64, depth };
+        let event = TwinEvent::Synced { twin: twin.number, upto: twin.wiped_count + twin.records.len() as u64, chain };
         let delay = twin.disk_free_at.since(now);
-        self.delay_send(id, depth, delay, DelayedSend::Twin(event));
+        self.delay_send(id, chain, delay, DelayedSend::Twin(event));
     }
 
-    pub(super) fn send_as_twin(&mut self, from: NodeId, to: NodeId, depth: u16, message: A::Message) {
+    pub(super) fn send_as_twin(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
         assert!(to.0 < self.run.nodes, "{from} sent a message to {to}, but there are only {} replicas", self.run.nodes);
         let Some(twin) = self.running_twin(from).map(|twin| twin.number) else { return };
         if to == from {
-            self.delay_send(from, depth, 0, DelayedSend::Twin(TwinEvent::Loopback { twin, message, depth }));
+            self.delay_send(from, chain, 0, DelayedSend::Twin(TwinEvent::Loopback { twin, message, chain }));
         } else if self.admit_twin_message(from, Side::Twin, to, &message) {
-            self.send_after_signing(from, to, depth, message);
+            self.send_after_signing(from, to, chain, message);
         }
     }
 
@@ -298,7 +299,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Passes a message to the copies of `to` that its sender talks to.
-    pub(super) fn deliver_to_twins(&mut self, envelope: Envelope<A::Message>, to: NodeId, depth: u16) {
+    pub(super) fn deliver_to_twins(&mut self, envelope: Envelope<A::Message>, to: NodeId, chain: Chain) {
         let Envelope { key, origin, message, .. } = envelope;
         let [to_original, to_twin] = if origin == to {
             [true, self.running_twin(to).is_some_and(|twin| key.sequence() < twin.first_sequence)]
@@ -308,25 +309,25 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             self.byzantine.twins.sides(to, origin, self.now)
         };
         if to_original {
-            self.run_handler(to, depth, |actor, ctx| actor.message(ctx, origin, message.clone()));
+            self.run_handler(to, chain, |actor, ctx| actor.message(ctx, origin, message.clone()));
         }
         if to_twin {
             self.recorder.record(|trace| trace.add_twin_receipt(self.now, to, to_original));
-            self.run_twin_handler(to, depth, |actor, ctx| actor.message(ctx, origin, message));
+            self.run_twin_handler(to, chain, |actor, ctx| actor.message(ctx, origin, message));
         }
     }
 
     /// Passes a request to the copies of `id` that its client talks to.
     #[cold]
-    pub(super) fn pass_request_to_twins(&mut self, id: NodeId, depth: u16, operation: OpId, request: A::Request) {
+    pub(super) fn pass_request_to_twins(&mut self, id: NodeId, chain: Chain, operation: OpId, request: A::Request) {
         let client = self.client_node_of(operation);
         let [to_original, to_twin] = self.byzantine.twins.sides(id, client, self.now);
         if to_original {
-            self.run_request_handler(id, depth, operation, request.clone());
+            self.run_request_handler(id, chain, operation, request.clone());
         }
         if to_twin {
             self.recorder.record(|trace| trace.add_twin_receipt(self.now, id, to_original));
-            self.run_twin_handler(id, depth, |actor, ctx| {
+            self.run_twin_handler(id, chain, |actor, ctx| {
                 ctx.signatures.start_request(client, operation, &request);
                 actor.request(ctx, operation, request);
                 ctx.signatures.end_request();

@@ -48,6 +48,11 @@ pub(super) fn table(log: &EventLog) -> EventTable {
             Some(Fault::ClockJump(_, amount) | Fault::Drift(_, amount)) => Some(i128::from(*amount)),
             _ => None,
         },
+        cuts: Bool = match row.fault {
+            Some(Fault::Partition(..)) => Some(true),
+            Some(Fault::Degrade(_, degradation)) => Some(degradation.loss.to_f64() >= 1.0),
+            _ => None,
+        },
     }
 }
 

@@ -3,7 +3,7 @@
 use super::fields::add_fields;
 use super::table::{EventTable, table};
 use quorate_engine::Time;
-use quorate_engine::internal::{Datum, EventLog, LogEntry, MessageBody, RetryCause, SentMessage, role_of};
+use quorate_engine::internal::{Ancestry, Datum, EventLog, LogEntry, MessageBody, RetryCause, SentMessage, role_of};
 use quorate_engine::ledger::{CLIENT_KINDS, DropCause};
 use quorate_engine::outcome::Outcome;
 
@@ -58,6 +58,8 @@ pub(super) fn table(log: &EventLog, outcome: &Outcome, with_fields: bool) -> Res
         end_seq: Integer = row.end.map(|(seq, _)| seq),
         end_ns: Integer = row.end.map(|(_, at)| at),
         needless: Bool = row.message.retry.is_some_and(|cause| cause != RetryCause::AfterLoss),
+        parent_seq: Integer = ancestry(row.message).and_then(|ancestry| ancestry.parent),
+        depth: Integer = ancestry(row.message).map(|ancestry| u32::from(ancestry.depth)),
     };
     if with_fields {
         let content = |row: &Row<'_>| match &row.message.body {
@@ -67,6 +69,13 @@ pub(super) fn table(log: &EventLog, outcome: &Outcome, with_fields: bool) -> Res
         add_fields(&mut table, "messages", rows.iter().map(content))?;
     }
     Ok(table)
+}
+
+fn ancestry(message: &SentMessage) -> Option<Ancestry> {
+    match message.body {
+        MessageBody::Protocol { ancestry, .. } => Some(ancestry),
+        MessageBody::Request(_) | MessageBody::Response(_) => None,
+    }
 }
 
 fn rows(log: &EventLog) -> Vec<Row<'_>> {

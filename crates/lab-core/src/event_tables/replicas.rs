@@ -33,9 +33,9 @@ pub(super) fn syncs(log: &EventLog) -> EventTable {
     let mut pending: ChunkMap<NodeId, VecDeque<usize>> = ChunkMap::new();
     for (seq, (at, entry)) in log.entries.iter().enumerate() {
         match *entry {
-            LogEntry::SyncRequested { node, records } => {
+            LogEntry::SyncRequested { node, records, ancestry } => {
                 pending.entry(node).or_default().push_back(requests.len());
-                requests.push((seq, *at, node, records));
+                requests.push((seq, *at, node, records, ancestry));
                 ends.push(("open", None, None));
             }
             LogEntry::SyncCompleted(node) => {
@@ -49,7 +49,7 @@ pub(super) fn syncs(log: &EventLog) -> EventTable {
         }
     }
     table! {
-        for ((seq, at, node, records), (status, end_seq, end)) in requests.into_iter().zip(ends);
+        for ((seq, at, node, records, ancestry), (status, end_seq, end)) in requests.into_iter().zip(ends);
         seq: Integer = seq,
         at_ns: Integer = at,
         node: Integer = node,
@@ -57,6 +57,8 @@ pub(super) fn syncs(log: &EventLog) -> EventTable {
         status: Text = status,
         end_seq: Integer = end_seq,
         end_ns: Integer = end,
+        parent_seq: Integer = ancestry.parent,
+        depth: Integer = u32::from(ancestry.depth),
     }
 }
 

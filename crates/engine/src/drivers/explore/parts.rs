@@ -6,6 +6,7 @@
 use super::step::SearchWorld;
 use super::witness::{InputDigest, Witness};
 use crate::actor::Actor;
+use crate::chain::Chain;
 use crate::collections::HashMap;
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::convergence::Convergence;
@@ -149,7 +150,7 @@ impl Parts {
         world.nodes[id.index()] = node.clone();
         world.disks.by_node[id.index()] = disk.clone();
         world.schedule.events.retain(|(at, event), _| *at != id || !matches!(event, Event::Synced(..)));
-        world.schedule.events.extend(writes.iter().map(|write| ((id, *write), 0)));
+        world.schedule.events.extend(writes.iter().map(|write| ((id, *write), Chain::EMPTY)));
     }
 
     pub(super) fn store_clients(&mut self, world: &SearchWorld) -> PartId {
@@ -188,7 +189,7 @@ impl Parts {
         world.last_values.clone_from(&part.last_values);
         world.requested_locks.clone_from(&part.requested_locks);
         world.schedule.events.retain(|(_, event), _| matches!(event, Event::Synced(..)));
-        world.schedule.events.extend(part.events.iter().map(|&(at, event, _)| ((at, event), 0)));
+        world.schedule.events.extend(part.events.iter().map(|&(at, event, _)| ((at, event), Chain::EMPTY)));
     }
 
     pub(super) fn store_checks(

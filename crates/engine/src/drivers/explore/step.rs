@@ -142,8 +142,8 @@ impl SearchWorld {
                 self.fire_timer(node, timer);
             }
             Action::HandleEvent(node, event) => {
-                let depth = self.schedule.events.remove(&(node, event))?;
-                self.handle_event(node, depth, event);
+                let chain = self.schedule.events.remove(&(node, event))?;
+                self.handle_event(node, chain, event);
             }
             Action::InvokeOperation(operation) => self.invoke(operation),
             Action::Crash(node) => _ = self.crash(node),

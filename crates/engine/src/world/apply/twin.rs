@@ -2,6 +2,7 @@
 //! records stay apart from the original's, and monitors and checks get none of its reports.
 
 use crate::actor::{Actor, Timer};
+use crate::chain::Chain;
 use crate::collections::ChunkSet;
 use crate::compat::repeats::nesting_step;
 use crate::compat::stand_aside::STANDS_ASIDE;
@@ -16,7 +17,7 @@ use crate::world::twins::Side;
 use crate::world::{ReplyBody, World};
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    pub(in crate::world) fn apply_twin_effects(&mut self, id: NodeId, mut depth: u16, effects: Vec<Effect<A>>) {
+    pub(in crate::world) fn apply_twin_effects(&mut self, id: NodeId, mut chain: Chain, effects: Vec<Effect<A>>) {
         let incarnation = self.nodes[id.index()].incarnation;
         let mut recipients = ChunkSet::new();
         for effect in effects {
@@ -24,22 +25,22 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let has_crashed = self.nodes[id.index()].incarnation != incarnation;
             let Some(twin) = self.running_twin(id).filter(|_| !has_crashed) else { return self.retries.end_scope() };
             match effect {
-                Effect::Send(to, message) => self.send_as_twin(id, to, depth.saturating_add(1), message),
-                Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), depth, &message),
+                Effect::Send(to, message) => self.send_as_twin(id, to, chain.extended(), message),
+                Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), chain, &message),
                 Effect::AddRecipient(STANDS_ASIDE) => {}
                 Effect::AddRecipient(to) => match nesting_step(to) {
                     Some(step) => self.retries.nest(step),
                     None => _ = recipients.insert(to),
                 },
-                Effect::Multicast(message) => self.multicast_as_twin(id, std::mem::take(&mut recipients), depth, &message),
+                Effect::Multicast(message) => self.multicast_as_twin(id, std::mem::take(&mut recipients), chain, &message),
                 Effect::SetTimer(timer, low, high) => self.set_twin_timer(id, timer, low, high),
                 Effect::CancelTimer(timer) => _ = twin.timers.remove(&timer.index()),
                 Effect::Append(record) => twin.records.push(record),
-                Effect::Sync => self.sync_twin(id, depth),
-                Effect::Reply(operation, response) => self.reply_as_twin(id, operation, depth, ReplyBody::Response(response)),
-                Effect::Refuse(operation) => self.reply_as_twin(id, operation, depth, ReplyBody::Refusal),
-                Effect::Redirect(operation, to) => self.reply_as_twin(id, operation, depth, ReplyBody::Redirect(to)),
-                Effect::AddCause(operation) => depth = depth.max(self.operations.outcomes[operation.index()].depth),
+                Effect::Sync => self.sync_twin(id, chain),
+                Effect::Reply(operation, response) => self.reply_as_twin(id, operation, chain, ReplyBody::Response(response)),
+                Effect::Refuse(operation) => self.reply_as_twin(id, operation, chain, ReplyBody::Refusal),
+                Effect::Redirect(operation, to) => self.reply_as_twin(id, operation, chain, ReplyBody::Redirect(to)),
+                Effect::AddCause(operation) => chain = chain.at_least(self.operations.outcomes[operation.index()].depth),
                 Effect::Fact(fact) => self.recorder.record(|trace| trace.add_fact(self.now, id, &fact)),
                 Effect::Halt => twin.actor = None,
                 Effect::Publish(_) | Effect::Withdraw | Effect::Accept(..) | Effect::Holds(..) | Effect::Supersede(..) => {}
@@ -47,15 +48,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    fn multicast_as_twin(&mut self, id: NodeId, to: impl IntoIterator<Item = NodeId>, depth: u16, message: &A::Message) {
+    fn multicast_as_twin(&mut self, id: NodeId, to: impl IntoIterator<Item = NodeId>, chain: Chain, message: &A::Message) {
         for to in to.into_iter().filter(|to| *to != id) {
-            self.send_as_twin(id, to, depth.saturating_add(1), message.clone());
+            self.send_as_twin(id, to, chain.extended(), message.clone());
         }
     }
 
-    fn reply_as_twin(&mut self, id: NodeId, operation: OpId, depth: u16, body: ReplyBody<A::Response>) {
+    fn reply_as_twin(&mut self, id: NodeId, operation: OpId, chain: Chain, body: ReplyBody<A::Response>) {
         if !self.has_no_client(operation) && self.admit_twin_reply(id, Side::Twin, operation) {
-            self.reply_after_signing(id, operation, depth, body);
+            self.reply_after_signing(id, operation, chain, body);
         }
     }
 

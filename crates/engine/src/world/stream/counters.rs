@@ -64,7 +64,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let kind = usize::from(sent.header.kind);
         let state = match sent.content {
             Content::Request(..) => &mut O::Node::default(),
-            Content::Message(_) | Content::Response(..) => &mut self.nodes[sent.header.from.index()].observer_state,
+            Content::Message(..) | Content::Response(..) => &mut self.nodes[sent.header.from.index()].observer_state,
         };
         self.observer.on_send(state, kind, class, || sent.bytes, sent.final_delay());
         if let Some(cause) = self.retry_cause(&sent) {
@@ -75,6 +75,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    #[inline]
     fn count_loss(&mut self, header: MessageHeader, class: LinkClass, cause: DropCause, arrival: Option<Key>) {
         self.observer.on_drop(header.kind.into(), class, cause);
         self.retries.lose(header.kind.into(), (header.from, header.to), arrival);
@@ -93,7 +94,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(in crate::world) fn add_to_digest(&mut self, id: NodeId, mark: u64) {
         self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, mark);
     }

@@ -9,13 +9,16 @@ use crate::world::World;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn start_gathering(&mut self) {
-        if let Some(asked) = &self.run.settings.event_queries {
+        let Some(asked) = &self.run.settings.event_queries else { return };
+        self.convergence.track_arrivals(&asked.queries, asked.measures_headlines);
+        if !asked.queries.is_empty() {
             let (messages, facts) = (A::message_kinds(&self.options), A::fact_kinds(&self.options));
-            let gatherer = self.gatherer.insert(Gatherer::start(asked, messages, facts, &mut self.convergence));
+            let gatherer = self.gatherer.insert(Gatherer::start(asked, messages, facts));
             self.recorder.waits(|_| gatherer.keep_waits());
         }
     }
 
+    #[inline(always)]
     pub(super) fn gather(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         let occurrence = match event {
@@ -60,10 +63,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// The sampler reads the other counts from the ledger at the end of each interval.
+    #[inline(always)]
     pub(super) fn sample_event(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         let now = self.now;
         match event {
+            _ if self.sampler.is_none() => {}
             Sent(sent) => {
                 if let Some(cause) = self.retry_cause(&sent) {
                     self.sample(|sampler| sampler.current.retried.add(sent.header.kind.into(), cause, sent.bytes));

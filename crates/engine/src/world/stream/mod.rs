@@ -6,6 +6,7 @@
 mod checks;
 mod counters;
 mod gathering;
+mod headlines;
 mod recording;
 mod replicas;
 
@@ -13,7 +14,9 @@ use super::World;
 use super::operations::ReplyBody;
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
+use crate::chain::Chain;
 use crate::fault::Fault;
+use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::{DropCause, LinkClass, Observer};
 use crate::queue::Key;
@@ -69,6 +72,7 @@ pub(super) enum WorldEvent<'a, A: Actor> {
     SyncRequested {
         node: NodeId,
         records: u32,
+        chain: Chain,
     },
     SyncCompleted {
         node: NodeId,
@@ -106,7 +110,7 @@ pub(super) struct Sent<'a, A: Actor> {
 }
 
 pub(super) enum Content<'a, A: Actor> {
-    Message(&'a A::Message),
+    Message(&'a A::Message, Chain),
     /// The request of an operation, by its message number.
     Request(OpId, u32),
     Response(OpId, &'a ReplyBody<A::Response>),
@@ -168,9 +172,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn emit(&mut self, event: WorldEvent<'_, A>) {
         self.count(event);
         if self.has_optional_observers {
+            cold_path();
             self.notify_optional_observers(event);
         }
         self.track_replicas(event);
+        self.measure_headlines(event);
         self.check(event);
     }
 
@@ -180,10 +186,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.retries.outgoing_cause().filter(|_| sent.class.is_some_and(LinkClass::joins_replicas))
     }
 
-    #[cold]
-    #[inline(never)]
+    #[inline(always)]
     fn notify_optional_observers(&mut self, event: WorldEvent<'_, A>) {
-        self.record(event);
+        if self.recorder.is_enabled() {
+            self.record(event);
+        }
         self.gather(event);
         self.sample_event(event);
     }

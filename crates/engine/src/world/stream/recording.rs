@@ -12,11 +12,10 @@ use crate::world::World;
 use crate::world::deliver::continuation_number;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    #[cold]
+    #[inline(never)]
     pub(super) fn record(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
-        if !self.recorder.is_enabled() {
-            return;
-        }
         let (now, recorder) = (self.now, &mut self.recorder);
         match event {
             Sent(sent) => self.record_sent(sent),
@@ -32,7 +31,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             Dropped { header, cause, .. } => recorder.record(|trace| trace.add_loss(now, header.to, header.message, cause)),
             TimerFired(node, index) => self.record_timer(node, index),
-            SyncRequested { node, records } => recorder.record(|trace| trace.add_sync_request(now, node, records)),
+            SyncRequested { node, records, chain } => {
+                recorder.log(|log| log.add_sync(now, node, records, chain));
+                recorder.record(|trace| trace.add_sync_request(now, node, records));
+            }
             SyncCompleted { node, .. } => {
                 recorder.log(|log| log.add(now, LogEntry::SyncCompleted(node)));
                 recorder.waits(|waits| waits.complete_write(now, node));
@@ -70,14 +72,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let crosses_link = sent.class.is_some_and(|class| class != LinkClass::LOCAL);
         self.recorder.log(|log| {
             let body = match sent.content {
-                Content::Message(message) => MessageBody::of(message),
+                Content::Message(message, chain) => MessageBody::of(message, chain),
                 Content::Request(operation, _) => MessageBody::Request(operation),
                 Content::Response(operation, _) => MessageBody::Response(operation),
             };
             log.add_message(now, header, crosses_link.then_some(sent.bytes), arrival, body);
         });
         let content = || match sent.content {
-            Content::Message(message) => MessageContent::Message(message.clone()),
+            Content::Message(message, _) => MessageContent::Message(message.clone()),
             Content::Request(operation, number) => {
                 MessageContent::Request(operation, self.operations.request(operation, number).clone())
             }

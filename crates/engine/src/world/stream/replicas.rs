@@ -1,6 +1,6 @@
 //! Passes the reports of replicas to the tracker of [convergence](crate::convergence).
 
-use super::{ReplicaReport, WorldEvent};
+use super::{ReplicaReport, StatusChange, WorldEvent};
 use crate::actor::Actor;
 use crate::id::{NodeId, OpId, UpdateId};
 use crate::ledger::Observer;
@@ -11,7 +11,11 @@ use crate::world::World;
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(always)]
     pub(super) fn track_replicas(&mut self, event: WorldEvent<'_, A>) {
-        let WorldEvent::Reported(node, report) = event else { return };
+        let (node, report) = match event {
+            WorldEvent::Reported(node, report) => (node, report),
+            WorldEvent::Status(node, StatusChange::Restart) => return self.convergence.restart(self.now, node),
+            _ => return,
+        };
         match report {
             ReplicaReport::Published(digest) => self.convergence.publish(self.now, node, digest),
             ReplicaReport::Withdrew => self.convergence.crash(self.now, node),

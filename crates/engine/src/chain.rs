@@ -1,0 +1,108 @@
+//! A *chain* is the sequence of messages and forced writes that has led to an event. It begins with a timer, the start of a node, or
+//! a client's request. Every pending event carries a summary of its chain.
+
+/// One word, so that it moves between a register and an entry of the queue without repacking. From the lowest bit, it holds the
+/// depth (16 bits), the [`Work`] (8), nothing (8), and the parent plus one (32).
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Chain(u64);
+
+const WORK_SHIFT: u32 = 16;
+const PARENT_SHIFT: u32 = 32;
+
+/// What a message or a forced write is for. [`crate::headlines`] decides that, and only in a run that measures it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Work(u8);
+
+impl Work {
+    pub(crate) const IDLE: Work = Work(0);
+    /// The chain began with the request of an update, or of a read.
+    pub(crate) const UPDATE_REQUEST: Work = Work(1);
+    pub(crate) const READ_REQUEST: Work = Work(2);
+    /// The chain began without a request, and went on while an update, or only a read, was outstanding.
+    pub(crate) const PENDING_UPDATE: Work = Work(3);
+    pub(crate) const PENDING_READ: Work = Work(4);
+
+    /// An array of this length needs no check of an [index](Work::index). No work has the last one.
+    pub(crate) const SLOTS: usize = 8;
+
+    #[inline(always)]
+    pub(crate) fn index(self) -> usize {
+        usize::from(self.0) % Work::SLOTS
+    }
+
+    #[inline(always)]
+    pub(crate) fn from_index(index: u8) -> Work {
+        Work(index)
+    }
+}
+
+impl Chain {
+    pub(crate) const EMPTY: Chain = Chain(0);
+
+    #[inline(always)]
+    pub(crate) fn new(depth: u16, work: Work) -> Chain {
+        Chain(u64::from(depth) | u64::from(work.0) << WORK_SHIFT)
+    }
+
+    /// The number of messages. It saturates.
+    #[inline(always)]
+    pub(crate) fn depth(self) -> u16 {
+        self.0 as u16
+    }
+
+    #[inline(always)]
+    pub(crate) fn work(self) -> Work {
+        Work((self.0 >> WORK_SHIFT) as u8)
+    }
+
+    /// The depth and the work, which is all that the queue keeps.
+    #[inline(always)]
+    pub(crate) fn to_bits(self) -> u32 {
+        self.0 as u32
+    }
+
+    #[inline(always)]
+    pub(crate) fn from_bits(bits: u32) -> Chain {
+        Chain(bits.into())
+    }
+
+    /// The chain with one more message.
+    #[inline(always)]
+    pub(crate) fn extended(self) -> Chain {
+        Chain(self.0.wrapping_add(u64::from(self.depth() < u16::MAX)))
+    }
+
+    /// The chain of an event that has also waited for a chain of `depth` messages.
+    #[inline]
+    pub(crate) fn at_least(self, depth: u16) -> Chain {
+        Chain(self.0 & !u64::from(u16::MAX) | u64::from(self.depth().max(depth)))
+    }
+
+    #[inline(always)]
+    pub(crate) fn with_work(self, work: Work) -> Chain {
+        Chain(self.0 & !(u64::from(u8::MAX) << WORK_SHIFT) | u64::from(work.0) << WORK_SHIFT)
+    }
+
+    /// `entry` is that of the last message or forced write in the event log.
+    pub(crate) fn with_parent(self, entry: usize) -> Chain {
+        let parent = u32::try_from(entry + 1).expect("an event log has fewer than 2^32 entries");
+        Chain(u64::from(self.to_bits()) | u64::from(parent) << PARENT_SHIFT)
+    }
+
+    pub(crate) fn parent(self) -> Option<usize> {
+        ((self.0 >> PARENT_SHIFT) as usize).checked_sub(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_parts_are_independent() {
+        let chain = Chain::new(u16::MAX - 1, Work::PENDING_READ).with_parent(0).extended().extended().at_least(7);
+        assert_eq!((chain.depth(), chain.work(), chain.parent()), (u16::MAX, Work::PENDING_READ, Some(0)));
+        let stored = Chain::from_bits(chain.with_work(Work::READ_REQUEST).to_bits());
+        assert_eq!((stored.depth(), stored.work(), stored.parent()), (u16::MAX, Work::READ_REQUEST, None));
+    }
+}

@@ -1,0 +1,151 @@
+//! Finds the connected nodes. Two running nodes are *linked* unless a partition, or a degradation that loses everything, drops their
+//! messages in either direction. The connected nodes are the largest group that links hold together; of equal groups, the one with
+//! the lowest node. This works on the classes of [`Partitions`], so a crash takes no time in proportion to the nodes.
+
+use crate::activations::EndedActivations;
+use crate::fault::{Fault, Partition};
+use crate::id::NodeId;
+use crate::partitions::Partitions;
+use std::ops::Range;
+
+/// Tells the id of a degradation from that of a partition.
+const DEGRADATION_BIT: u32 = 1 << 31;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Group {
+    /// The running nodes of the classes in this bitmask.
+    Classes(u64),
+    /// A node without any link, even within its class.
+    Alone(NodeId),
+}
+
+#[derive(Clone)]
+pub(super) struct Connectivity {
+    cuts: Partitions,
+    is_running: Vec<bool>,
+    absent_count: u32,
+    /// For each class, its running nodes, and a bitmask of the classes to which it is linked.
+    running_counts: Vec<u32>,
+    links: Vec<u64>,
+    connected: Group,
+}
+
+fn classes_in(mut mask: u64) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let class = (mask != 0).then(|| mask.trailing_zeros() as usize)?;
+        mask &= mask - 1;
+        Some(class)
+    })
+}
+
+impl Connectivity {
+    pub(super) fn new(nodes: u32, absent_count: u32) -> Connectivity {
+        Connectivity {
+            cuts: Partitions::new(nodes as usize),
+            is_running: vec![true; nodes as usize],
+            absent_count,
+            running_counts: vec![nodes],
+            links: vec![1],
+            connected: Group::Classes(1),
+        }
+    }
+
+    fn nodes(&self) -> Range<u32> {
+        0..self.is_running.len() as u32
+    }
+
+    pub(super) fn is_connected(&self, node: NodeId) -> bool {
+        match self.connected {
+            Group::Classes(mask) => self.is_running[node.index()] && mask >> self.cuts.class_of(node) & 1 == 1,
+            Group::Alone(alone) => node == alone,
+        }
+    }
+
+    /// The smallest majority of the members.
+    pub(super) fn majority(&self) -> u32 {
+        (self.nodes().end - self.absent_count) / 2 + 1
+    }
+
+    /// The number of running nodes that are linked to this running node, and the node itself.
+    pub(super) fn reached_by(&self, node: NodeId) -> u32 {
+        let class = self.cuts.class_of(node);
+        self.running_in(self.links[class]) + u32::from(self.links[class] >> class & 1 == 0)
+    }
+
+    /// Returns the nodes whose connection may have changed.
+    pub(super) fn set_running(&mut self, node: NodeId, is_running: bool) -> Range<u32> {
+        if self.is_running[node.index()] != is_running {
+            self.is_running[node.index()] = is_running;
+            let count = &mut self.running_counts[self.cuts.class_of(node)];
+            *count = if is_running { *count + 1 } else { *count - 1 };
+        }
+        let before = self.connected;
+        self.connected = self.largest_group();
+        if self.connected == before { node.0..node.0 + 1 } else { self.nodes() }
+    }
+
+    /// Returns the nodes whose connection may have changed.
+    pub(super) fn apply_fault(&mut self, fault: &Fault, ended: EndedActivations, absent_count: u32) -> Range<u32> {
+        self.absent_count = absent_count;
+        // A cut that would make too many classes is left out. If it is a partition, the run fails anyway.
+        let has_changed = match fault {
+            Fault::Partition(id, partition) => self.cuts.add(id & !DEGRADATION_BIT, partition.clone(), 0).is_ok(),
+            Fault::Heal(id) => self.cuts.remove(id & !DEGRADATION_BIT, ended),
+            Fault::Degrade(id, degradation) if degradation.loss.to_f64() >= 1.0 => {
+                let cut = Partition::OneWay(degradation.from.clone(), degradation.to.clone());
+                self.cuts.add(id | DEGRADATION_BIT, cut, 0).is_ok()
+            }
+            Fault::Mend(id) if self.cuts.any_active => self.cuts.remove(id | DEGRADATION_BIT, ended),
+            _ => false,
+        };
+        if !has_changed {
+            return 0..0;
+        }
+        self.links = (0..self.cuts.class_count()).map(|class| self.cuts.linked_classes(class)).collect();
+        self.running_counts = vec![0; self.links.len()];
+        for node in self.nodes().map(NodeId) {
+            self.running_counts[self.cuts.class_of(node)] += u32::from(self.is_running[node.index()]);
+        }
+        self.connected = self.largest_group();
+        self.nodes()
+    }
+
+    fn running_in(&self, classes: u64) -> u32 {
+        classes_in(classes).map(|class| self.running_counts[class]).sum()
+    }
+
+    /// The classes that links between running nodes join to this one. Empty if its nodes have no link at all.
+    fn group_of(&self, class: usize, inhabited: u64) -> u64 {
+        let mut group = self.links[class] & inhabited;
+        loop {
+            let grown = classes_in(group).fold(group, |grown, member| grown | self.links[member] & inhabited);
+            if grown == group {
+                return group;
+            }
+            group = grown;
+        }
+    }
+
+    fn largest_group(&self) -> Group {
+        if !self.cuts.any_active {
+            return Group::Classes(1);
+        }
+        let classes = 0..self.links.len();
+        let inhabited = classes.filter(|class| self.running_counts[*class] > 0).fold(0, |mask, class| mask | 1 << class);
+        let (mut largest_size, mut largest_classes) = (0, 0u64);
+        for class in classes_in(inhabited) {
+            let size = self.running_in(self.group_of(class, inhabited)).max(1);
+            if size > largest_size {
+                (largest_size, largest_classes) = (size, 0);
+            }
+            largest_classes |= u64::from(size == largest_size) << class;
+        }
+        let is_in_largest =
+            |node: &NodeId| self.is_running[node.index()] && largest_classes >> self.cuts.class_of(*node) & 1 == 1;
+        let Some(lowest) = self.nodes().map(NodeId).find(is_in_largest) else { return Group::Classes(0) };
+        match self.group_of(self.cuts.class_of(lowest), inhabited) {
+            0 => Group::Alone(lowest),
+            classes => Group::Classes(classes),
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Times how long faults leave the connected nodes without a leader.
+
+use super::connectivity::Connectivity;
+use crate::actor::Leadership;
+use crate::id::NodeId;
+use crate::time::Time;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LeaderLoss {
+    pub from: Time,
+    /// `None` if the run ended first.
+    pub until: Option<Time>,
+}
+
+/// A node that says that it leads.
+#[derive(Clone, Copy)]
+struct Claim {
+    node: NodeId,
+    term: u128,
+    /// The nodes that it reached when it said so. A protocol that elects it without a majority evidently needs none.
+    supporter_count: u32,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct LeaderWatch {
+    claims: Vec<Claim>,
+    has_leader: bool,
+    pub(super) losses: Vec<LeaderLoss>,
+}
+
+impl LeaderWatch {
+    pub(super) fn forget(&mut self, node: NodeId) {
+        self.claims.retain(|claim| claim.node != node);
+    }
+
+    pub(super) fn announce(&mut self, now: Time, node: NodeId, change: Leadership, connectivity: &Connectivity) {
+        self.forget(node);
+        if let Leadership::Begins { term } = change {
+            // Not every protocol tells a leader that it has been replaced.
+            if connectivity.is_connected(node) {
+                self.claims.retain(|claim| claim.term > term || !connectivity.is_connected(claim.node));
+            }
+            self.claims.push(Claim { node, term, supporter_count: connectivity.reached_by(node) });
+        }
+        self.update(now, connectivity);
+    }
+
+    pub(super) fn update_after_fault(&mut self, now: Time, connectivity: &Connectivity) {
+        let had_leader = self.has_leader;
+        self.update(now, connectivity);
+        if had_leader && !self.has_leader {
+            self.losses.push(LeaderLoss { from: now, until: None });
+        }
+    }
+
+    fn update(&mut self, now: Time, connectivity: &Connectivity) {
+        let leads = |claim: &Claim| {
+            let needed = claim.supporter_count.min(connectivity.majority());
+            connectivity.is_connected(claim.node) && connectivity.reached_by(claim.node) >= needed
+        };
+        self.has_leader = self.claims.iter().any(leads);
+        if let Some(loss) = self.losses.last_mut().filter(|_| self.has_leader) {
+            loss.until.get_or_insert(now);
+        }
+    }
+}

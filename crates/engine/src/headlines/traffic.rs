@@ -1,0 +1,179 @@
+//! Decides what each message and each forced write is for, and counts it accordingly.
+
+use crate::actor::{MessageKind, MessagePurpose};
+use crate::chain::{Chain, Work};
+use crate::id::NodeId;
+use crate::network::Endpoints;
+use std::ops::{Add, Sub};
+
+/// A chain with more messages than this for each node may never end, like that of a token. It is work only while something is
+/// outstanding.
+const DEPTH_PER_NODE_MAX: u32 = 4;
+
+/// Messages between replicas, their size, and forced writes.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Amount {
+    pub messages: u64,
+    pub bytes: u64,
+    pub syncs: u64,
+}
+
+impl Add for Amount {
+    type Output = Amount;
+
+    fn add(self, other: Amount) -> Amount {
+        Amount { messages: self.messages + other.messages, bytes: self.bytes + other.bytes, syncs: self.syncs + other.syncs }
+    }
+}
+
+impl Sub for Amount {
+    type Output = Amount;
+
+    fn sub(self, other: Amount) -> Amount {
+        Amount { messages: self.messages - other.messages, bytes: self.bytes - other.bytes, syncs: self.syncs - other.syncs }
+    }
+}
+
+/// `updates`, `reads`, `idle` and `cut_off` add up to the totals of the ledger.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct TrafficSplit {
+    pub updates: Amount,
+    pub reads: Amount,
+    pub idle: Amount,
+    /// From, to or at a node that was not connected.
+    pub cut_off: Amount,
+    /// The part of `idle` with the role `heartbeat`.
+    pub heartbeats: Amount,
+    /// The part of `updates` and `reads` that no request has caused.
+    pub unrequested: Amount,
+    /// For each kind, the messages for updates and for reads. Omits those that only a late update has made work.
+    pub by_kind: Vec<[u64; 2]>,
+}
+
+/// The index of what is cut off, which is that of no [`Work`].
+const CUT_OFF: usize = Work::SLOTS - 1;
+
+#[derive(Clone, Copy, Default)]
+struct KindCounts {
+    is_heartbeat: bool,
+    /// No cost includes such a kind.
+    is_of_clients: bool,
+    /// Messages and bytes.
+    counts: [(u64, u64); Work::SLOTS],
+}
+
+#[derive(Clone)]
+pub(crate) struct TrafficMeter {
+    /// For other kinds, and for heartbeats: the work that follows from that of the parent.
+    successors: [[Work; Work::SLOTS]; 2],
+    /// A deeper chain is idle. While something is outstanding, none is.
+    depth_max: u16,
+    idle_depth_max: u16,
+    kinds: Vec<KindCounts>,
+    syncs: [u64; Work::SLOTS],
+    is_connected: Vec<bool>,
+    disconnected_count: u32,
+}
+
+impl TrafficMeter {
+    pub(super) fn new(nodes: u32, kinds: &[MessageKind]) -> TrafficMeter {
+        let counts = |kind: &MessageKind| KindCounts {
+            is_heartbeat: kind.role == MessagePurpose::Heartbeat,
+            is_of_clients: kind.role == MessagePurpose::Client,
+            ..KindCounts::default()
+        };
+        let inherited = std::array::from_fn(|index| Work::from_index(index as u8));
+        let only_requested =
+            inherited.map(|work| if matches!(work, Work::UPDATE_REQUEST | Work::READ_REQUEST) { work } else { Work::IDLE });
+        let idle_depth_max = u16::try_from(nodes.saturating_mul(DEPTH_PER_NODE_MAX)).unwrap_or(u16::MAX);
+        TrafficMeter {
+            successors: [inherited, only_requested],
+            depth_max: idle_depth_max,
+            idle_depth_max,
+            kinds: kinds.iter().map(counts).collect(),
+            syncs: [0; Work::SLOTS],
+            is_connected: vec![true; nodes as usize],
+            disconnected_count: 0,
+        }
+    }
+
+    #[inline(always)]
+    pub(super) fn is_connected(&self, node: NodeId) -> bool {
+        self.disconnected_count == 0 || self.is_connected[node.index()]
+    }
+
+    pub(super) fn set_connected(&mut self, node: NodeId, is_connected: bool) {
+        assert_ne!(self.is_connected[node.index()], is_connected, "the connection of {node} has not changed");
+        self.is_connected[node.index()] = is_connected;
+        self.disconnected_count = if is_connected { self.disconnected_count - 1 } else { self.disconnected_count + 1 };
+    }
+
+    pub(super) fn connected_count(&self) -> u32 {
+        self.is_connected.len() as u32 - self.disconnected_count
+    }
+
+    /// The work of the message of this kind, or with `None` of the forced write, with which `chain` ends.
+    #[inline(always)]
+    pub(crate) fn classify(&self, chain: Chain, kind: Option<usize>) -> Work {
+        let is_heartbeat = kind.is_some_and(|kind| self.kinds[kind].is_heartbeat);
+        if chain.depth() > self.depth_max { Work::IDLE } else { self.successors[usize::from(is_heartbeat)][chain.work().index()] }
+    }
+
+    /// The work of a chain that was idle so far.
+    #[inline]
+    pub(super) fn outstanding(&self) -> Work {
+        self.successors[0][Work::IDLE.index()]
+    }
+
+    #[inline]
+    pub(super) fn set_outstanding(&mut self, work: Work) {
+        self.successors[0][Work::IDLE.index()] = work;
+        self.depth_max = if work == Work::IDLE { self.idle_depth_max } else { u16::MAX };
+    }
+
+    #[inline(always)]
+    pub(crate) fn count_message(&mut self, work: Work, kind: usize, (from, to): Endpoints, bytes: u64) {
+        let index = if self.is_connected(from) && self.is_connected(to) { work.index() } else { CUT_OFF };
+        let counts = &mut self.kinds[kind].counts[index];
+        counts.0 += 1;
+        counts.1 += bytes;
+    }
+
+    #[inline]
+    pub(crate) fn count_sync(&mut self, work: Work, node: NodeId) {
+        self.syncs[if self.is_connected(node) { work.index() } else { CUT_OFF }] += 1;
+    }
+
+    /// The messages at this index of the kinds that are heartbeats, or that are not.
+    fn messages(&self, index: usize, are_heartbeats: bool) -> Amount {
+        let kinds = self.kinds.iter().filter(|kind| kind.is_heartbeat == are_heartbeats && !kind.is_of_clients);
+        let amounts = kinds.map(|kind| Amount { messages: kind.counts[index].0, bytes: kind.counts[index].1, syncs: 0 });
+        amounts.fold(Amount::default(), Amount::add)
+    }
+
+    fn amount(&self, index: usize) -> Amount {
+        Amount { syncs: self.syncs[index], ..self.messages(index, true) + self.messages(index, false) }
+    }
+
+    pub(super) fn idle_without_heartbeats(&self) -> Amount {
+        Amount { syncs: self.syncs[Work::IDLE.index()], ..self.messages(Work::IDLE.index(), false) }
+    }
+
+    /// `for_late_updates` was counted as idle, but has turned out to be work.
+    pub(super) fn split(&self, for_late_updates: Amount) -> TrafficSplit {
+        let amount = |work: Work| self.amount(work.index());
+        let of_kind = |kind: &KindCounts| {
+            let count = |work: Work| kind.counts[work.index()].0;
+            [count(Work::UPDATE_REQUEST) + count(Work::PENDING_UPDATE), count(Work::READ_REQUEST) + count(Work::PENDING_READ)]
+        };
+        TrafficSplit {
+            updates: amount(Work::UPDATE_REQUEST) + amount(Work::PENDING_UPDATE) + for_late_updates,
+            reads: amount(Work::READ_REQUEST) + amount(Work::PENDING_READ),
+            idle: amount(Work::IDLE) - for_late_updates,
+            cut_off: self.amount(CUT_OFF),
+            heartbeats: self.messages(Work::IDLE.index(), true),
+            unrequested: amount(Work::PENDING_UPDATE) + amount(Work::PENDING_READ) + for_late_updates,
+            by_kind: self.kinds.iter().map(of_kind).collect(),
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Reports events to the [`HeadlineMeter`], if the run has one.
+
+use super::{Content, ReplicaReport, StatusChange, WorldEvent};
+use crate::actor::{Actor, Fact as _};
+use crate::chain::{Chain, Work};
+use crate::description::RunDescription;
+use crate::fault::Fault;
+use crate::headlines::{HeadlineMeter, Headlines};
+use crate::id::OpId;
+use crate::ledger::{LinkClass, Observer};
+use crate::schedule::Schedule;
+use crate::time::Time;
+use crate::workload::Access;
+use crate::world::World;
+
+/// `generated` holds the kinds of the operations that follow the planned ones.
+fn is_read(run: &RunDescription, generated: &[Access], operation: OpId) -> bool {
+    let planned = run.settings.event_queries.as_ref().map_or(&[][..], |asked| &asked.planned_accesses);
+    planned.get(operation.index()).or_else(|| generated.get(operation.index() - planned.len())) == Some(&Access::Read)
+}
+
+impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
+    pub(crate) fn start_headlines(&mut self) {
+        if self.run.settings.event_queries.as_ref().is_some_and(|asked| asked.measures_headlines) {
+            assert!(S::TIMED, "only a simulation measures the headlines");
+            let kinds = A::message_kinds(&self.options);
+            self.headlines = Some(HeadlineMeter::start(self.run.nodes, kinds, &self.absent, &mut self.convergence));
+        }
+    }
+
+    /// Decides what the message of this kind, or with `None` the forced write, at the end of `chain` is for.
+    #[inline(always)]
+    pub(in crate::world) fn classify_work(&self, chain: Chain, kind: Option<usize>) -> Chain {
+        self.headlines.as_ref().map_or(chain, |meter| chain.with_work(meter.traffic.classify(chain, kind)))
+    }
+
+    pub(in crate::world) fn work_of_request(&self, operation: OpId) -> Work {
+        match &self.headlines {
+            None => Work::IDLE,
+            Some(meter) if meter.is_read(operation) => Work::READ_REQUEST,
+            Some(_) => Work::UPDATE_REQUEST,
+        }
+    }
+
+    #[inline(always)]
+    pub(super) fn measure_headlines(&mut self, event: WorldEvent<'_, A>) {
+        use WorldEvent::*;
+        let Some(meter) = self.headlines.as_mut().filter(|_| S::TIMED) else { return };
+        let (now, convergence, operations) = (self.now, &mut self.convergence, &self.operations);
+        match event {
+            Sent(sent) => match sent.content {
+                Content::Message(_, chain) if sent.class.is_some_and(LinkClass::joins_replicas) => {
+                    let header = sent.header;
+                    meter.traffic.count_message(chain.work(), header.kind.into(), (header.from, header.to), sent.bytes);
+                }
+                Content::Response(operation, _) => meter.send_response(now, sent.header.from, operation),
+                Content::Message(..) | Content::Request(..) => {}
+            },
+            RequestDelivered { header, operation, .. } => {
+                if operations.outcomes[operation.index()].ended().is_none() {
+                    meter.receive_request(now, header.to, operation);
+                }
+            }
+            SyncRequested { node, chain, .. } => meter.traffic.count_sync(chain.work(), node),
+            Fact(node, fact) => fact.leadership().into_iter().for_each(|change| meter.change_leadership(now, node, change)),
+            FaultApplied { changed: Some(fault), ended } => {
+                meter.apply_fault(now, fault, ended, self.absent.len() as u32, convergence);
+                if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) {
+                    convergence.start_headline_catch_up(now);
+                }
+            }
+            Status(node, StatusChange::Crash) => meter.crash(now, node, convergence),
+            Status(node, StatusChange::Pause) => meter.pause(now, node, convergence),
+            Status(node, StatusChange::Restart | StatusChange::Resume) => {
+                meter.set_running(now, node, true, convergence);
+                convergence.start_headline_catch_up(now);
+            }
+            OperationStarted(operation) => {
+                let is_read = is_read(&self.run, &operations.accesses, operation);
+                meter.start_operation(now, operation, operations.outcomes[operation.index()].to, is_read);
+            }
+            OperationEnded(operation) => {
+                meter.end_operation(now, operation, &operations.outcomes[operation.index()], convergence)
+            }
+            Reported(_, report) => {
+                if let ReplicaReport::Accepted(operation, _) = report {
+                    meter.report_update(now, operation);
+                }
+                meter.update_lag(now, convergence);
+            }
+            Relaying | Copied { .. } | Delivered { .. } | ResponseDelivered { .. } | Dropped { .. } | TimerFired(..) => {}
+            SyncCompleted { .. } | SyncNotified { .. } | ApplyingFault(_) | FaultApplied { changed: None, .. } => {}
+        }
+    }
+
+    pub(crate) fn finish_headlines(&mut self, end: Time) -> Option<Box<Headlines>> {
+        let meter = self.headlines.take()?;
+        Some(Box::new(meter.finish(end, &self.operations.outcomes, &mut self.convergence)))
+    }
+}
