@@ -13,6 +13,7 @@ pub use crate::fingerprint::{Fingerprint, run_with_fingerprints};
 pub use crate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 pub use crate::initial::NEEDS_PAST;
 pub use crate::judge::verdict::{WORDING, Wording};
+pub use crate::options::reach::{declare_narrower_updates, fewer_copies, narrower_updates};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
 pub use crate::options::tuning::tunings;
 pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};

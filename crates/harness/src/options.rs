@@ -2,6 +2,7 @@
 
 pub mod conditions;
 mod join;
+pub(crate) mod reach;
 mod rules;
 pub(crate) mod schemas;
 mod tables;

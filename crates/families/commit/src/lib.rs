@@ -104,6 +104,7 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<A::Options>();
+        quorate_harness::internal::declare_narrower_updates(rules, options::narrower_updates);
         enable_in_schema_2(rules, &ADAPTIVE_RESEND);
         rules.tunes("prepare-timeout", Tuning::Timeout);
         rules.tunes("lock-timeout", Tuning::Timeout);

@@ -5,6 +5,7 @@ use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::random::Probability;
+use quorate_engine::workload::{Access, ClientOperation, Mix};
 
 /// Describes the stored data and its placement. Also holds properties of the run that are computed from the scenario.
 #[derive(Clone, Debug, Options)]
@@ -74,4 +75,26 @@ impl RetryOptions {
     pub(super) fn backoff_delay(&self, base_delay: Nanos, exponent: u32) -> Nanos {
         base_delay.saturating_mul(1 << exponent.min(self.max_retries))
     }
+}
+
+/// Says so unless every update is a transaction with a key at every node.
+pub(crate) fn narrower_updates(job: &Job<'_>) -> Option<String> {
+    let nodes = job.setup.nodes;
+    let participants = job.options.integer("participants");
+    if (1..nodes.into()).contains(&participants) {
+        return Some(format!("only {participants} of {nodes} nodes store keys; set participants = 0"));
+    }
+    let is_narrow = |operation: &ClientOperation| match operation {
+        ClientOperation::Transaction(parts) => parts.len() < nodes as usize && operation.access() != Access::Read,
+        single => single.access() != Access::Read,
+    };
+    let has_narrow =
+        |mix: &Mix| mix.updates > 0 && mix.transactions == 0 || mix.transactions > 0 && mix.transaction_length.0 < nodes;
+    let is_any_narrow = job.workload.iter().any(|scheduled| is_narrow(&scheduled.ask))
+        || job.setup.populations.iter().any(|population| has_narrow(&population.mix));
+    is_any_narrow.then(|| {
+        format!(
+            "an update reaches only the participants that store its keys; write [[workload.transactions]] with updates = {nodes}"
+        )
+    })
 }

@@ -24,6 +24,7 @@ pub struct OptionRules {
     runs_on_any_topology: bool,
     pub(super) tunings: Vec<(&'static str, Tuning)>,
     pub(super) schemas: SchemaRules,
+    pub(super) narrower_updates: Option<super::reach::NarrowerUpdates>,
 }
 
 /// A combination of options, sizes and faults that the protocol needs in order to keep its guarantees.

@@ -49,6 +49,7 @@ use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_epidemic::gossip::options::quiet_rounds;
 use quorate_harness::declaration::Declaration;
+use quorate_harness::internal::{declare_narrower_updates, fewer_copies};
 use quorate_harness::objects::Object;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<RiakCounters>();
@@ -84,6 +85,7 @@ impl Declaration for RiakCounters {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
+        declare_narrower_updates(rules, |job| fewer_copies(job, Self::NAME, "n-val"));
         enable_in_schema_2(rules, &ADAPTIVE_RESEND);
         rules.tunes("interval", Tuning::ResendInterval);
         // Anti-entropy picks its peer among all nodes, not among the vnodes of a key.

@@ -41,6 +41,7 @@ pub(crate) use options::Mistake;
 use options::{Settings, Versioning};
 use quorate::options::OptionRules;
 use quorate::prelude::*;
+use quorate_harness::internal::{declare_narrower_updates, fewer_copies};
 
 /// The registry entry of `quorum-store`.
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
@@ -97,6 +98,7 @@ impl Declaration for Node {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules::declare(rules);
+        declare_narrower_updates(rules, |job| fewer_copies(job, Self::NAME, "replication-factor"));
     }
 
     fn fault_model(options: &Settings, _: u32) -> FaultModel {

@@ -86,6 +86,7 @@ impl Declaration for Paxos {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
+        quorate_harness::internal::declare_narrower_updates(rules, report::narrower_updates);
         enable_in_schema_2(rules, &ADAPTIVE_RESEND);
         declare_candidate_backoff(rules);
         rules.tunes("retry-min", Tuning::ResendInterval);

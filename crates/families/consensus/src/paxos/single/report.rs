@@ -9,6 +9,10 @@ use quorate::prelude::ClosedForm;
 use quorate::registry::Report;
 use quorate::run::RunView;
 use quorate_derive::metrics;
+use quorate_engine::collections::ChunkSet;
+use quorate_engine::internal::Writes;
+use quorate_engine::workload::ClientOperation;
+use quorate_harness::registry::Job;
 use serde_json::{Value, json};
 
 pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
@@ -70,4 +74,19 @@ fn measure(ballot_count: usize, preempted_count: usize, decided_count: usize, un
     /// Keys whose chosen value is known to a live node
     count!("paxos.decided", decided_count);
     shared!(UNANSWERED_OPERATIONS, unanswered_count);
+}
+
+/// Says so if the workload writes a key more than once.
+pub(super) fn narrower_updates(job: &Job<'_>) -> Option<String> {
+    let mut keys = ChunkSet::new();
+    let repeats_key =
+        |operation: &ClientOperation| matches!(operation, ClientOperation::Update { key, .. } if !keys.insert(*key));
+    let fresh = &Writes::of(job.setup.settings()).fresh_populations;
+    let mut reusing = job.setup.populations.iter().filter(|population| !fresh.contains(&population.number));
+    let key = if job.workload.iter().map(|scheduled| &scheduled.ask).any(repeats_key) {
+        "workload.updates.key"
+    } else {
+        reusing.find(|population| population.mix.updates > 0).map(|_| "workload.clients.keys")?
+    };
+    Some(format!("only the first update of a key is decided; set {key} = \"fresh\""))
 }
