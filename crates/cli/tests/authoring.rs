@@ -299,10 +299,13 @@ fn new_scenarios_are_valid_and_hold_for_every_protocol() {
     let folder = TestFolder::new();
     for protocol in select(protocols(), |protocol| protocol.name == "gossip") {
         let (name, file) = (format!("my-{}", protocol.name), &*format!("{}.toml", protocol.name));
-        check(&folder.run(&["new", &name, "--protocol", protocol.name, "--out", file]), 0, &["wrote", file]);
+        check(&folder.run(&["new", &name, "--protocol", protocol.name, "--full", "--out", file]), 0, &["wrote", file]);
         let text = folder.read(file);
         assert_fits_80_columns(&text);
-        assert_eq!(text, run(&["new", &name, "--protocol", protocol.name]).stdout);
+        assert_eq!(text, run(&["new", &name, "--protocol", protocol.name, "--full"]).stdout);
+        folder.write("short.toml", run(&["new", &name, "--protocol", protocol.name]).stdout);
+        assert_fits_80_columns(&folder.read("short.toml"));
+        check(&folder.run(&["run", "short.toml", "--seeds", effort("2", "20")]), 0, &[]);
         assert_eq!(
             folder.run(&["validate", file]).stdout.split("    workload: ").next(),
             Some(&*format!("ok  {name}  {file}\n"))
@@ -342,7 +345,7 @@ fn a_starter_is_typical_of_its_protocol() {
         ("raft", &["partition = "]),
     ];
     for (protocol, parts) in sample(1, cases) {
-        common::assert_contains(&run(&["new", "s", "--protocol", protocol]).success(), parts);
+        common::assert_contains(&run(&["new", "s", "--protocol", protocol, "--full"]).success(), parts);
     }
 }
 
@@ -354,12 +357,12 @@ fn new_never_overwrites_files_and_links_the_schema() {
     let new_with = |args: &[&str]| folder.run(&[&["new"], args].concat());
     check(&new_with(&["x", "--protocol", "gossip", "--out", file]), 0, &["quorate run scenarios/mine/deep/x.toml"]);
     let before = folder.read(file);
-    assert!(before.starts_with("#:schema ../../scenario.schema.json\n# gossip: "), "{before}");
+    assert!(before.starts_with("#:schema ../../scenario.schema.json\nschema = 2\n"), "{before}");
     check(&new_with(&["y", "--protocol", "local", "--out", file]), 4, &["already exists"]);
     assert_eq!(folder.read(file), before);
     check(&new_with(&["x", "--protocol", "gossip", "--out", "no/such/folder/x.toml"]), 4, &["no/such/folder/x.toml"]);
     check(&new_with(&["x", "--protocol", "gossip", "--out", "x.toml"]), 0, &[]);
-    assert!(folder.read("x.toml").starts_with("# gossip: "));
+    assert!(folder.read("x.toml").starts_with("schema = 2\n"));
     check(&new_with(&["My First", "--protocol", "gossip", "--out", "y.toml"]), 2, &["my-first"]);
     assert!(!folder.path("y.toml").exists());
     let name_with_toml_syntax = "a\"\nteaches = \"b";

@@ -24,7 +24,7 @@ fn every_subcommand_knows_the_options_and_metrics() {
         ("describe report-every", r#"{ uniform = ["500ms", "1.5s"] }"#),
         ("describe job.time_p99", "99th percentile"),
         ("describe roles", "role:NAME"),
-        ("new mine --protocol load-balancer", "# two-choices = 1.0"),
+        ("new mine --protocol load-balancer --full", "# two-choices = 1.0"),
         ("show scenario.toml", r#"nodes = "role:server""#),
         (&format!("run {SHORT} --full"), r#"two-choices 1.0"#),
         ("trace scenario.toml --set duration=20ms", "job"),

@@ -12,6 +12,7 @@ mod keys;
 mod kind;
 mod option;
 mod shared_schemas;
+pub(crate) mod starter;
 mod template;
 mod topic;
 

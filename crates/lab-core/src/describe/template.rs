@@ -1,4 +1,4 @@
-//! Generates a starter scenario for any protocol, with documented options, and the protocol's checks as expectations. It is based
+//! Generates the full starter for any protocol, with all its options, and the protocol's checks as expectations. It is based
 //! on one of the protocol's own scenarios, or else on a partition of five replicas. Trial runs select the base and the checks, so
 //! that the generated scenario passes.
 
@@ -29,9 +29,9 @@ pub struct Template<'a> {
 }
 
 /// A check must hold for this many seeds to become an expectation: as many as the scenario's `[ci]` runs.
-const SEEDS_TRIED: u64 = 20;
+pub(super) const SEEDS_TRIED: u64 = 20;
 /// A starter should run at once.
-const EVENTS_MAX: u64 = 100_000;
+pub(super) const EVENTS_MAX: u64 = 100_000;
 
 /// Generates the text of the scenario. Checks that hold in the trial runs become expectations; the others are commented out.
 ///
@@ -47,13 +47,8 @@ pub fn template(template: &Template<'_>) -> Result<String, Errors> {
 /// Fails if `template.name` is not a valid scenario name.
 pub fn template_from(template: &Template<'_>, examples: &[&[u8]]) -> Result<String, Errors> {
     let checks: Vec<&str> = template.protocol.checks.iter().map(|check| check.name).collect();
-    let mut bases: Vec<Base> = examples.iter().filter_map(|bytes| Base::of_example(template.protocol, bytes)).collect();
-    // A partition is the typical test of replicas that are all alike.
-    if checks.contains(&CONVERGES.name) && bases.first().is_some_and(|base| !base.has_places) {
-        bases.clear();
-    }
     let mut last_errors = None;
-    for base in bases.into_iter().chain(WORKLOADS.iter().map(|workload| Base::partition(workload))) {
+    for base in Base::candidates(template.protocol, examples) {
         let text = render(template, &base, &checks, &[]);
         let source = Source { name: "the new scenario".to_string(), bytes: text.as_bytes() };
         match parse_with(template.registry, &source, &[], &Files::default()) {
@@ -71,19 +66,31 @@ pub fn template_from(template: &Template<'_>, examples: &[&[u8]]) -> Result<Stri
 }
 
 /// The parts of a starter that differ between protocols.
-struct Base {
+pub(super) struct Base {
     /// The top-level keys after `name`, as TOML.
-    head: String,
+    pub(super) head: String,
     /// The options that differ from their defaults, and the named tables.
-    options: Map<String, Value>,
+    pub(super) options: Map<String, Value>,
     /// The sections between the protocol and the expectations, as TOML.
-    world: String,
-    is_example: bool,
+    pub(super) world: String,
+    pub(super) is_example: bool,
     /// Whether the nodes have regions or roles.
     has_places: bool,
 }
 
 impl Base {
+    /// The bases in the order of preference.
+    pub(super) fn candidates(protocol: &Protocol, examples: &[&[u8]]) -> Vec<Base> {
+        let mut bases: Vec<Base> = examples.iter().filter_map(|bytes| Base::of_example(protocol, bytes)).collect();
+        // A partition is the typical test of replicas that are all alike.
+        let converges = protocol.checks.iter().any(|check| check.name == CONVERGES.name);
+        if converges && bases.first().is_some_and(|base| !base.has_places) {
+            bases.clear();
+        }
+        bases.extend(WORKLOADS.iter().map(|workload| Base::partition(workload)));
+        bases
+    }
+
     fn partition(workload: &str) -> Base {
         let head =
             "summary = \"A partition cuts off two of five replicas for ten seconds.\"\nseed = 1\nduration = \"30s\"\nnodes = 5\n";
@@ -212,7 +219,7 @@ fn write_expectation(text: &mut String, protocol: &Protocol, check: &str, line_p
 }
 
 /// Writes `description` as a TOML comment, wrapped at 80 columns.
-fn write_comment(text: &mut String, indent: &str, description: &str) {
+pub(super) fn write_comment(text: &mut String, indent: &str, description: &str) {
     let mut words: Vec<String> = Vec::new();
     let mut remaining = description.split_whitespace().peekable();
     while let Some(word) = remaining.next() {

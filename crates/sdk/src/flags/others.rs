@@ -58,6 +58,9 @@ pub(crate) struct NewFlags {
     /// Protocol to simulate (see quorate list protocols).
     #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present_any = ["crate", "language", "protocol_in", "exercise", "server", "library"], conflicts_with = "crate")]
     pub(crate) protocol: Option<String>,
+    /// With --protocol: list every option, check and planted mistake, instead of a scenario that fits one screen.
+    #[arg(long, requires = "protocol", conflicts_with_all = ["crate", "language", "protocol_in", "exercise", "server", "library"])]
+    pub(crate) full: bool,
     /// Create a Rust crate for your own protocol instead: a folder NAME with an example protocol, a scenario and tests.
     #[arg(long = "crate", id = "crate", conflicts_with = "out")]
     pub(crate) is_crate: bool,
@@ -109,7 +112,7 @@ pub(crate) enum Exercise {
 
 #[derive(Args)]
 pub(crate) struct DescribeFlags {
-    /// Names to explain, such as gossip, raft/leader-crash, convergence.time or network.loss; or a protocol in Python, as FILE.py:CLASS. Default: list all names.
+    /// Names to explain, such as gossip, raft/leader-crash, cost.messages or network.loss; or a protocol in Python, as FILE.py:CLASS. Default: list all names.
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
     /// For a replicated data type: test the algebraic laws that let it converge without coordination.

@@ -16,9 +16,10 @@ use new_server::{new_library, new_server};
 use quorate_harness::internal::registered_entry;
 use quorate_harness::registry::Registry;
 use quorate_lab::describe::{Template, template_from};
+use quorate_lab::internal::starter;
 use std::path::{Path, absolute};
 
-/// Writes a scenario template with the protocol's options commented out or, with `--crate`, a new crate.
+/// Writes a starter for a protocol or, with `--crate`, a new crate.
 pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<Status, CliError> {
     if flags.protocol_in == Some(ProtocolLanguage::Python) || flags.exercise.is_some() {
         return new_python(&flags.name, flags.exercise).map(|()| Status::Held);
@@ -45,7 +46,8 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
     }
     let schema = flags.out.as_deref().and_then(schema_path);
     let examples: Vec<&[u8]> = protocol.scenarios.iter().filter_map(|name| crate::built_in::bundle::get().file(name)).collect();
-    let text = template_from(&Template { registry, name: &flags.name, protocol, schema: schema.as_deref() }, &examples)
+    let generate = if flags.full { template_from } else { starter };
+    let text = generate(&Template { registry, name: &flags.name, protocol, schema: schema.as_deref() }, &examples)
         .map_err(|errors| CliError::Input(errors.problems.first().map_or_else(String::new, ToString::to_string)))?;
     match &flags.out {
         None => print(&text)?,
