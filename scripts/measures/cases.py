@@ -10,11 +10,13 @@ from random import Random
 from typing import Any
 
 from .events import Evaluator
+from .headlines import headline_measures
 from .metrics import general_metrics
 from .random_measures import RandomMeasures
 from .random_scenarios import Json, draw_scenario
 from .tables import Tables, read_tables
-from .values import Unknown, Value, agree
+from .traffic import Traffic
+from .values import NEVER, Unknown, Value, agree
 
 MAX_DRAWS = 40
 MAX_NODES = 20
@@ -22,6 +24,8 @@ MAX_TABLE_BYTES = 400_000
 TIMEOUT_SECONDS = 300
 INVALID_INPUT = 2
 VERDICTS = (0, 1, 3)
+# The list of protocols does not say which have a leader. Those with one of these facts do.
+ANNOUNCEMENTS = ("elected", "leads", "primary", "sequences")
 
 
 class Unsuitable(Exception):
@@ -41,6 +45,8 @@ class Outcome:
         if isinstance(computed, Unknown):
             self.unknown[computed.reason] = 1
             return
+        if reported == computed == NEVER:
+            name += " (never)"
         self.compared[name] += reported is not None and computed is not None
         if not agree(reported, computed):
             self.problems.append(f"{text}: quorate reports {reported}, the tables give {computed}")
@@ -61,21 +67,33 @@ def look_up(*command: str) -> Any:
     return json.loads(call(*command, "--format", "json"))
 
 
-def scenarios_by_family(quorate: str) -> dict[str, list[str]]:
-    families = {
-        protocol["name"]: protocol["family"] for protocol in look_up(quorate, "list", "protocols")
-    }
+def protocols(quorate: str) -> dict[str, Json]:
+    return {protocol["name"]: protocol for protocol in look_up(quorate, "list", "protocols")}
+
+
+def scenarios_by_family(quorate: str) -> dict[str, list[Json]]:
+    families = {name: protocol["family"] for name, protocol in protocols(quorate).items()}
     scenarios = defaultdict(list)
     for scenario in look_up(quorate, "list", "scenarios"):
-        scenarios[families[scenario["protocol"]]].append(scenario["name"])
+        scenarios[families[scenario["protocol"]]].append(scenario)
     return scenarios
 
 
-def trace(quorate: str, random: Random, name: str, file: Path) -> tuple[Json, Tables]:
-    original = look_up(quorate, "show", name)
+def has_leader(quorate: str, protocol: str) -> bool:
+    return any(fact["name"] in ANNOUNCEMENTS for fact in protocols(quorate)[protocol]["facts"])
+
+
+def heartbeat_kinds(quorate: str, protocol: str) -> set[str]:
+    """The column `role` does not tell: it is `retry` for a retry of any kind."""
+    kinds = protocols(quorate)[protocol]["kinds"]
+    return {kind["name"] for kind in kinds if kind["role"] == "heartbeat"}
+
+
+def trace(quorate: str, random: Random, listed: Json, file: Path) -> tuple[Json, Tables]:
+    original = look_up(quorate, "show", listed["name"])
     if original["nodes"] > MAX_NODES:
         raise Unsuitable("too many nodes")
-    scenario = draw_scenario(random, original)
+    scenario = draw_scenario(random, original, has_leader(quorate, listed["protocol"]))
     file.write_text(json.dumps(scenario), encoding="utf-8")
     folder = file.parent / "events"
     try:
@@ -92,8 +110,21 @@ def trace(quorate: str, random: Random, name: str, file: Path) -> tuple[Json, Ta
     return scenario, tables
 
 
-def compare(quorate: str, random: Random, name: str, file: Path, outcome: Outcome) -> None:
-    scenario, tables = trace(quorate, random, name, file)
+def compare_headlines(
+    report: Json, evaluator: Evaluator, traffic: Traffic, outcome: Outcome
+) -> None:
+    for metric, value in headline_measures(evaluator, traffic).items():
+        never = report["qualifiers"].get(metric, {}).get("is") == "never"
+        outcome.compare(metric, metric, NEVER if never else report["metrics"][metric], value)
+    for purpose, amounts in traffic.purposes().items():
+        for unit, amount in amounts.items():
+            name = f"purposes.{purpose}"
+            reported = report["ledger"]["account"]["purposes"][purpose][unit]
+            outcome.compare(name, f"{name}.{unit}", reported, amount)
+
+
+def compare(quorate: str, random: Random, listed: Json, file: Path, outcome: Outcome) -> None:
+    scenario, tables = trace(quorate, random, listed, file)
     # With few measures or none, the engine takes other paths.
     count = random.choice([0, 1, 12, 12, 12])
     measures = {f"m{index}": RandomMeasures(random, tables).measure() for index in range(count)}
@@ -106,6 +137,8 @@ def compare(quorate: str, random: Random, name: str, file: Path, outcome: Outcom
     for metric, value in general_metrics(tables).items():
         outcome.compare(metric, metric, report["metrics"][metric], value)
     evaluator = Evaluator(tables)
+    traffic = Traffic(tables, heartbeat_kinds(quorate, tables.run.protocol))
+    compare_headlines(report, evaluator, traffic, outcome)
     for key, measure in measures.items():
         outcome.compare(
             f"{measure.function}()", str(measure), report["metrics"][key], evaluator.value(measure)

@@ -49,6 +49,25 @@ def draw_fault(random: Random, nodes: int, duration: int) -> Json:
     return start | random.choice(lasting) | {"for": time(random, 50, duration // 4)}
 
 
+def draw_outage(random: Random, nodes: int, duration: int, has_leader: bool) -> Json:
+    """A fault that may remove the leader or divide the nodes, late enough for a first election."""
+    node = "leader" if has_leader and random.random() < 0.7 else random.randrange(nodes)
+    order = random.sample(range(nodes), nodes)
+    outages: list[Json] = [
+        {"crash": node},
+        {"pause": node},
+        {"leave": node},
+        {"partition": {"isolate": node}},
+        {"partition": {"from": node}},
+        {"degrade": {"around": node, "loss": 1}},
+        {"degrade": {"between": [order[:1], order[2:] or order[-1:]], "loss": 1}},
+        # The nodes are connected, although none is linked to all others.
+        {"partition": {"groups": [order[i : i + 2] for i in range(max(1, nodes - 1))]}},
+    ]
+    outage = {"at": time(random, duration // 5, duration // 2)} | random.choice(outages)
+    return outage if random.random() < 0.2 else outage | {"for": time(random, 50, duration // 2)}
+
+
 def draw_clients(random: Random, original: Json, duration: int) -> Json:
     clients: Json = {
         key: original[key] for key in ("homes", "mix", "keys", "ask", "retries") if key in original
@@ -87,7 +106,7 @@ def draw_workload(random: Random, original: Json, duration: int) -> Json:
     return workload
 
 
-def draw_scenario(random: Random, original: Json) -> Json:
+def draw_scenario(random: Random, original: Json, has_leader: bool) -> Json:
     """`original` is the output of `quorate show --format json`. The result may be invalid."""
     duration = random.choice([1000, 2000, 4000, 8000])
     scenario = {key: original[key] for key in SYSTEM if key in original}
@@ -96,6 +115,10 @@ def draw_scenario(random: Random, original: Json) -> Json:
     scenario["workload"] = draw_workload(random, original.get("workload", {}), duration)
     scenario["faults"] = [
         draw_fault(random, original["nodes"], duration) for _ in range(random.randint(1, 3))
+    ]
+    scenario["faults"] += [
+        draw_outage(random, original["nodes"], duration, has_leader)
+        for _ in range(random.choice([1, 1, 2] if has_leader else [0, 0, 1]))
     ]
     network: Json = {
         "loss": 0.05,

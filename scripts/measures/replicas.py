@@ -15,6 +15,7 @@ class Acknowledged:
     begins_ns: int
     # The position of the acknowledgement.
     seq: int
+    requested_ns: int
 
 
 @dataclass
@@ -33,11 +34,12 @@ def acknowledged_updates(tables: Tables) -> list[Acknowledged]:
 
     def of(operation: Operation) -> list[Acknowledged]:
         updates, seq = begun[operation.operation], operation.end_seq
+        requested_ns = operation.at_ns
         earlier = [u for u in updates if u.seq < seq]
         if not earlier:
-            return [Acknowledged(u.update_id, operation.end_ns, seq) for u in updates[:1]]
+            return [Acknowledged(u.update_id, operation.end_ns, seq, requested_ns) for u in updates[:1]]
         answered = [u for u in earlier if u.origin == operation.responder]
-        return [Acknowledged(u.update_id, u.at_ns, seq) for u in answered or earlier]
+        return [Acknowledged(u.update_id, u.at_ns, seq, requested_ns) for u in answered or earlier]
 
     return [update for operation in tables.operations if operation.ok for update in of(operation)]
 

@@ -31,6 +31,10 @@ class Message(Row):
     arrival_ns: int = MISSING
     fate: str = "delivered"
     needless: bool = False
+    end_seq: int = MISSING
+    end_ns: int = MISSING
+    parent_seq: int = MISSING
+    depth: int = 1
 
 
 @dataclass
@@ -50,6 +54,10 @@ class Operation(Row):
     @property
     def ok(self) -> bool:
         return self.status == "ok"
+
+    @property
+    def is_update(self) -> bool:
+        return self.kind != "read"
 
     @property
     def answered(self) -> bool:
@@ -73,6 +81,12 @@ class Fault(Row):
     kind: str
     node: int = MISSING
     changed: bool = True
+    id: str = ""
+    ends: str = "all"
+    # Lists of nodes as JSON.
+    sides: str = ""
+    one_way: bool = False
+    cuts: bool = False
 
 
 @dataclass
@@ -81,6 +95,8 @@ class Sync(Row):
     status: str
     end_seq: int
     end_ns: int
+    parent_seq: int = MISSING
+    depth: int = 0
 
 
 @dataclass
@@ -121,6 +137,7 @@ class Run:
     end_ns: int
     stopped: str = "duration"
     digest: str = ""
+    protocol: str = ""
     round_ns: int = SECOND
     keeps: str = "all"
     warm_up_end_ns: int = 0

@@ -15,6 +15,9 @@ class Unknown:
     reason: str
 
 
+# A wait that the end of the run cuts off.
+NEVER = math.inf
+
 Value = float | None
 Values = dict[str, Value | Unknown]
 
@@ -25,6 +28,10 @@ def ratio(part: Value, whole: Value) -> Value:
 
 def seconds(nanoseconds: Value) -> Value:
     return None if nanoseconds == math.inf else ratio(nanoseconds, SECOND)
+
+
+def seconds_or_never(nanoseconds: Value) -> Value:
+    return ratio(nanoseconds, SECOND)
 
 
 def mean(values: Sequence[float]) -> Value:
