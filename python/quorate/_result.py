@@ -6,7 +6,15 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
-UNITS = {"convergence.time": " s", "op.latency_p50": " s", "messages.total": "", "bytes.total": ""}
+UNITS = {
+    "cost.messages": " per operation",
+    "idle.messages": " per node and second",
+    "propagation.max": " s",
+    "failover.time": " s",
+    "op.latency_p50": " s",
+    "messages.total": "",
+    "bytes.total": "",
+}
 
 
 class Result(dict[str, Any]):

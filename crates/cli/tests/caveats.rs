@@ -240,7 +240,7 @@ fn a_crash_that_finds_no_leader_is_a_caveat_of_every_output() {
     let compared = folder.run(&command("run s.toml --seeds 40 --columns leader.recovery --set", &comparison));
     assert_contains(&collapse_whitespace(&compared.stdout), &[&format!("* after: {}", lines[1])]);
 
-    let late = folder.run(&words("check s.toml --seeds 8 --set faults.0.at=8s"));
+    let late = folder.run(&words("check s.toml --seeds 8 --set faults.0.at=8s --columns leader.recovery"));
     assert!(late.status == 1 && !late.stdout.contains('*'), "{}", late.stdout);
 }
 

@@ -20,6 +20,7 @@ mod fail_fast;
 mod generated_crate;
 mod golden;
 mod guided;
+mod headlines;
 mod help;
 mod history;
 mod history_jepsen;

@@ -30,7 +30,7 @@ fn a_request_that_waits_for_the_heal_is_not_answered_by_the_minority() {
     let folder = scenario(CUT_OFF_LEADER);
     assert_contains(&text(&folder, "run s.toml --full"), &["minority (0-1) answered 0 of 1; majority (2-4) answered 1 of 1"]);
     assert_contains(&text(&folder, "trace s.toml --to svg"), &["write 2: ok at n"]);
-    assert_contains(&text(&folder, "run s.toml"), &["leader.recovery"]);
+    assert_contains(&text(&folder, "run s.toml"), &["a leader again after 208.8ms"]);
 }
 
 #[test]

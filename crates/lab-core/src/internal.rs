@@ -7,40 +7,40 @@ pub use experiments::*;
 pub use crate::arithmetic::list::split_list;
 pub use crate::compare::measured_runs::MeasuredRuns;
 pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+pub use crate::describe::starter::starter;
+use crate::expect::Expectation;
 pub use crate::expect::proviso::NotApplied;
 pub use crate::explore::moment::starting_at;
 pub use crate::explore::outcomes::FoundOutcomes;
 pub use crate::figures::run_data::draw_with_operation_names;
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
+use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
 pub use crate::measure::caveats::{Caveats, MARK};
 pub use crate::measure::estimate::Estimate;
 pub use crate::measure::notes::RunNotes;
 pub use crate::measure::row::RunRow;
 pub use crate::measure::stored::may_be_derived;
+pub use crate::metrics::headlines::{HEADLINES, Twin, is_headline, twin_of};
 pub use crate::numbers::count_with_noun;
 pub use crate::outcomes::OutcomeQuestion;
+use crate::plan::Plan;
 pub use crate::report::data_files::{data_files_json, describe_data_files};
 pub use crate::report::steps::{describe_steps, describe_steps_of_seed};
 pub use crate::report::workload::{describe_workload, workload_json};
 pub use crate::run::diagnosis::DiagnosisTally;
 pub use crate::run::plan_runs::{PlanRuns, RunSummary};
 pub use crate::run::reservations::reservations;
+use crate::run::{RunFailure, RunReport, StoppingTest};
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
 pub use crate::shrink::concise::concise_toml;
 pub use crate::steering::{Steered, steer};
 pub use crate::table::counted::{CountedMessages, MeasuredPart};
 pub use crate::table::measured::{CellEstimate, MeasuredTable};
-pub use crate::text::short_keys::stands_for;
-pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
-
-use crate::expect::Expectation;
-use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
-use crate::plan::Plan;
-
-use crate::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify};
 use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, TableReport};
+pub use crate::text::short_keys::stands_for;
 use crate::text::{Errors, Source};
+pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
 use quorate_engine::Time;
 use quorate_engine::internal::{StateDetail, limit_states, request_states};
 use quorate_engine::trace::{Trace, TraceSelection};
@@ -74,14 +74,6 @@ pub fn caveats_of_run(report: &RunReport<'_>) -> RunNotes {
 /// Like [`StoppingTest::add_run`].
 pub fn add_to_stopping_test(test: &mut StoppingTest<'_>, run: &RunRow) {
     test.observe(run);
-}
-
-/// Like [`crate::run::run_seed_with_detail`], but the run's short report also shows the spread of updates.
-///
-/// # Errors
-/// Like [`crate::run::run_seed`].
-pub fn run_seed_for_summary(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
-    crate::run::run_seed_with_spread(plan, seed, verify, detail, true)
 }
 
 /// Like [`crate::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.

@@ -1,6 +1,8 @@
 //! Declares the metrics that all protocols share; [`crate::run`] measures them. Each protocol declares its own additional
 //! metrics.
 
+pub(crate) mod headlines;
+
 use crate::statistics::Support;
 use crate::units::quoted;
 use quorate_harness::registry::{MetricInfo, Nature, Protocol};
@@ -202,7 +204,9 @@ pub fn direction(name: &str) -> Direction {
 
 /// Whether the metric is common to all protocols. This includes filtered message counts, such as `messages(kind = append)`.
 fn is_common(name: &str) -> bool {
-    COMMON.iter().chain(LEADERS).any(|metric| metric.name == name) || name.starts_with("messages(") || name.starts_with("bytes(")
+    COMMON.iter().chain(LEADERS).chain(headlines::HEADLINES).any(|metric| metric.name == name)
+        || name.starts_with("messages(")
+        || name.starts_with("bytes(")
 }
 
 /// Looks up the unit of a common metric, or of a metric of one of `protocols`.
@@ -214,6 +218,7 @@ pub fn unit_of(protocols: impl IntoIterator<Item = &'static Protocol>, name: &st
         .chain(LEADERS)
         .chain(&PROGRAM)
         .chain(protocol_metrics)
+        .chain(headlines::HEADLINES)
         .find(|metric| metric.name == unfiltered)
         .map(Unit::of_metric);
     let filtered_count_unit = || match name.split_once('(')?.0 {
@@ -264,9 +269,9 @@ pub fn is_in_every_run(name: &str) -> bool {
         && !name.ends_with(".utilisation")
 }
 
-/// Lists a protocol's metrics: the common metrics, the leader metrics if it reports leaders, then its own.
+/// Lists a protocol's metrics: the common metrics, the leader metrics if it reports leaders, its own, and the headline measures.
 pub fn for_protocol(protocol: &Protocol) -> impl Iterator<Item = &'static MetricInfo> + use<> {
-    COMMON.iter().chain(leader_metrics(protocol)).chain(protocol.metrics)
+    COMMON.iter().chain(leader_metrics(protocol)).chain(protocol.metrics).chain(headlines::of_protocol(protocol))
 }
 
 /// Returns the unit's name in JSON reports and in the metric registry.
@@ -302,6 +307,7 @@ pub(crate) const SAMPLED_MAXIMA: [&str; 4] = ["ops.pending", "hosts.inbox_max", 
 /// Whether a count or a size is per second, which [`Unit`] cannot express.
 pub(crate) fn is_per_second(name: &str) -> bool {
     ["throughput", "goodput", "offered", "per_sec", "per_second"].iter().any(|end| name.ends_with(end))
+        || matches!(name, headlines::IDLE_MESSAGES | headlines::IDLE_BYTES)
 }
 
 /// Each alert has the metrics `alerts.NAME.MEASURE`.

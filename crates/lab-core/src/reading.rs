@@ -26,6 +26,40 @@ pub(crate) enum Qualifier {
     Estimate,
     /// Of the waits behind the value, `count` outlasted the run.
     UnfinishedWaits { count: u64, total: u64 },
+    /// The run does not show the value in the way that its name suggests.
+    Limited(Limit),
+}
+
+/// What a headline measure of one run leaves out, or why it is not exact.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Limit {
+    OmitsCutOff,
+    RarelyIdle,
+    ClientsPaused,
+    TooManyOverwrites,
+}
+
+impl Limit {
+    pub(crate) const ALL: [Limit; 4] = [Limit::OmitsCutOff, Limit::RarelyIdle, Limit::ClientsPaused, Limit::TooManyOverwrites];
+
+    fn name(self) -> &'static str {
+        match self {
+            Limit::OmitsCutOff => "omits-cut-off",
+            Limit::RarelyIdle => "rarely-idle",
+            Limit::ClientsPaused => "clients-paused",
+            Limit::TooManyOverwrites => "too-many-overwrites",
+        }
+    }
+
+    /// Follows a number of runs.
+    pub(crate) fn remark(self) -> &'static str {
+        match self {
+            Limit::OmitsCutOff => "without the traffic of nodes that were down or cut off",
+            Limit::RarelyIdle => "with only an upper bound, because there was nearly always work",
+            Limit::ClientsPaused => "in which clients paused after a fault, so that the service may have been down for longer",
+            Limit::TooManyOverwrites => "with too many overwrites to follow unasked; name spread(since = request) in [measures]",
+        }
+    }
 }
 
 impl Reading {
@@ -57,6 +91,7 @@ impl Qualifier {
             Qualifier::LowerBound => json!({ "is": "lower-bound" }),
             Qualifier::Estimate => json!({ "is": "estimate" }),
             Qualifier::UnfinishedWaits { count, total } => json!({ "is": "partial", "unfinished": count, "waits": total }),
+            Qualifier::Limited(limit) => json!({ "is": limit.name() }),
         }
     }
 
@@ -69,7 +104,7 @@ impl Qualifier {
             "lower-bound" => Qualifier::LowerBound,
             "estimate" => Qualifier::Estimate,
             "partial" => Qualifier::UnfinishedWaits { count: stored["unfinished"].as_u64()?, total: stored["waits"].as_u64()? },
-            _ => return None,
+            name => Qualifier::Limited(Limit::ALL.into_iter().find(|limit| limit.name() == name)?),
         })
     }
 }

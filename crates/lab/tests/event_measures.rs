@@ -7,9 +7,8 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{MILLISECOND, Time};
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind as Kind, TraceSelection};
 use quorate_lab::expect::{RunResults, VerdictStatus};
-use quorate_lab::internal::run_seed_for_summary;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{ReportDetail, Verify, run_seed, trace_seed};
+use quorate_lab::run::{Verify, run_seed, trace_seed};
 
 const RAFT: &str = r#"
 duration = "4s"
@@ -287,11 +286,11 @@ fn a_missing_value_fails_with_its_reason() {
 
 #[test]
 fn the_short_report_shows_the_spread_and_the_limits_of_after_heal() {
-    let plan =
-        parse(&format!("{ONE_WRITER}protocol.gossip = {{}}"), &["spread() <= 9s", "convergence.after_heal <= 9s"]).unwrap();
-    let run = run_seed_for_summary(&plan, 1, Verify::IfExpected, ReportDetail::Evidence).unwrap();
+    let plan = parse(&format!("{ONE_WRITER}protocol.gossip = {{}}"), &["propagation.max <= 9s", "convergence.after_heal <= 9s"])
+        .unwrap();
+    let run = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     let fact = |label| run.overview().facts.into_iter().find(|(other, _)| *other == label).expect(label).1;
-    assert!(fact("Spread").contains(&format!("within {} ", run.expectations[0].observed)), "{}", fact("Spread"));
+    assert!(fact("Propagation").contains(&format!("at most {} ", run.expectations[0].observed)), "{}", fact("Propagation"));
     assert!(fact("Note").contains("at 4s, and updates went on until 4.46"), "{}", fact("Note"));
 }
 

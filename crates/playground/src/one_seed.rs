@@ -6,13 +6,13 @@ use crate::scenario::{Problems, Scenario};
 use quorate_engine::Time;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_lab::figures::{FigureKind, RunData, default_kind, draw};
-use quorate_lab::internal::{BilledRun, run_seed_for_summary, trace_periods};
+use quorate_lab::internal::{BilledRun, trace_periods};
 use quorate_lab::metrics::{self, Unit};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::shell_quoted;
 use quorate_lab::report::section::{Part, Section};
 use quorate_lab::report::text::{KeyMetric, Overview, Style, format_value};
-use quorate_lab::run::{ReportDetail, RunReport, Verify, run_seed};
+use quorate_lab::run::{RunReport, Verify, run_seed};
 use quorate_trace::diagram;
 use quorate_trace::internal::{describe_request, further_recording, selection_around, viewer_data};
 use serde_json::{Map, Value, json};
@@ -22,8 +22,7 @@ const OPERATIONS_MIN: usize = 20;
 
 pub(crate) fn run(scenario: &Scenario<'_>, seed: u64, emit: &mut dyn FnMut(Value)) -> Result<(), Problems> {
     let plan = &*scenario.plan.for_seed(seed);
-    let report = run_seed_for_summary(plan, seed, Verify::IfExpected, ReportDetail::Evidence)
-        .map_err(|failure| scenario.locate(seed, &failure))?;
+    let report = run_seed(plan, seed, Verify::IfExpected).map_err(|failure| scenario.locate(seed, &failure))?;
     let (overview, command) = (report.overview(), scenario.command("run", seed));
     let key_metric = |metric: &KeyMetric| {
         let (value, summary) = (format_value(metric.value, metric.unit), metric_summary(plan, &metric.name));

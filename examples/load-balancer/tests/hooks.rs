@@ -166,7 +166,8 @@ impl Declaration for Wrapper {
     const NAME: &'static str = "wrapper";
     const SUMMARY: &'static str = "embeds the load balancer";
     const CHECKS: &'static [CheckInfo] = &[CheckInfo::new("starts", "every node starts")];
-    const METRICS: &'static [MetricInfo] = &[MetricInfo::count("starts.total", "starts of nodes")];
+    const METRICS: &'static [MetricInfo] =
+        &[MetricInfo::count("starts.total", "starts of nodes"), MetricInfo::count("cost.messages", "named like a headline")];
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS, Own::METRICS];
     const ROLES: &'static [&'static str] = <Node as Declaration>::ROLES;
     const OPTIONS: &'static [Field] = Settings::FIELDS;
@@ -183,7 +184,7 @@ impl Declaration for Wrapper {
 
     fn report(run: &RunView<'_, Wrapper>, report: &mut Report) {
         report.checks.push(Check { name: "starts", verdict: Verdict::Ok });
-        report.metrics = vec![("starts.total", run.monitor.0.into())];
+        report.metrics = vec![("starts.total", run.monitor.0.into()), ("cost.messages", 77.0)];
         let pause_ns = run.options.pause.distribution().mean().round();
         report.evidence = run.details_if_requested(|| json!({ "pause": pause_ns, "bias": run.options.bias }));
     }
@@ -214,8 +215,19 @@ fn an_embedded_actor_on_its_own_engine_measures_the_same() {
     assert_eq!(alone.outcome.digest, wrapped.outcome.digest);
     assert!(alone.metrics.iter().all(|(name, value)| metric(&wrapped, name) == *value));
     assert!(metric(&alone, "job.time_count") == 100.0 && metric(&alone, "server.queue_max") > 40.0, "{:?}", alone.metrics);
-    assert_eq!((WRAPPED.metrics.len(), metric(&wrapped, "starts.total")), (1 + 4 * 8, 3.0));
+    assert_eq!((WRAPPED.metrics.len(), metric(&wrapped, "starts.total")), (2 + 4 * 8, 3.0));
     assert_eq!(wrapped.evidence, json!({ "pause": 3e6, "bias": -0.5 }));
+}
+
+#[test]
+fn a_metric_of_the_protocol_wins_over_a_headline_measure() {
+    let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/wrapper.toml");
+    let keys = "schema = 2\nname = 'own'\nprotocol = 'wrapper'\nnodes = 3\nduration = '1s'\nexpect.own = 'cost.messages == 77'";
+    std::fs::write(file, keys).unwrap();
+    let run = quorate::scenario(file).with(&WRAPPED).run();
+    assert!(run.has_held());
+    assert_eq!(Vec::from_iter(run.metrics().filter(|(name, _)| *name == "cost.messages")), [("cost.messages", Some(77.0))]);
+    assert_eq!(run.optional_metric("idle.messages"), Some(0.0));
 }
 
 #[test]

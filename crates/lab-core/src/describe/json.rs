@@ -5,6 +5,7 @@ use super::example::{fault_example, latency_example, nemesis_example, topology_e
 use super::keys;
 use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
+use crate::metrics::headlines::{is_headline, twin_of};
 use crate::text::schema::Key;
 use crate::text::schema::improved::improved_default;
 use quorate_check::checks::CHECKS;
@@ -41,8 +42,10 @@ impl Topic {
                 let meaning_json = |meaning: &CheckMeaning| json!({ "summary": meaning.summary, "protocols": meaning.protocols });
                 json!({ "protocols": protocols, "meanings": meanings.iter().map(meaning_json).collect::<Vec<_>>() })
             }
-            Topic::Metric(metric, protocols) if protocols.is_empty() => json!({ "unit": metric.unit }),
-            Topic::Metric(metric, protocols) => json!({ "unit": metric.unit, "protocols": protocols }),
+            Topic::Metric(metric, protocols) if protocols.is_empty() => {
+                with_twin(metric, json!({ "unit": metric.unit, "is_headline": is_headline(metric.name) }))
+            }
+            Topic::Metric(metric, protocols) => with_twin(metric, json!({ "unit": metric.unit, "protocols": protocols })),
             Topic::Model(model) => {
                 let checks = CHECKS.iter().filter(|check| check.models.contains(&model.model)).map(|check| check.name);
                 json!({ "operations": model.operations, "check": model.check, "checks": checks.collect::<Vec<_>>() })
@@ -128,4 +131,11 @@ fn key_tree_json(name: &str, key: &Key, ancestors: &mut Vec<Vec<&'static str>>) 
         entry[IMPROVED_DEFAULT] = default.into();
     }
     entry
+}
+
+fn with_twin(metric: &MetricInfo, mut details: Value) -> Value {
+    if let Some(twin) = twin_of(metric.name) {
+        details["see"] = twin.headline.into();
+    }
+    details
 }

@@ -4,6 +4,7 @@ use super::defaults::group_by_default;
 use super::keys::keys;
 use super::topic::{CheckMeaning, Topic};
 use crate::expect::checks::ANSWERED;
+use crate::metrics::headlines::HEADLINES;
 use crate::metrics::{COMMON, leader_metrics};
 use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
 use quorate_check::checks::CHECKS;
@@ -124,9 +125,9 @@ fn check_topics(registry: &Registry) -> Vec<Topic> {
     checks
 }
 
-/// Returns the common metrics, then the protocol-specific ones.
+/// Returns the headline measures, the other common metrics, and then the protocol-specific ones.
 fn metric_topics(registry: &Registry) -> Vec<Topic> {
-    let common = COMMON.iter().map(|metric| Topic::Metric(metric, Vec::new()));
+    let common = HEADLINES.iter().chain(COMMON).map(|metric| Topic::Metric(metric, Vec::new()));
     let identity = |metric: &MetricInfo| (metric.name, (metric.unit, metric.summary));
     let protocol_metrics =
         distinct_items(registry, leader_metrics, identity).chain(distinct_items(registry, |protocol| protocol.metrics, identity));

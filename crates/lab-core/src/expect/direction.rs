@@ -18,7 +18,7 @@ impl MetricRef {
     pub(crate) fn is_wait(&self) -> bool {
         match self.derivation() {
             Some(derivation) => derivation.inputs.iter().any(MetricRef::is_wait),
-            None => metrics::is_censored(&self.name) || self.is_wait_for_events(),
+            None => metrics::is_censored(&self.name) || metrics::headlines::is_wait(&self.name) || self.is_wait_for_events(),
         }
     }
 }

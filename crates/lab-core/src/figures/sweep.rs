@@ -13,21 +13,21 @@ pub(crate) mod point_table;
 mod shown;
 pub(crate) mod source;
 mod table;
+mod unlike;
 mod values;
 mod verdicts;
-
-pub use chart::SweepChart;
-pub use keys::describe_point;
-pub use measure::SweepMeasure;
-pub use table::SweepTable;
 
 use super::Figure;
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use crate::plan::Plan;
 use crate::sweep::{Manifest, PointSummariser, PointSummary};
+pub use chart::SweepChart;
+pub use keys::describe_point;
 use layout::Layout;
+pub use measure::SweepMeasure;
 use shown::Shown;
 use std::convert::Infallible;
+pub use table::SweepTable;
 
 const MEASURE_DEFAULT: &str = "mean(messages.total)";
 

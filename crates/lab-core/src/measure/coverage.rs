@@ -3,7 +3,7 @@
 use super::caveats::runs_among;
 use super::unanswered::{Unanswered, refused_percent};
 use crate::numbers::{count_with_noun, format_count};
-use crate::reading::{Qualifier, Reading};
+use crate::reading::{Limit, Qualifier, Reading};
 use crate::statistics::LatencyScope;
 
 /// A smaller share of unfinished waits is not reported. The end of a run usually cuts off a few.
@@ -25,6 +25,8 @@ pub(crate) struct Coverage {
     pub(crate) undefined: u64,
     lower_bounds: u64,
     estimates: u64,
+    /// In the order of [`Limit::ALL`].
+    limits: [u64; Limit::ALL.len()],
     /// The waits that outlasted their runs, and all waits of those runs.
     waits: [u64; 2],
     /// Only for a latency: the operations of all runs that it omits, if they are many.
@@ -62,6 +64,7 @@ impl Coverage {
             Qualifier::Reading(_) => {}
             Qualifier::LowerBound => self.lower_bounds += 1,
             Qualifier::Estimate => self.estimates += 1,
+            Qualifier::Limited(limit) => self.limits[limit as usize] += 1,
             Qualifier::UnfinishedWaits { count, total } => self.waits = [self.waits[0] + count, self.waits[1] + total],
         }
     }
@@ -85,6 +88,7 @@ impl Coverage {
         self.undefined += other.undefined;
         self.lower_bounds += other.lower_bounds;
         self.estimates += other.estimates;
+        self.limits.iter_mut().zip(other.limits).for_each(|(count, more)| *count += more);
         self.waits = [self.waits[0] + other.waits[0], self.waits[1] + other.waits[1]];
     }
 
@@ -116,7 +120,8 @@ impl Coverage {
             (self.lower_bounds, "with only a lower bound, because the run ended first"),
             (self.estimates, "with only the largest sample, which may miss a peak"),
         ];
-        let counted = counted.into_iter().filter(|(count, _)| *count > 0);
+        let limits = self.limits.into_iter().zip(Limit::ALL.map(Limit::remark));
+        let counted = counted.into_iter().chain(limits).filter(|(count, _)| *count > 0);
         let mut remarks: Vec<String> =
             counted.map(|(count, words)| format!("{} {words}", runs_among(count, self.runs))).collect();
         let [unfinished, waits] = self.waits;

@@ -2,6 +2,7 @@
 
 use crate::numbers::{format_count, format_number};
 use crate::run::{DiagnosedRuns, Diagnosis, DiagnosisTally, MessageAccount};
+use quorate_engine::internal::{Amount, HasAdditions, TrafficSplit};
 use quorate_engine::outcome::Outcome;
 use serde_json::{Value, json};
 
@@ -25,7 +26,14 @@ pub(super) fn account_json(outcome: &Outcome) -> Value {
     let MessageAccount { own, idle, retries, closed_form, .. } = MessageAccount::of(outcome);
     let form =
         closed_form.map(|form| json!({ "unit": form.unit, "units": form.units, "messages_per_unit": form.messages_per_unit }));
-    json!({ "own": own, "idle": idle, "after_loss": retries.after_loss, "needless": retries.needless(), "closed_form": form })
+    let mut account = json!({ "own": own, "idle": idle, "after_loss": retries.after_loss, "needless": retries.needless(), "closed_form": form });
+    account["purposes"] = outcome.additions().headlines.as_ref().map(|headlines| purposes_json(&headlines.traffic)).into();
+    account
+}
+
+fn purposes_json(traffic: &TrafficSplit) -> Value {
+    let amount = |amount: Amount| json!({ "messages": amount.messages, "bytes": amount.bytes, "syncs": amount.syncs });
+    json!({ "updates": amount(traffic.updates), "reads": amount(traffic.reads), "idle": amount(traffic.idle), "cut_off": amount(traffic.cut_off) })
 }
 
 impl Diagnosis {

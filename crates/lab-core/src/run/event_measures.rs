@@ -9,14 +9,7 @@ use crate::reading::Qualifier;
 use quorate_engine::internal::{EventQueries, EventValues, HasAdditions, Query, set_event_queries};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
-use quorate_engine::time::Time;
-use std::ops::RangeInclusive;
 use std::sync::Arc;
-
-/// With fewer updates, the time of convergence says enough.
-const SPREAD_UPDATES_MIN: u64 = 20;
-/// Each overwrite takes time in proportion to the nodes, so larger runs measure the spread only on request.
-const SPREAD_NODES: RangeInclusive<u32> = 2..=1_000;
 
 pub(super) struct EventMeasures<'p> {
     plan: &'p Plan,
@@ -37,21 +30,12 @@ impl<'p> EventMeasures<'p> {
         EventMeasures { plan, measures, queries }
     }
 
-    /// The query for [`RunReport::spread`] follows those of the measures.
-    pub(super) fn ask(&self, setup: &mut Setup, wants_spread: bool) {
-        let mut queries = self.queries.clone();
-        let may_keep_writing = !setup.populations.is_empty() || self.plan.workload.len() as u64 >= SPREAD_UPDATES_MIN;
-        if wants_spread && may_keep_writing && SPREAD_NODES.contains(&setup.nodes) {
-            queries.push(Query::Spread {
-                replicas: None,
-                share: (1, 1),
-                period: Time::ZERO..Time::NEVER,
-                is_since_request: false,
-            });
-        }
-        if !queries.is_empty() {
+    pub(super) fn ask(&self, setup: &mut Setup) {
+        let measures_headlines = !self.plan.entry().capabilities.is_opaque;
+        if measures_headlines || !self.queries.is_empty() {
             let planned_accesses = self.plan.workload.iter().map(|operation| operation.ask.access()).collect();
-            set_event_queries(setup.settings_mut(), EventQueries { queries, planned_accesses });
+            let queries = EventQueries { queries: self.queries.clone(), planned_accesses, measures_headlines };
+            set_event_queries(setup.settings_mut(), queries);
         }
     }
 
@@ -80,12 +64,6 @@ impl RunReport<'_> {
         self.outcome.additions().event_answers.get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
     }
 
-    /// How long the updates took to reach all live replicas, if clients kept writing in a run of [`super::run_seed_with_spread`].
-    pub(crate) fn spread(&self) -> Option<&EventValues> {
-        let spread = self.outcome.additions().event_answers.get(EventMeasures::of(self.plan).queries.len())?;
-        (self.outcome.convergence.replicated && spread.count() >= SPREAD_UPDATES_MIN).then_some(spread)
-    }
-
     /// The reason for each of the claim's measures of events that has no value.
     pub(crate) fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
         let measures = EventMeasures::of(self.plan);
@@ -101,9 +79,10 @@ impl RunReport<'_> {
         if verdict.standing == VerdictStatus::Held {
             return;
         }
-        for reason in self.missing_reasons(claim) {
+        let of_headlines = claim.inputs().into_iter().filter_map(|input| self.why_headline_is_missing(&input.name));
+        for reason in self.missing_reasons(claim).iter().map(Missing::to_string).chain(of_headlines) {
             verdict.observed += &format!("; {reason}");
-            verdict.remarks.push(reason.to_string());
+            verdict.remarks.push(reason);
         }
     }
 }

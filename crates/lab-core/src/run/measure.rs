@@ -2,6 +2,7 @@
 
 use super::account::MessageAccount;
 use super::event_measures::EventMeasures;
+use super::headlines::HeadlineRun;
 use super::service::ServiceTimeline;
 use super::sides::Sides;
 use super::window::WindowedRun;
@@ -29,7 +30,11 @@ pub(super) fn metrics(
     let inputs = SharedInputs::new(plan, setup, outcome);
     let measure =
         |name| common_metric(name, outcome, &inputs).unwrap_or_else(|| protocol_metric(name)).filter(|value| !value.is_nan());
-    metrics::for_protocol(plan.protocol.0).map(|metric| (metric.name, measure(metric.name))).collect()
+    let released = metrics::COMMON.iter().chain(metrics::leader_metrics(plan.protocol.0)).chain(plan.protocol.metrics);
+    let run = HeadlineRun::of(plan, outcome);
+    let headline = |name| (name, run.and_then(|run| run.value(name).number));
+    let headlines = metrics::headlines::of_protocol(plan.protocol.0).map(|metric| headline(metric.name));
+    released.map(|metric| (metric.name, measure(metric.name))).chain(headlines).collect()
 }
 
 /// Intermediate results that several metrics share.
@@ -185,7 +190,7 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Op
 }
 
 /// The end of the time that a run stands for. After the last event, nothing happens until the scenario's duration is over.
-pub(super) fn end_of(plan: &Plan, outcome: &Outcome) -> Time {
+pub(crate) fn end_of(plan: &Plan, outcome: &Outcome) -> Time {
     if outcome.stopped == quorate_engine::outcome::StopReason::Quiet { Time(plan.duration) } else { outcome.ended }
 }
 

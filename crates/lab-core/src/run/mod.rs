@@ -21,6 +21,7 @@ mod explanation;
 #[allow(missing_docs, reason = "`report` exports these")]
 pub(crate) mod faults;
 mod goodput;
+pub(crate) mod headlines;
 pub(crate) mod logged;
 mod marks;
 pub(crate) mod measure;
@@ -41,10 +42,17 @@ pub mod sides;
 
 mod window;
 
+use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
+use crate::launch::run_protocol;
 pub use crate::launch::{RunFailure, check_with_protocol};
+use crate::measure::RunRow;
 pub use crate::measure::columns::SpillFile;
+use crate::measure::row::find_metric;
 pub use crate::measure::unanswered::Unanswered;
 pub(crate) use crate::measure::unanswered::refused_percent;
+use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
+use crate::plan::Plan;
+use crate::statistics::{Latencies, LatencyScope};
 pub(crate) use account::MessageAccount;
 pub use accumulator::RunAccumulator;
 pub use caveat::Caveat;
@@ -58,18 +66,6 @@ pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expect
 pub(crate) use overload::OverloadSign;
 pub use overload::Overloaded;
 pub(crate) use plan_runs::{PlanRuns, RunSummary};
-pub(crate) use reruns::longest_timer;
-pub(crate) use run_set::{Judgement, NO_IO, RunSet};
-pub use sequential::{SequentialRuns, StoppingTest};
-pub(crate) use window::{WindowedRun, busiest_queue};
-
-use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
-use crate::launch::run_protocol;
-use crate::measure::RunRow;
-use crate::measure::row::find_metric;
-use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
-use crate::plan::Plan;
-use crate::statistics::{Latencies, LatencyScope};
 use quorate_check::Verdict;
 use quorate_check::history::History;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
@@ -83,9 +79,13 @@ use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::judge::{Finding, Status, finding_of};
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, Job, JobError, Report};
+pub(crate) use reruns::longest_timer;
+pub(crate) use run_set::{Judgement, NO_IO, RunSet};
+pub use sequential::{SequentialRuns, StoppingTest};
 use std::borrow::Cow;
 use std::mem::take;
 use std::sync::Arc;
+pub(crate) use window::{WindowedRun, busiest_queue};
 
 #[doc(hidden)]
 pub use crate::compat::aliases::run::*;
@@ -163,7 +163,7 @@ pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure>
 
 pub(crate) fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure> {
     let plan = &*plan.for_seed(seed);
-    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, false, plan.protocol.run)?;
+    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, plan.protocol.run)?;
     // Sweeps and searches keep many results, and show no parts.
     run.slices.truncate(plan.slices.len());
     Ok(run.row())
@@ -174,19 +174,8 @@ pub(crate) fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure>
 /// # Errors
 /// Like [`run_seed`].
 pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
-    run_seed_with_spread(plan, seed, verify, detail, false)
-}
-
-/// Only the short report of a single run shows the spread of updates, so other runs do not pay for it.
-pub(crate) fn run_seed_with_spread(
-    plan: &Plan,
-    seed: u64,
-    verify: Verify,
-    detail: ReportDetail,
-    wants_spread: bool,
-) -> Result<RunReport<'_>, RunFailure> {
     let drawn = plan.for_seed(seed);
-    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, wants_spread, plan.protocol.run)?).with_plan(plan))
+    Ok(add_verdicts(&drawn, measure_run(&drawn, seed, verify, detail, plan.protocol.run)?).with_plan(plan))
 }
 
 /// Runs one seed and records a trace of the selected events. The report equals that of [`run_seed`].
@@ -204,7 +193,7 @@ pub(crate) fn trace_adjusted_seed(
     adjust: fn(&mut Settings),
 ) -> Result<(RunReport<'_>, Trace), RunFailure> {
     let (drawn, mut trace) = (plan.for_seed(seed), None);
-    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, false, |job| {
+    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, |job| {
         let mut setup = job.setup.clone();
         adjust(setup.settings_mut());
         let (report, recorded) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, selection)?;
@@ -238,14 +227,13 @@ fn measure_run(
     seed: u64,
     verify: Verify,
     detail: ReportDetail,
-    wants_spread: bool,
     run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
 ) -> Result<RunReport<'_>, RunFailure> {
     let mut setup = plan.setup(seed);
     let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
     setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
     let events = event_measures::EventMeasures::of(plan);
-    events.ask(&mut setup, wants_spread);
+    events.ask(&mut setup);
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let mut report = run_with_checks(plan, &job, run)?;

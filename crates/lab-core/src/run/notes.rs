@@ -4,12 +4,13 @@ use super::RunReport;
 use super::event_measures::EventMeasures;
 use super::faults::fault_totals::{FaultResult, ends_another_fault};
 use super::faults::{describe_step, fault_text};
+use super::headlines::HeadlineRun;
 use super::measure::end_of;
 use crate::expect::RunResults;
 use crate::expect::checks::conduct_checks;
 use crate::measure::row::reading_of_open_check;
 use crate::measure::{CaveatKind, Caveats, RunCaveat, RunNotes, RunRow};
-use crate::metrics::SAMPLED_MAXIMA;
+use crate::metrics::{SAMPLED_MAXIMA, headlines};
 use crate::numbers::{format_count, format_seconds};
 use crate::plan::Plan;
 use crate::reading::{Qualifier, Reading};
@@ -143,6 +144,10 @@ impl RunReport<'_> {
         // A gap that the run ended in would have grown.
         let gaps = qualifiers.iter().flat_map(|(name, _)| gaps_until(name)).map(|gap| (Arc::from(*gap), Qualifier::LowerBound));
         qualifiers.extend(gaps.collect::<Vec<_>>());
+        if let Some(run) = HeadlineRun::of(self.plan, &self.outcome) {
+            let qualify = |name: &str| run.value(name).qualifier.map(|qualifier| (Arc::from(name), qualifier));
+            qualifiers.extend(headlines::of_protocol(self.plan.protocol.0).filter_map(|metric| qualify(metric.name)));
+        }
         for (metric, (name, value)) in self.plan.slices.iter().zip(&self.slices) {
             let qualifier = match (metric.check(), value) {
                 (Some(check), None) => Some(Qualifier::Reading(reading_of_open_check(self, check))),

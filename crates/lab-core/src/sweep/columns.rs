@@ -1,8 +1,10 @@
 //! Defines the metric columns of a sweep as the union of the metrics of all points (combinations of parameter values). A cell
 //! is empty if the point's protocol lacks the metric.
 
+use crate::metrics::headlines::is_headline;
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
+use quorate_engine::collections::CompactSort;
 
 /// The columns that every row has in addition to the varied keys and the metrics.
 pub(super) const FIXED_COLUMNS: [&str; 3] = ["seed", "digest", "verdict"];
@@ -20,13 +22,16 @@ pub struct Column {
 /// Returns the union of the plans' columns and, for each plan, the column index of each of its values.
 pub(super) fn merge_columns(plans: &[Plan]) -> (Vec<Column>, Vec<Vec<usize>>) {
     let mut columns: Vec<Column> = Vec::new();
-    let mut index_of = |column: Column| {
-        columns.iter().position(|known| known.name == column.name).unwrap_or_else(|| {
+    for column in plans.iter().flat_map(columns_of_plan) {
+        if columns.iter().all(|known| known.name != column.name) {
             columns.push(column);
-            columns.len() - 1
-        })
-    };
-    let indices = plans.iter().map(|plan| columns_of_plan(plan).map(&mut index_of).collect()).collect();
+        }
+    }
+    // The columns that a release had keep their places.
+    let is_own = |name: &str| plans.iter().any(|plan| plan.protocol.metrics.iter().any(|metric| metric.name == name));
+    columns.compact_sort_by_key(|column| is_headline(&column.name) && !is_own(&column.name));
+    let index_of = |column: Column| columns.iter().position(|known| known.name == column.name).expect("every column was added");
+    let indices = plans.iter().map(|plan| columns_of_plan(plan).map(index_of).collect()).collect();
     (columns, indices)
 }
 

@@ -10,6 +10,7 @@ use clap::ValueEnum;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::describe::{Topic, TopicKind};
+use quorate_lab::internal::is_headline;
 use quorate_lab::text::BuiltInMatrix;
 use serde_json::json;
 use std::path::Path;
@@ -66,7 +67,8 @@ fn list_topics(registry: &Registry, kind: TopicKind, request: &ListRequest<'_>) 
     }
     let row = |topic: &Topic| {
         let keyword = if let Topic::Protocol(protocol) = topic { protocol.family } else { "" };
-        ListRow { keyword, ..ListRow::new(topic.name(), describe_topic(topic)) }
+        let is_leading = matches!(topic, Topic::Metric(metric, protocols) if protocols.is_empty() && is_headline(metric.name));
+        ListRow { keyword, is_leading, ..ListRow::new(topic.name(), describe_topic(topic)) }
     };
     let footer =
         |rows: &[ListRow]| wrapped(&format!("For details: {0} describe NAME, such as {0} describe {1}", program(), rows[0].name));

@@ -33,7 +33,7 @@ pub(crate) struct RunFlags {
     /// 'network.loss=0..0.4 step 0.1'. Repeat to run every combination.
     #[arg(long, value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
-    /// The measures to tabulate, such as "messages.per_op,p99(op.latency)". Default: those in [experiment], or up to three usual ones.
+    /// The measures to tabulate, such as "cost.messages,p99(op.latency)". Default: those in [experiment], or the headline measures and a few others.
     #[arg(long, value_name = "MEASURES")]
     pub(crate) columns: Vec<String>,
     /// Count how often each value of this occurs: leader, a declared variable such as log or chosen.0, or a measure.
@@ -106,7 +106,7 @@ pub(crate) struct CheckFlags {
     /// 'network.loss=0..0.4 step 0.1'. Repeat to run every combination.
     #[arg(long, value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
-    /// The measures to tabulate, such as "messages.per_op,p99(op.latency)". Default: those in [experiment], or up to three usual ones.
+    /// The measures to tabulate, such as "cost.messages,p99(op.latency)". Default: those in [experiment], or the headline measures and a few others.
     #[arg(long, value_name = "MEASURES")]
     pub(crate) columns: Vec<String>,
     /// Compare with this base, seed by seed: a scenario, a stored result, or a folder with one of these for each file. --vary also

@@ -25,7 +25,7 @@ pub(crate) struct SearchFlags {
     /// Tune this key: KEY=LOW..HIGH, "KEY=LOW..HIGH log" or KEY=A,B,C. Can be repeated.
     #[arg(long = "vary", value_name = "KEY=VALUES")]
     pub(crate) vary: Vec<String>,
-    /// Make this measure as small as the expectations allow, such as --minimise "p99(leader.recovery)".
+    /// Make this measure as small as the expectations allow, such as --minimise "p99(failover.time)".
     #[arg(long, alias = "minimize", value_name = "EXPR", group = "question")]
     pub(crate) minimise: Option<String>,
     /// Make this measure as large as the expectations allow, such as --maximise ops.goodput.

@@ -307,14 +307,12 @@ fn run_seed<'p>(
     detail: ReportDetail,
 ) -> Result<RunReport<'p>, CliError> {
     let verify = if flags.verify { Verify::Always } else { Verify::IfExpected };
-    let is_summarised = detail == ReportDetail::Evidence && flags.format == TableFormat::Text && !flags.full;
-    let run_plan = if is_summarised { quorate_lab::internal::run_seed_for_summary } else { run_seed_with_detail };
     let detail = match (&flags.out, flags.twice) {
         (Some(_), _) => ReportDetail::History,
         (None, true) => detail.max(ReportDetail::Evidence),
         (None, false) => detail,
     };
-    let run = || run_plan(plan, seed, verify, detail).map_err(|failure| scenario.run_error(seed, &failure));
+    let run = || run_seed_with_detail(plan, seed, verify, detail).map_err(|failure| scenario.run_error(seed, &failure));
     let report = run()?;
     if flags.twice {
         let second_report = run()?;

@@ -25,11 +25,13 @@ pub(crate) struct ListRow {
     pub(crate) description: String,
     /// Words match this text too, although the list does not show it.
     pub(crate) keyword: &'static str,
+    /// If a list that is not filtered begins with such rows, a terminal shows only those.
+    pub(crate) is_leading: bool,
 }
 
 impl ListRow {
     pub(crate) fn new(name: impl Into<String>, description: impl Into<String>) -> ListRow {
-        ListRow { name: name.into(), description: description.into(), keyword: "" }
+        ListRow { name: name.into(), description: description.into(), keyword: "", is_leading: false }
     }
 
     fn contains_all(&self, words: &[String]) -> bool {
@@ -75,7 +77,9 @@ impl ListRequest<'_> {
         let end = |shown: usize| format!("\n{}{footer}", self.advice(shown, rows.len()));
         // The advice is longest if it has the most digits.
         let room = screen.height.saturating_sub(screen.height_of(&end(rows.len() - 1)));
-        let shown = &rows[..room.max(ROWS_MIN).min(rows.len())];
+        let leading_count = rows.iter().take_while(|row| row.is_leading && self.words.is_empty()).count();
+        let count_max = if leading_count > 0 { leading_count } else { room.max(ROWS_MIN) };
+        let shown = &rows[..count_max.min(rows.len())];
         let name_width = shown.iter().map(|row| row.name.chars().count()).max().unwrap_or(0);
         let line = |row: &ListRow| screen.cut(&one_line(&format!("{:name_width$}  {}", row.name, row.description))) + "\n";
         shown.iter().map(line).collect::<String>() + &end(shown.len())

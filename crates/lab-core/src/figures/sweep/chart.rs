@@ -14,7 +14,9 @@ use crate::expect::{Expectation, Subject};
 use crate::figures::{Appearance, format_seed_count, labels, latency};
 use crate::measure::{Estimate, MARK};
 use crate::metrics::Unit;
+use crate::metrics::headlines::COST_MESSAGES;
 use crate::numbers::count_with_noun;
+use crate::plan::Plan;
 use crate::report::grid::Footnotes;
 use crate::suggest::did_you_mean;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
@@ -66,7 +68,7 @@ impl SweepChart {
             |expectation: &&Expectation| comparison(expectation).is_some_and(|claim| matches!(claim.subject, Subject::Rate(_)));
         let y = match (options.y.as_deref(), expectations.iter().find(is_rate)) {
             (None, Some(rate)) => vec![Shown::Expectation(rate.clone())],
-            (text, _) => source.parse_list("--y", text.unwrap_or(MEASURE_DEFAULT))?,
+            (text, _) => source.parse_list("--y", text.unwrap_or_else(|| default_y(source)))?,
         };
         if y.len() > MEASURES_MAX {
             return Err(format!("--y: the figure would have {} measures, but the limit is {MEASURES_MAX}", y.len()));
@@ -272,4 +274,12 @@ impl SweepChart {
 fn enumerate(mut items: Vec<String>) -> String {
     let last = items.pop().unwrap_or_default();
     if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
+}
+
+/// The cost of an operation if the scenario has any, and if the sweep has measured it.
+fn default_y(source: SweepSource<'_>) -> &'static str {
+    let is_measured = source.manifest.columns.iter().any(|column| column.name == COST_MESSAGES);
+    let has_cost =
+        |plan: &Plan| !plan.entry().capabilities.is_opaque && !(plan.workload.is_empty() && plan.populations.is_empty());
+    if is_measured && (source.plan_at)(0).is_some_and(|plan| has_cost(&plan)) { COST_MESSAGES } else { MEASURE_DEFAULT }
 }

@@ -19,7 +19,8 @@ use quorate_engine::collections::{ChunkSet, CompactSort};
 impl PointTable {
     pub fn to_latex(&self) -> String {
         let PointTable { manifest, verdicts, .. } = self;
-        let (count, mut measures) = (manifest.points() as usize, &self.measures[..]);
+        let shown_columns = self.shown_columns();
+        let (count, mut measures) = (manifest.points() as usize, &shown_columns[..]);
         let marks = marks(self);
         let signs =
             |point: usize| marks.iter().filter(|mark| mark.points.contains(&point)).map(|mark| mark.sign).collect::<String>();
@@ -47,12 +48,12 @@ impl PointTable {
         Document { name: manifest.scenario.clone(), caption, tabulars: vec![tabular], notes }.to_latex()
     }
 
-    fn describe_measures(&self, measures: &[(Shown, Vec<Estimate>)]) -> Vec<String> {
+    fn describe_measures(&self, measures: &[&(Shown, Vec<Estimate>)]) -> Vec<String> {
         let names = measures.iter().map(|(shown, _)| shown.name()).collect::<Vec<_>>().join("; ");
         let exception = describe_methods(measures.iter().flat_map(|(_, estimates)| estimates));
         let mut notes = vec![format!("Columns: {names}. Brackets hold 95 % confidence intervals{exception}.")];
         notes.extend(measures.iter().flat_map(|(shown, _)| self.notes_on(shown)));
-        notes.extend(self.footnotes(measures.len()).iter().map(|line| format!("{MARK} {line}.")));
+        notes.extend(self.footnotes(measures).iter().map(|line| format!("{MARK} {line}.")));
         notes
     }
 

@@ -3,27 +3,40 @@
 use super::keys::unquoted;
 use super::measure::describe_methods;
 use super::shown::Shown;
+use super::unlike::selects_protocol;
 use super::verdicts::culprits;
-use crate::measure::Estimate;
-use crate::sweep::print::place_of;
-
 use crate::expect::VerdictStatus;
+use crate::measure::Estimate;
 use crate::metrics::Unit;
-
+use crate::metrics::headlines::{Twin, twin_of};
 use crate::report::grid::{Footnotes, Grid};
 use crate::report::json::number_json;
 use crate::run::Unanswered;
 use crate::run::reservations::STARTS_AT_REPLICA;
+use crate::sweep::print::place_of;
 use crate::sweep::{Manifest, PointVerdict, missing_evidence_note};
 use serde_json::{Map, Value, json};
 
 /// With more footnotes, those of all points are pooled.
 const FOOTNOTES_MAX: usize = 12;
 
+/// The released cost that is most easily misread.
+pub(super) const PER_OPERATION: &str = "messages.per_op";
+
+pub(super) type Column = (Shown, Vec<Estimate>);
+
 /// Each list has an entry for every point, or is empty if the sweep does not tell.
 pub struct PointTable {
     pub(super) manifest: Manifest,
-    pub(super) measures: Vec<(Shown, Vec<Estimate>)>,
+    pub(super) measures: Vec<Column>,
+    /// The further `measures` are headline measures that nobody has asked for. CSV has them last.
+    pub(super) released_count: usize,
+    /// The `measures` that a table for people has, by index.
+    pub(super) order: Vec<usize>,
+    /// What to say beside a cost.
+    pub(super) unlike_notes: Vec<String>,
+    /// What to say beside [`PER_OPERATION`].
+    pub(super) idle_share: Option<String>,
     /// Whether the user has chosen no measures.
     pub(super) is_default: bool,
     pub(super) verdicts: Vec<PointVerdict>,
@@ -34,6 +47,10 @@ pub struct PointTable {
 }
 
 impl PointTable {
+    pub(super) fn shown_columns(&self) -> Vec<&Column> {
+        self.order.iter().map(|index| &self.measures[*index]).collect()
+    }
+
     fn points(&self) -> std::ops::Range<usize> {
         0..self.manifest.points() as usize
     }
@@ -85,38 +102,43 @@ impl PointTable {
         estimates.iter().map(|estimate| " ".repeat(width - width_of(estimate)) + &estimate.text_with_interval()).collect()
     }
 
-    /// The lines that explain the marks of the first `count` measures.
-    pub(super) fn footnotes(&self, count: usize) -> Vec<String> {
+    /// The lines that explain the marks of these columns.
+    pub(super) fn footnotes(&self, columns: &[&Column]) -> Vec<String> {
         let (mut of_points, mut pooled) = (Footnotes::default(), Footnotes::default());
-        for (shown, estimates) in &self.measures[..count] {
+        for (shown, estimates) in columns {
+            let heading = shown.heading();
             for (estimate, place) in estimates.iter().zip((0..).map(|point| place_of(&self.manifest, point))) {
-                let cell = if place.is_empty() { shown.heading() } else { format!("{} at {place}", shown.heading()) };
-                estimate.remarks().into_iter().for_each(|remark| of_points.add(&cell, remark));
+                let cell = if place.is_empty() { heading.clone() } else { format!("{heading} at {place}") };
+                for remark in estimate.remarks() {
+                    let is_everywhere = estimates.iter().all(|other| other.remarks().contains(&remark));
+                    of_points.add(if is_everywhere { &heading } else { &cell }, remark);
+                }
                 estimate.caveats.lines().into_iter().for_each(|line| of_points.add(&place, line));
             }
             Estimate::pooled_notes(estimates)
                 .into_iter()
-                .for_each(|note| pooled.add(&shown.heading(), format!("over all points, {note}")));
+                .for_each(|note| pooled.add(&heading, format!("over all points, {note}")));
         }
         Some(of_points.lines()).filter(|lines| lines.len() <= FOOTNOTES_MAX).unwrap_or_else(|| pooled.lines())
     }
 
     pub fn grid(&self) -> Grid {
-        let headings = self.keys().chain(self.measures.iter().map(|(shown, _)| shown.heading()));
+        let measures = self.shown_columns();
+        let headings = self.keys().chain(measures.iter().map(|(shown, _)| shown.heading()));
         let mut grid = Grid::new(headings.chain(["verdict".to_string()]));
-        let columns: Vec<Vec<String>> = self.measures.iter().map(|(_, estimates)| PointTable::cells(estimates)).collect();
+        let columns: Vec<Vec<String>> = measures.iter().map(|(_, estimates)| PointTable::cells(estimates)).collect();
         for point in self.points() {
             let cells = self.settings(point).chain(columns.iter().map(|column| column[point].clone()));
             grid.add_row(cells.chain([self.describe_verdict(point)]));
         }
-        grid.add_footnotes(self.footnotes(self.measures.len()));
+        grid.add_footnotes(self.footnotes(&measures));
         if self.manifest.seeds > 1 {
-            let methods = describe_methods(self.measures.iter().flat_map(|(_, estimates)| estimates));
+            let methods = describe_methods(measures.iter().flat_map(|(_, estimates)| estimates));
             grid.add_note(format!(
                 "A metric stands for its mean over the runs. Brackets hold 95 % confidence intervals{methods}."
             ));
         }
-        let notes = self.measures.iter().flat_map(|(shown, _)| self.notes_on(shown));
+        let notes = measures.iter().flat_map(|(shown, _)| self.notes_on(shown));
         let notes = notes.chain(crate::sweep::not_applied_note(&self.verdicts));
         notes.chain(missing_evidence_note(&self.verdicts).map(str::to_string)).for_each(|note| grid.add_note(note));
         grid.without_empty_columns()
@@ -124,11 +146,19 @@ impl PointTable {
 
     pub(super) fn notes_on(&self, shown: &Shown) -> Vec<String> {
         let mut notes = Vec::new();
-        let may_compare_protocols = self.keys().any(|key| ["case", "protocol", "protocol.use"].contains(&key.as_str()));
-        if let Some(metric @ ("spread()" | "convergence.time")) =
-            shown.metric().filter(|_| may_compare_protocols && !self.is_default)
-        {
-            notes.push(format!("{metric} {STARTS_AT_REPLICA}."));
+        let may_compare_protocols = self.keys().any(|key| selects_protocol(&key));
+        if shown.metric() == Some("spread()") && may_compare_protocols && !self.is_default {
+            notes.push(format!("spread() {STARTS_AT_REPLICA}."));
+        }
+        for metric in shown.inputs() {
+            let is_measured = |twin: &Twin| self.manifest.columns.iter().any(|column| column.name == twin.headline);
+            let is_shown = |twin: &Twin| self.shown_columns().iter().any(|(other, _)| other.metric() == Some(twin.headline));
+            let twin = twin_of(metric).filter(|twin| is_measured(twin) && !(self.is_default && is_shown(twin)));
+            notes.extend(twin.map(|twin| twin.describe(metric) + "."));
+        }
+        notes.extend(self.idle_share.clone().filter(|_| shown.inputs().contains(&PER_OPERATION)));
+        if shown.is_cost() {
+            notes.extend(self.unlike_notes.iter().cloned());
         }
         if shown.confidence_percent() != 95.0 {
             notes.push(format!("The intervals of {} are at {} %.", shown.name(), shown.confidence_percent()));
@@ -138,31 +168,42 @@ impl PointTable {
 
     /// Times are in seconds, and sizes in bytes.
     pub fn to_csv(&self) -> String {
-        let headings = |ends: &'static [&'static str]| {
-            self.measures.iter().flat_map(move |(shown, _)| {
-                ends.iter().map(move |end| format!("{} {end}", shown.heading()).trim_end().to_string())
-            })
+        const RELEASED_FIELDS: [&str; 4] = ["", "low", "high", "runs"];
+        let (released, added) = self.measures.split_at(self.released_count);
+        let headings = |columns: &[Column], ends: &[&str]| {
+            let of_column = |(shown, _): &Column| {
+                Vec::from_iter(ends.iter().map(|end| format!("{} {end}", shown.heading()).trim_end().to_string()))
+            };
+            columns.iter().flat_map(of_column).collect::<Vec<_>>()
         };
-        let released =
-            self.keys().chain(headings(&["", "low", "high", "runs"])).chain(["verdict", "because", "remarks"].map(String::from));
-        let mut grid = Grid::new(released.chain(headings(&Estimate::CSV_FIELDS)).chain(["caveats".to_string()]));
+        let mut names: Vec<String> = self.keys().chain(headings(released, &RELEASED_FIELDS)).collect();
+        names.extend(["verdict", "because", "remarks"].map(String::from));
+        names.extend(headings(released, &Estimate::CSV_FIELDS));
+        names.push("caveats".to_string());
+        names.extend(headings(added, &[&RELEASED_FIELDS[..], &Estimate::CSV_FIELDS].concat()));
+        let mut grid = Grid::new(names);
         for point in self.points() {
-            let (mut cells, mut caveats): (Vec<String>, _) = (self.settings(point).collect(), Footnotes::default());
-            for Estimate { released, support, .. } in self.measures.iter().map(|(_, estimates)| &estimates[point]) {
-                let (low, high) = released.error_bar(*support).unzip();
-                cells.extend([released.value, low, high].map(|it| it.map_or(String::new(), |it| it.to_string())));
-                cells.push(released.value.map_or(0, |_| released.count).to_string());
-            }
+            let mut cells: Vec<String> = self.settings(point).collect();
+            cells.extend(released.iter().flat_map(|(_, estimates)| released_cells(&estimates[point])));
             cells.push(self.verdicts.get(point).map_or("", |judged| judged.verdict.name()).to_string());
             cells.extend([self.culprits(point), self.remarks(point).join("; ")]);
-            for (shown, estimates) in &self.measures {
-                cells.extend(estimates[point].csv_fields());
-                estimates[point].remarks().into_iter().for_each(|remark| caveats.add(&shown.heading(), remark));
-                estimates[point].caveats.lines().into_iter().for_each(|line| caveats.add("", line));
+            cells.extend(released.iter().flat_map(|(_, estimates)| estimates[point].csv_fields()));
+            cells.push(self.caveats(point));
+            for (_, estimates) in added {
+                cells.extend(released_cells(&estimates[point]).into_iter().chain(estimates[point].csv_fields()));
             }
-            grid.add_row(cells.into_iter().chain([caveats.lines().join("; ")]));
+            grid.add_row(cells);
         }
         grid.to_csv()
+    }
+
+    fn caveats(&self, point: usize) -> String {
+        let mut caveats = Footnotes::default();
+        for (shown, estimates) in &self.measures {
+            estimates[point].remarks().into_iter().for_each(|remark| caveats.add(&shown.heading(), remark));
+            estimates[point].caveats.lines().into_iter().for_each(|line| caveats.add("", line));
+        }
+        caveats.lines().join("; ")
     }
 
     pub fn to_json(&self) -> Value {
@@ -189,6 +230,15 @@ impl PointTable {
                 "remarks": self.remarks(point),
             })
         };
-        json!({ "columns": self.measures.iter().map(column).collect::<Value>(), "rows": self.points().map(row).collect::<Value>() })
+        let (columns, rows): (Value, Value) = (self.measures.iter().map(column).collect(), self.points().map(row).collect());
+        let unlike_notes = if self.measures.iter().any(|(shown, _)| shown.is_cost()) { &self.unlike_notes[..] } else { &[] };
+        json!({ "columns": columns, "rows": rows, "not_alike": unlike_notes })
     }
+}
+
+/// The value, the ends of its interval, and its runs.
+fn released_cells(Estimate { released, support, .. }: &Estimate) -> [String; 4] {
+    let (low, high) = released.error_bar(*support).unzip();
+    let text = |number: Option<f64>| number.map_or(String::new(), |number| number.to_string());
+    [text(released.value), text(low), text(high), released.value.map_or(0, |_| released.count).to_string()]
 }

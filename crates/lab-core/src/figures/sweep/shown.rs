@@ -56,6 +56,20 @@ impl Shown {
         self.metric().filter(|_| matches!(self.unit(), Unit::Count | Unit::Bytes)).and_then(labels::counted_per_second)
     }
 
+    /// The metrics that the value is made of.
+    pub(super) fn inputs(&self) -> Vec<&str> {
+        match self {
+            Shown::Measure(measure) if measure.parsed().is_some() => {
+                measure.parsed().into_iter().flat_map(|parsed| &parsed.inputs).map(|input| &*input.name).collect()
+            }
+            _ => self.metric().into_iter().collect(),
+        }
+    }
+
+    pub(super) fn is_cost(&self) -> bool {
+        self.inputs().into_iter().any(super::unlike::is_cost)
+    }
+
     /// The metric, if it times only the operations that were answered.
     pub(super) fn latency_metric(&self) -> Option<&str> {
         if let Shown::Measure(measure) = self

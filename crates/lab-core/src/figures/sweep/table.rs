@@ -1,13 +1,16 @@
 //! Chooses the columns of a sweep's table, and reads their values at each point.
 
 use super::measure::{Read, SweepMeasure, from_summaries};
-use super::point_table::PointTable;
+use super::point_table::{Column, PER_OPERATION, PointTable};
 use super::shown::{Shown, comparison};
 use super::source::SweepSource;
+use super::unlike;
 use super::values::Values;
 use crate::expect::Expectation;
 use crate::measure::Estimate;
 use crate::metrics::LOAD_OPERATIONS_MIN;
+use crate::metrics::headlines::{COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50};
+use crate::numbers::format_number;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
 use quorate_engine::collections::CompactSort;
 
@@ -16,6 +19,9 @@ const DEFAULT_COLUMNS_MAX: usize = 3;
 /// The default measures under load, and otherwise. The sweeps of earlier releases have no measurement window.
 const CLIENT_MEASURES: &[&str] = &["ops.goodput", "window.latency_p50", "window.latency_p99", "op.latency_p50", "op.latency_p99"];
 const REPLICA_MEASURES: &[&str] = &["convergence.time", "messages.total", "bytes.total"];
+
+/// The default columns that come first for people, and last in CSV and JSON. Of each group, the first with a value is shown.
+const HEADLINE_COLUMNS: [&[&str]; 3] = [&[COST_MESSAGES, IDLE_MESSAGES], &[PROPAGATION_P50], &[FAILOVER_TIME, FAILOVER_LEADER]];
 
 /// The plan of a sweep's table.
 #[derive(Clone, PartialEq, Debug)]
@@ -26,6 +32,8 @@ pub struct SweepTable {
     expectations: Vec<Expectation>,
     /// See [`SweepSource::probes`].
     pub(crate) probes: Vec<Expectation>,
+    /// What to say beside a cost.
+    unlike_notes: Vec<String>,
 }
 
 impl SweepTable {
@@ -41,7 +49,15 @@ impl SweepTable {
         let lists = columns.iter().map(|text| source.parse_list("--columns", text));
         let chosen = lists.collect::<Result<Vec<_>, String>>()?.concat();
         let probes = source.probes(chosen.iter());
-        Ok(SweepTable { manifest: source.manifest.clone(), chosen, expectations: source.expectations.to_vec(), probes })
+        let unlike_notes =
+            if chosen.is_empty() || chosen.iter().any(Shown::is_cost) { unlike::notes(source) } else { Vec::new() };
+        Ok(SweepTable {
+            manifest: source.manifest.clone(),
+            chosen,
+            expectations: source.expectations.to_vec(),
+            probes,
+            unlike_notes,
+        })
     }
 
     /// Formats the table, which needs the package `booktabs`. `verdicts` are those on all points, or empty if they are unknown.
@@ -59,18 +75,89 @@ impl SweepTable {
 
     pub(crate) fn measure<E>(&self, verdicts: &[PointVerdict], read: Read<'_, E>) -> Result<PointTable, E> {
         let (manifest, is_default) = (self.manifest.clone(), self.chosen.is_empty());
-        let candidates = if is_default { self.default_measures(read)? } else { self.chosen.clone() };
+        let mut candidates = if is_default { self.default_measures(read)? } else { self.chosen.clone() };
+        let released_count = candidates.len();
+        let headlines = HEADLINE_COLUMNS.iter().copied().flatten().filter(|_| is_default);
+        candidates
+            .extend(headlines.filter_map(|name| SweepMeasure::of_column(&manifest, name)).map(|it| Shown::Measure(Box::new(it))));
         let values = Values::read(&manifest, &Vec::from_iter(&candidates), manifest.points() as usize, verdicts, read)?;
         let Values { estimates, overloaded, mut unanswered, refused } = values;
         let mut measures: Vec<(Shown, Vec<Estimate>)> = candidates.into_iter().zip(estimates).collect();
+        let headlines = measures.split_off(released_count);
         if is_default {
             measures.retain(|(_, estimates)| estimates.iter().any(|estimate| estimate.released.value.is_some()));
             measures.truncate(DEFAULT_COLUMNS_MAX);
         }
+        let released_count = measures.len();
+        let order = self.add_headlines(&mut measures, headlines);
         if measures.iter().all(|(shown, _)| shown.latency_metric().is_none()) {
             unanswered.clear();
         }
-        Ok(PointTable { manifest, measures, is_default, verdicts: verdicts.to_vec(), overloaded, unanswered, refused })
+        let has_per_operation = measures.iter().any(|(shown, _)| shown.inputs().contains(&PER_OPERATION));
+        let idle_share = if has_per_operation { self.describe_idle_share(read)? } else { None };
+        let (verdicts, unlike_notes) = (verdicts.to_vec(), self.unlike_notes.clone());
+        Ok(PointTable {
+            manifest,
+            measures,
+            released_count,
+            order,
+            is_default,
+            verdicts,
+            overloaded,
+            unanswered,
+            refused,
+            unlike_notes,
+            idle_share,
+        })
+    }
+
+    /// Says how much of [`PER_OPERATION`] is not the cost of the operations.
+    fn describe_idle_share<E>(&self, read: Read<'_, E>) -> Result<Option<String>, E> {
+        let [Some(all), Some(cost)] = [PER_OPERATION, COST_MESSAGES].map(|name| SweepMeasure::of_column(&self.manifest, name))
+        else {
+            return Ok(None);
+        };
+        let lists = read(&[&all, &cost])?;
+        let [all, cost] = &lists[..] else { return Ok(None) };
+        let percent = |(all, cost): (&Estimate, &Estimate)| {
+            let share = 1.0 - cost.reading().number()? / all.reading().number().filter(|all| *all > 0.0)?;
+            Some(libm::round(100.0 * share).max(0.0))
+        };
+        let percents = || all.iter().zip(cost).filter_map(percent);
+        let (Some(least), Some(most)) = (percents().reduce(f64::min), percents().reduce(f64::max)) else { return Ok(None) };
+        let range =
+            if least == most { format_number(most) } else { format!("{} to {}", format_number(least), format_number(most)) };
+        Ok((most > 0.0).then(|| format!("Here, {COST_MESSAGES} is {range} % lower.")))
+    }
+
+    /// Appends the headline columns that say something. Returns the indices of the columns that people get, in their order.
+    fn add_headlines(&self, measures: &mut Vec<Column>, mut headlines: Vec<Column>) -> Vec<usize> {
+        let released_count = measures.len();
+        let has_value = |estimates: &[Estimate]| estimates.iter().any(|it| it.statistics.value.is_some_and(|value| value != 0.0));
+        headlines.retain(|(_, estimates)| has_value(estimates));
+        for group in HEADLINE_COLUMNS {
+            let first = headlines.iter().find(|(shown, _)| shown.metric().is_some_and(|metric| group.contains(&metric)));
+            let is_new = |(shown, _): &&Column| measures.iter().all(|(listed, _)| listed.metric() != shown.metric());
+            let added = first.filter(is_new).cloned();
+            measures.extend(added);
+        }
+        let is_bounded = |index: &usize| {
+            let bounds =
+                |expectation: &Expectation| Shown::of_subject(&self.manifest, expectation).label() == measures[*index].0.label();
+            self.expectations.iter().filter(|expectation| comparison(expectation).is_some()).any(bounds)
+        };
+        let has_cost = measures.iter().any(|(shown, _)| shown.metric() == Some(COST_MESSAGES)) && self.chosen.is_empty();
+        let is_replaced =
+            |index: &usize| has_cost && measures[*index].0.metric().is_some_and(|name| REPLICA_MEASURES.contains(&name));
+        if measures.len() == released_count && !has_cost {
+            return (0..released_count).collect();
+        }
+        let (bounded, usual): (Vec<usize>, Vec<usize>) = (0..released_count).partition(is_bounded);
+        bounded
+            .into_iter()
+            .chain(released_count..measures.len())
+            .chain(usual.into_iter().filter(|index| !is_replaced(index)))
+            .collect()
     }
 
     /// The values that the scenario's expectations bound, then the usual measures, which keep their order even if they are expected.

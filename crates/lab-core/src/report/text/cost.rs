@@ -1,5 +1,6 @@
 //! Builds the "Cost" section of a report: messages, queueing times and disk writes. The counts come from the run's ledger.
 
+use super::summary::headlines::HeadlineText;
 use crate::expect::RunResults;
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts};
@@ -41,6 +42,7 @@ pub(super) fn section(run: &RunReport<'_>) -> Section {
     } else {
         section.add_text("no messages")
     }
+    HeadlineText::of(run).iter().flat_map(HeadlineText::splits).for_each(|split| section.add_text(split));
     // Nobody marks the repeats of a program.
     if !run.plan.entry().capabilities.is_opaque {
         describe_split(|name| run.metric(name)).into_iter().for_each(|split| section.add_text(split));

@@ -3,6 +3,9 @@
 
 use super::layout::WIDTH;
 use crate::expect::MetricRef;
+use crate::metrics::headlines::{
+    self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
+};
 use crate::metrics::{COMMON, LEADERS, Unit, is_censored};
 use crate::numbers;
 use crate::plan::Plan;
@@ -24,36 +27,54 @@ const PROTOCOL_METRICS_MAX: usize = 2;
 /// How many of the [`METRICS_MAX`] slots are reserved for common metrics.
 const COMMON_SLOTS_RESERVED: usize = 4;
 
-/// The common metrics in the order in which they are considered, most informative first.
-const BY_IMPORTANCE: [&str; 13] = [
+/// Which common metrics a report wants, besides those that expectations name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CommonMetrics {
+    /// Sentences have given the headline measures.
+    None,
+    /// Likewise, but no operation succeeded, so that there is no cost for one.
+    Totals,
+    Headlines,
+    /// A program has no headline measures. A sentence may have given its convergence.
+    Released {
+        has_convergence: bool,
+    },
+}
+
+/// In each list, the most informative come first.
+const HEADLINES_FIRST: [&str; 8] = [
+    COST_MESSAGES,
+    PROPAGATION_P50,
+    FAILOVER_TIME,
+    FAILOVER_LEADER,
+    "op.latency_p50",
+    CATCHUP_TIME,
+    IDLE_MESSAGES,
+    "op.latency_p99",
+];
+const TOTALS: [&str; 5] = ["leader.longest_gap", "messages.total", "bytes.total", "messages.per_node_max", "disk.forced_writes"];
+const RELEASED: [&str; 7] = [
     "convergence.time",
     "convergence.after_heal",
     "leader.recovery",
     "op.latency_p50",
     "op.latency_p99",
-    "messages.per_op",
     "availability",
     "availability.longest_gap",
-    "leader.longest_gap",
-    "messages.total",
-    "bytes.total",
-    "messages.per_node_max",
-    "disk.forced_writes",
 ];
 
-/// Selects the metrics to show, protocol-specific ones first. Skips the metrics named in `shown_elsewhere`, and
-/// those of `parts` unless an expectation refers to them.
+/// Selects the metrics to show, protocol-specific ones first. Skips those of `parts` unless an expectation refers to them.
 pub(super) fn key_metrics(
     plan: &Plan,
     parts: &PartTables<'_>,
-    shown_elsewhere: &[&str],
+    common: CommonMetrics,
     value_of: impl Fn(&str) -> Option<f64>,
 ) -> Vec<KeyMetric> {
     let informative_metric = |name: &str, unit: Unit| {
         // Skip uninformative values: non-finite, zero, or a ratio of exactly 1.
         let value =
             value_of(name).filter(|value| value.is_finite() && *value != 0.0 && !(unit == Unit::Ratio && *value == 1.0))?;
-        (!shown_elsewhere.contains(&name)).then(|| KeyMetric { name: name.to_string(), unit, value })
+        Some(KeyMetric { name: name.to_string(), unit, value })
     };
     // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
     let informative_metric = |name: &str, unit| {
@@ -76,7 +97,11 @@ pub(super) fn key_metrics(
         *unreferenced_count += usize::from(!is_referenced(&metric.name));
         is_referenced(&metric.name) || *unreferenced_count <= PROTOCOL_METRICS_MAX
     });
-    while protocol_metrics.len() > METRICS_MAX - COMMON_SLOTS_RESERVED {
+    // The headline measures say most of what there is to say about built-in replication.
+    let is_covered = value_of(PROPAGATION_P50).is_some() && !plan.entry().capabilities.has_outside_code;
+    let referenced_count = protocol_metrics.iter().filter(|metric| is_referenced(&metric.name)).count();
+    let count_max = if is_covered { PROTOCOL_METRICS_MAX.max(referenced_count) } else { METRICS_MAX };
+    while protocol_metrics.len() > count_max.min(METRICS_MAX - COMMON_SLOTS_RESERVED) {
         let unreferenced = protocol_metrics.iter().rposition(|metric| !is_referenced(&metric.name));
         protocol_metrics.remove(unreferenced.unwrap_or(protocol_metrics.len() - 1));
     }
@@ -96,15 +121,26 @@ pub(super) fn key_metrics(
         "leader.recovery" => is_last_loss_long,
         _ => true,
     };
-    let by_importance = BY_IMPORTANCE.iter().filter(is_shown).filter(is_telling).filter_map(|name| {
-        let metric = COMMON.iter().chain(LEADERS).find(|metric| metric.name == *name)?;
+    let candidates: Vec<&str> = match common {
+        CommonMetrics::None => Vec::new(),
+        CommonMetrics::Totals => TOTALS.to_vec(),
+        CommonMetrics::Headlines if value_of(COST_MESSAGES).is_some() => HEADLINES_FIRST.to_vec(),
+        CommonMetrics::Headlines => [&HEADLINES_FIRST[..], &TOTALS].concat(),
+        CommonMetrics::Released { has_convergence } => [&RELEASED[if has_convergence { 2 } else { 0 }..], &TOTALS].concat(),
+    };
+    let by_importance = candidates.iter().filter(is_shown).filter(is_telling).filter_map(|name| {
+        let metric =
+            COMMON.iter().chain(LEADERS).chain(headlines::of_protocol(plan.protocol.0)).find(|metric| metric.name == *name)?;
         Some((*name, Unit::of_metric(metric)))
     });
     let mut common_metrics: Vec<KeyMetric> = Vec::new();
     for (name, unit) in referenced_common.chain(by_importance) {
         // Skip metrics with equal values, which are often redundant: with a single operation, all latency percentiles are equal.
         let is_distinct = |metric: &KeyMetric| {
-            common_metrics.iter().all(|selected| selected.name != metric.name && selected.value != metric.value)
+            common_metrics.iter().all(|selected| {
+                selected.name != metric.name
+                    && (selected.value != metric.value || is_headline(&metric.name) || is_headline(&selected.name))
+            })
         };
         let prefix = |name: &str| name.split_once('.').map(|(prefix, _)| prefix.to_string());
         let repeats_protocol_metric = |metric: &KeyMetric| {
@@ -129,6 +165,12 @@ fn is_minor_statistic(plan: &Plan, parts: &PartTables<'_>, name: &str) -> bool {
         Some(suffix) => ["_p50", "_p90", "_p999", "_max", "_count", "_sum"].contains(&suffix),
         None => false,
     })
+}
+
+/// Whether an expectation names the metric, which may have the name of a part appended.
+pub(super) fn is_bounded(plan: &Plan, name: &str) -> bool {
+    let expectations = plan.measured_expectations();
+    expectations.iter().filter_map(|expectation| expectation.claim.metric()).any(|metric| name.starts_with(&*metric.name))
 }
 
 /// Drops metrics beyond `count`, from the end of the protocol's and of the common ones alike.
@@ -158,6 +200,22 @@ pub(super) fn harm_fact(
     });
     Some(("Harm", harms.collect::<Vec<_>>().join(", "))).filter(|(_, sentence)| !sentence.is_empty())
 }
+
+/// Warns of the metrics that expectations name, and that a reader would take for headline measures.
+pub(super) fn twin_fact(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Option<(&'static str, String)> {
+    let inputs = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
+    let mut differing = inputs.filter_map(|input| {
+        let twin = headlines::twin_of(&input.name).filter(|twin| twin.is_comparable)?;
+        let (value, better) = (value_of(&input.name)?, value_of(twin.headline)?);
+        let shown = numbers::format_value(better, input.unit);
+        (value > TWIN_FACTOR_MIN * better || better > TWIN_FACTOR_MIN * value)
+            .then(|| format!("{}, which is {shown}", twin.describe(&input.name)))
+    });
+    differing.next().map(|sentence| ("Note", sentence))
+}
+
+/// A metric gets a note if it differs from its headline measure by this factor.
+const TWIN_FACTOR_MIN: f64 = 2.0;
 
 /// The short report lists at most this many derived metrics.
 const MEASURES_MAX: usize = 8;
@@ -220,7 +278,13 @@ pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
     .iter()
     .any(|prefix| metric.starts_with(prefix));
     match value {
-        None if is_optional || follows_window(metric) || ["ops.goodput", "ops.offered"].contains(&metric) => true,
+        None if is_optional
+            || is_headline(metric)
+            || follows_window(metric)
+            || ["ops.goodput", "ops.offered"].contains(&metric) =>
+        {
+            true
+        }
         // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
         None => metric.starts_with("availability.") && !is_censored(metric),
         Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",

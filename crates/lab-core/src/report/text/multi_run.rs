@@ -9,12 +9,14 @@ use super::{
 use crate::escape::one_line;
 use crate::expect::VerdictStatus;
 use crate::measure::{Distribution, MARK};
+use crate::metrics::headlines::is_headline;
 use crate::metrics::{self, Unit};
 use crate::numbers::{self, count_with_noun, format_count};
 use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary};
 use crate::statistics::{Interval, MeanMethod, Summary};
+use quorate_engine::collections::CompactSort;
 
 impl MultiRunReport<'_> {
     /// Renders the full report. `replay_command` returns the command line that replays a given seed.
@@ -158,10 +160,14 @@ impl RunSummary<'_> {
             }
             summary.as_ref().map(|summary| metric_row(name, summary, unit, self.mark()))
         };
-        for (metric, (name, summary)) in metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics) {
+        let mut all: Vec<_> = metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics).collect();
+        all.compact_sort_by_key(|(metric, _)| !is_headline(metric.name));
+        for (metric, (name, summary)) in all {
             let is_redundant =
                 !has_reads_and_writes && metrics::covers_reads_or_writes_only(name) || window::is_redundant(self.plan, name);
-            if !is_redundant && !is_unused_feature(name, summary.map(|summary| summary.max)) {
+            let is_unused = is_unused_feature(name, summary.map(|summary| summary.max))
+                && !(is_headline(name) && self.distribution_of(name).is_some());
+            if !is_redundant && !is_unused {
                 rows.extend(row_of(name, summary, Unit::of_metric(metric)));
             }
         }

@@ -9,6 +9,7 @@ use super::{
 use crate::escape::one_line;
 use crate::expect::checks::has_status;
 use crate::expect::{RunResults, VerdictStatus};
+use crate::metrics::headlines::is_headline;
 use crate::metrics::{self, Unit};
 use crate::numbers::{self, count_with_noun, format_count, format_nanos};
 use crate::report::access::{self, OperationCounts};
@@ -18,6 +19,7 @@ use crate::run::is_required;
 use crate::run::sides::Sides;
 use crate::run::{RunReport, answered_operations, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::format_duration;
@@ -249,8 +251,9 @@ impl RunReport<'_> {
                 && (has_reads_and_writes || !metrics::covers_reads_or_writes_only(name))
         };
         let metrics = metrics::for_protocol(self.plan.protocol.0).map(Unit::of_metric).zip(&self.metrics);
-        let metrics = metrics.filter(|(_, (name, value))| is_shown(name, *value));
-        let rows: Vec<Vec<String>> = metrics.map(|(unit, (name, value))| row(name, *value, unit)).collect();
+        let mut metrics: Vec<_> = metrics.filter(|(_, (name, value))| is_shown(name, *value)).collect();
+        metrics.compact_sort_by_key(|(_, (name, _))| !is_headline(name));
+        let rows: Vec<Vec<String>> = metrics.into_iter().map(|(unit, (name, value))| row(name, *value, unit)).collect();
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let counts = self.plan.slices.iter().zip(&self.slices);
         let count_rows: Vec<Vec<String>> = counts.map(|(count, (name, value))| row(name, *value, count.unit)).collect();

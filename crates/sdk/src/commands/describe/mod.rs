@@ -19,6 +19,7 @@ use quorate_lab::describe::{
     nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
 use quorate_lab::internal::{changed_defaults, key_schema_note, option_schema_note, rules_of_topic};
+use quorate_lab::internal::{is_headline, twin_of};
 use quorate_lab::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
 use subject::{Subject, Subjects};
@@ -295,7 +296,16 @@ fn append_metric_page(text: &mut String, metric: &'static MetricInfo, protocols:
     append_title(text, &Topic::Metric(metric, protocols.to_vec()), metric.summary);
     let unit_name = if metric.unit.is_empty() { "a plain number" } else { unit_in_words(metric.unit) };
     let protocol_names = if protocols.is_empty() { "all".to_string() } else { protocols.join(", ") };
-    append_rows(text, 2, &[("unit", unit_name), ("protocols", &protocol_names)]);
+    let mut rows = vec![("unit", unit_name.to_string()), ("protocols", protocol_names)];
+    if let Some(twin) = twin_of(metric.name) {
+        rows.push(("caution", format!("It {}.", twin.difference)));
+        rows.push(("see instead", twin.headline.to_string()));
+    }
+    if protocols.is_empty() && is_headline(metric.name) {
+        rows[1].1 += ", except programs";
+        rows.push(("definition", "a headline measure; see docs/headlines.md".to_string()));
+    }
+    append_rows(text, 2, &rows);
     // Any bound with the right unit will do for the example.
     let bound = match metric.unit {
         "s" => "30s",

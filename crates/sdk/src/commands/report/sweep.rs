@@ -26,7 +26,7 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
     let last_seed = manifest.first_seed + (manifest.seeds - 1);
     let seeds_text = format!("seeds {} to {last_seed} at each of {} points", manifest.first_seed, manifest.points());
     let mut above = verdicts_section(manifest, &points, &verdicts, &seeds_text);
-    let table = (!columns.is_empty()).then(|| tabulate(&results, &columns, &verdicts)).transpose()?.map(|table| table.grid());
+    let table = Some(tabulate(&results, &columns, &verdicts)?.grid());
     let comparisons = (!comparisons.is_empty()).then(|| ComparisonVerdict::tabulate(&comparisons));
     for (title, grid) in [("Measures", table), ("Comparisons", comparisons)] {
         above.extend(grid.map(|grid| format!("<section><h2>{title}</h2>\n{}</section>\n", grid.to_html())));
@@ -49,7 +49,7 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
     }
     above += &figures_html(&figures);
     let metric_name = measure.as_deref().map(|measure| measure.rsplit('(').next().unwrap_or(measure).trim_end_matches(')'));
-    let expanded_metrics: Vec<&str> = metric_name.into_iter().chain(["messages.total"]).collect();
+    let expanded_metrics: Vec<&str> = metric_name.into_iter().chain(["cost.messages", "propagation.p50"]).collect();
     above += &format!(
         "<div class=\"parts\"><section class=\"wide\"><h2>Metrics at each point</h2>\n{}</section></div>\n",
         metrics_html_with_verdicts(manifest, &points, &verdicts, &expanded_metrics)

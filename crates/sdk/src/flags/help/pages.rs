@@ -11,7 +11,7 @@ pub(crate) const GROUPS: &[Group] = &[
                 "run gossip/push --seeds 20 --set network.loss=0.1"),
             example("Repeat one seed, and print everything that was measured", "run scenario.toml --seed 7 --full"),
             example("Stop at the first seed that fails", "run scenario.toml --seeds 1000 --fail-fast"),
-            example("Print a table with a row for each number of nodes", "run scenario.toml --vary nodes=3,5,9 --columns messages.per_op"),
+            example("Print a table with a row for each number of nodes", "run scenario.toml --vary nodes=3,5,9 --columns cost.messages"),
         ]).with_notes("More: docs/reports.md, docs/comparisons.md"),
         page("list", "List scenarios, protocols, metrics, checks and more", &[
             example("List the metrics that mention a word", "list metrics latency"),
@@ -25,7 +25,7 @@ pub(crate) const GROUPS: &[Group] = &[
             built_in("Test whether a data type needs coordination", "describe or-set --laws --variant orset-no-tombstone"),
         ]),
         page("new", "Start a scenario, a program, a protocol or a test of a server", &[
-            built_in("Write a commented scenario", "new my-first --protocol gossip > my-first.toml"),
+            built_in("Write a short scenario", "new my-first --protocol gossip > my-first.toml"),
             example("Start a program to test", "new my-node --language python"),
             example("Start a test of a real server", "new my-etcd --server etcd"),
             example("Start a protocol in Python", "new my-protocol --protocol-in python"),

@@ -1,5 +1,6 @@
 //! The short report of many runs.
 
+use super::headlines::gloss;
 use super::{
     Cause, FURTHER_EVIDENCE_CHARS_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol,
     describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, truncate_at_word, unpromised_fact,
@@ -7,10 +8,14 @@ use super::{
 use crate::escape::one_line;
 use crate::expect::{IN_THE_FIRST, VerdictStatus};
 use crate::measure::{CaveatKind, Estimate, MARK};
+use crate::metrics::Unit;
+use crate::metrics::headlines;
 use crate::numbers;
 use crate::report::grid::Footnotes;
 use crate::report::parts::PartTables;
-use crate::report::text::key_metrics::{KeyMetric, harm_fact, key_metrics, measures_fact, shorten, without_harm};
+use crate::report::text::key_metrics::{
+    CommonMetrics, KeyMetric, harm_fact, key_metrics, measures_fact, shorten, twin_fact, without_harm,
+};
 use crate::report::text::layout::{Style, paragraph, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_mark};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
@@ -61,25 +66,37 @@ impl RunSummary<'_> {
         }
         let mut text = overview.to_text(style, self.verdict, self.caveat(), &self.subject());
         text += &self.expectation_lines(style);
+        let is_headline = |name: &str| headlines::of_protocol(self.plan.protocol.0).any(|headline| headline.name == name);
         let row = |metric: &KeyMetric| {
+            let gloss =
+                gloss(&metric.name, self.summary_of("writes.availability").is_some()).filter(|_| is_headline(&metric.name));
+            let label = gloss.map_or_else(|| metric.name.clone(), |gloss| format!("{} ({gloss})", metric.name));
             if let Some(distribution) = self.distribution_of(&metric.name) {
                 let (mean, [_, p50, _, p99, _]) = (&distribution.mean, &distribution.ranks);
                 let text = |estimate: &Estimate| estimate.value_text(|value| numbers::format_value(value, metric.unit)) + MARK;
-                return Some(vec![metric.name.clone(), text(mean), text(p50), text(p99)]);
+                return Some(vec![label, text(mean), text(p50), text(p99)]);
             }
             let summary = self.summary_of(&metric.name)?;
             let values =
                 [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit) + self.mark());
             let run_count = summary.count + summary.censored;
             let scope = if run_count < self.seeds { format!(" (in {} runs)", format_count(run_count)) } else { String::new() };
-            Some([metric.name.clone() + &scope].into_iter().chain(values).collect())
+            Some([label + &scope].into_iter().chain(values).collect())
         };
         let mut metrics = without_harm(self.plan, &overview.metrics);
+        self.add_unfinished_headlines(&mut metrics);
         // The table of metrics also has an empty line and a heading.
         let note_lines = self.notes_on(&metrics).lines().count();
         let room = |text: &str| lines_max(self.verdict).saturating_sub(text.lines().count() + 2 + note_lines);
         text += &parts.to_text(room(&text).saturating_sub(metrics.len().min(METRIC_ROWS_RESERVED)));
         shorten(self.plan, &mut metrics, room(&text).max(METRIC_ROWS_MIN));
+        let remaining_note_lines = self.notes_on(&metrics).lines().count();
+        if remaining_note_lines > 0 && text.lines().count() + 2 + metrics.len() + remaining_note_lines > lines_max(self.verdict) {
+            shorten(self.plan, &mut metrics, 1);
+        }
+        metrics.compact_sort_by_key(|metric| {
+            (!is_headline(&metric.name), self.plan.protocol.metrics.iter().any(|own| metric.name.starts_with(own.name)))
+        });
         let mut rows: Vec<Vec<String>> = metrics.iter().filter_map(row).collect();
         if !rows.is_empty() {
             rows.insert(0, ["Metrics", "mean", "median", "p99"].map(String::from).to_vec());
@@ -87,6 +104,19 @@ impl RunSummary<'_> {
             text += &table(&rows);
         }
         text + &self.notes_on(&metrics)
+    }
+
+    /// A wait that no run finished has no number by which it could be selected, but must not vanish.
+    fn add_unfinished_headlines(&self, metrics: &mut Vec<KeyMetric>) {
+        let is_shown = |name: &str| metrics.iter().any(|metric| metric.name == name);
+        let is_unfinished = |name: &str| self.distribution_of(name).is_some_and(|it| it.mean.coverage.never > 0);
+        let names = [headlines::PROPAGATION_MAX, headlines::FAILOVER_TIME, headlines::FAILOVER_LEADER];
+        let lacking = names.into_iter().filter(|name| is_unfinished(name) && !is_shown(name));
+        let lacking: Vec<KeyMetric> =
+            lacking.map(|name| KeyMetric { name: name.to_string(), unit: Unit::Seconds, value: f64::INFINITY }).collect();
+        let after_cost =
+            metrics.iter().position(|metric| metric.name == headlines::COST_MESSAGES).map_or(metrics.len(), |index| index + 1);
+        metrics.splice(after_cost..after_cost, lacking);
     }
 
     /// The lines that explain the marks on these metrics. Metrics with the same remark share one.
@@ -167,6 +197,7 @@ impl RunSummary<'_> {
         });
         facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
         facts.extend(default_part_fact(self.plan, parts));
+        facts.extend(twin_fact(self.plan, |name| self.summary_of(name).map(|summary| summary.mean)));
         facts.extend(self.diagnoses.notable_facts(self.seeds));
         // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
         let is_own = |name: &str| {
@@ -175,7 +206,9 @@ impl RunSummary<'_> {
         let typical = |name: &str| {
             self.summary_of(name).map(|summary| if is_own(name) && summary.p50 == 0.0 { summary.mean } else { summary.p50 })
         };
-        let metrics = key_metrics(self.plan, parts, &[], typical);
+        let is_opaque = self.plan.entry().capabilities.is_opaque;
+        let common = if is_opaque { CommonMetrics::Released { has_convergence: false } } else { CommonMetrics::Headlines };
+        let metrics = key_metrics(self.plan, parts, common, typical);
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 

@@ -1,6 +1,7 @@
 //! Renders the short report, which fits one screen: the verdict, the failures with their evidence, convergence, faults and key
 //! metrics. `to_text` renders the full report.
 
+pub(super) mod headlines;
 mod many_runs;
 mod one_run;
 mod updates;
@@ -43,7 +44,7 @@ pub struct Overview {
     pub reason: String,
     /// The evidence of the failures, as indented lines. Empty if there is none.
     pub evidence: String,
-    /// One `(label, sentence)` pair each for the protocol, convergence, operations, harm, omissions from the latency, an
+    /// One `(label, sentence)` pair each for the protocol, the headline measures, convergence, operations, harm, omissions from the latency, an
     /// overload, the measurement window, faults, and each alert.
     pub facts: Vec<(&'static str, String)>,
     /// The most informative metrics. For several runs, the values are medians.

@@ -1,5 +1,6 @@
 //! The short report of one run.
 
+use super::headlines::HeadlineText;
 use super::{
     Cause, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol, describe_status,
     expectation_finding, latency_fact, lines_max, locate, refusals_fact, unpromised_fact,
@@ -7,10 +8,13 @@ use super::{
 use crate::expect::checks::{has_status, is_assertion, premature_metric_reason};
 use crate::expect::{RunResults, VerdictStatus};
 use crate::measure::CaveatKind;
+use crate::metrics::headlines::PROPAGATION_MAX;
 use crate::numbers;
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
-use crate::report::text::key_metrics::{grid, harm_fact, key_metrics, measures_fact, without_harm};
+use crate::report::text::key_metrics::{
+    CommonMetrics, grid, harm_fact, is_bounded, key_metrics, measures_fact, twin_fact, without_harm,
+};
 use crate::report::text::layout::Style;
 use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
 use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
@@ -20,12 +24,15 @@ use quorate_engine::fault::Fault;
 use quorate_engine::internal::HasAdditions;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::FaultRecord;
+use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::judge::Status;
 use quorate_harness::run::CONVERGES;
 
 /// A chart with fewer points would add nothing to the sentence about convergence.
 const CURVE_POINTS_MIN: usize = 4;
+/// A report that exceeds one screen loses these lines, in this order, and then the metrics that no expectation names.
+const OPTIONAL_LINES: [&str; 2] = ["Idle", "Catch-up"];
 
 impl RunReport<'_> {
     /// Renders the short report, which fits on one screen.
@@ -34,7 +41,20 @@ impl RunReport<'_> {
             return result;
         }
         let parts = self.part_tables();
-        let overview = self.overview_beside(&parts);
+        let mut overview = self.overview_beside(&parts);
+        let is_too_long = |overview: &Overview| self.lay_out(overview, &parts, style).lines().count() > lines_max(self.verdict);
+        for label in OPTIONAL_LINES {
+            if is_too_long(&overview) {
+                overview.facts.retain(|(other, _)| *other != label);
+            }
+        }
+        if is_too_long(&overview) {
+            overview.metrics.retain(|metric| is_bounded(self.plan, &metric.name));
+        }
+        self.lay_out(&overview, &parts, style)
+    }
+
+    fn lay_out(&self, overview: &Overview, parts: &PartTables<'_>, style: Style) -> String {
         let mut text = overview.to_text(style, self.verdict, self.caveat(), &format!("{}, seed {}", self.plan.name, self.seed));
         text += &self.spread_chart();
         let metrics = without_harm(self.plan, &overview.metrics);
@@ -69,15 +89,29 @@ impl RunReport<'_> {
         facts.extend(self.obstacle_of_bound().map(|obstacle| ("Obstacle", obstacle + ", which may be why")));
         // If `converges` failed, its evidence already describes the replicas' states in more detail.
         let is_convergence_violated = findings.iter().any(|finding| finding.check == Some("converges"));
-        let convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
-        let shown_elsewhere: &[&str] = if convergence.is_some() { &["convergence.time", "convergence.after_heal"] } else { &[] };
-        facts.extend(convergence.map(|content| ("Convergence", content)));
-        facts.extend(self.describe_spread().map(|content| ("Spread", content)));
-        facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
-        if !shown_elsewhere.is_empty() && findings.iter().any(|finding| finding.check == Some(UNIQUE_UPDATES)) {
-            facts.push(("Note", "convergence and spread ignore the updates whose ids were already in use".to_string()));
-        }
+        let mut convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
+        let has_convergence = convergence.is_some();
+        let headlines = HeadlineText::of(self);
         let counts = OperationCounts::of(&self.outcome.operations);
+        let cost = headlines.as_ref().and_then(HeadlineText::cost);
+        let has_cost = cost.is_some();
+        facts.extend(cost);
+        facts.extend(headlines.as_ref().and_then(HeadlineText::idle));
+        facts.extend(self.describe_latency(&counts, headlines.is_some()).map(|content| ("Latency", content)));
+        if let Some(headlines) = &headlines {
+            let is_repeated = self.convergence_since_request().is_some_and(|time| headlines.has_only_propagation(seconds(time)));
+            match convergence.as_mut().filter(|_| is_repeated) {
+                Some(sentence) => *sentence += &format!(" ({PROPAGATION_MAX})"),
+                None => facts.extend(headlines.propagation().filter(|_| !is_convergence_violated)),
+            }
+            facts.extend(headlines.failover());
+            facts.extend(headlines.catch_up().filter(|_| !is_convergence_violated));
+        }
+        facts.extend(convergence.map(|content| ("Convergence", content)));
+        facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
+        if has_convergence && findings.iter().any(|finding| finding.check == Some(UNIQUE_UPDATES)) {
+            facts.push(("Note", "convergence and propagation ignore the updates whose ids were already in use".to_string()));
+        }
         let redirected = self.outcome.operations.iter().filter(|operation| operation.redirects > 0).count() as u64;
         if counts.total > 1 || counts.ok < counts.total || redirected > 0 {
             let redirects = if redirected > 0 { format!("; {} redirected", format_count(redirected)) } else { String::new() };
@@ -106,8 +140,6 @@ impl RunReport<'_> {
             self.check_results().iter().map(|check| (check.name, check.is_judged.then_some(check.status))),
         ));
         facts.extend(hosted::facts(self.plan, |name| self.metric(name)));
-        facts.extend(self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact));
-        facts.extend(refusals_fact(counts.ok as f64, counts.refused as f64));
         facts.extend(self.window_facts());
         facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
@@ -116,7 +148,13 @@ impl RunReport<'_> {
         facts.extend(monitoring::alert_facts(self.sampled()));
         facts.extend(measures_fact(self.plan, |metric| Some(metric.format(self.metric(&metric.name)?))));
         facts.extend(default_part_fact(self.plan, parts));
-        let metrics = key_metrics(self.plan, parts, shown_elsewhere, |name| self.metric(name));
+        facts.extend(twin_fact(self.plan, |name| self.metric(name)));
+        let common = match headlines {
+            Some(_) if has_cost => CommonMetrics::None,
+            Some(_) => CommonMetrics::Totals,
+            None => CommonMetrics::Released { has_convergence },
+        };
+        let metrics = key_metrics(self.plan, parts, common, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 
@@ -155,15 +193,41 @@ impl RunReport<'_> {
         }
     }
 
+    /// The median and the 99th percentile, if the line `has_values`, and what the latencies omit or include.
+    fn describe_latency(&self, counts: &OperationCounts, has_values: bool) -> Option<String> {
+        let quantiles =
+            self.metric("op.latency_p50").zip(self.metric("op.latency_p99")).filter(|(_, p99)| has_values && *p99 > 0.0);
+        let values = quantiles.map(|(median, p99)| match [median, p99].map(numbers::format_seconds) {
+            [median, p99] if median == p99 => format!("{median} (op.latency_p99)"),
+            [median, p99] => format!("median {median}, p99 {p99} (op.latency_p99)"),
+        });
+        let unanswered = self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact);
+        let remarks = unanswered.into_iter().chain(refusals_fact(counts.ok as f64, counts.refused as f64));
+        let clauses: Vec<String> = values.into_iter().chain(remarks.map(|(_, remark)| remark)).collect();
+        (!clauses.is_empty()).then(|| clauses.join("; "))
+    }
+
+    /// The latest request of an operation that made an update.
+    fn last_update_request(&self) -> Option<Time> {
+        let updates = self.outcome.convergence.updates.iter();
+        updates.filter_map(|update| self.outcome.operations.get(update.operation.index())?.invoked()).max()
+    }
+
+    fn convergence_since_request(&self) -> Option<Nanos> {
+        let convergence = &self.outcome.convergence;
+        Some(convergence.since?.since(self.last_update_request().or(convergence.last_update)?))
+    }
+
     /// Describes when the replicas converged. Returns `None` if the run had no replicated state or no updates.
     fn describe_convergence(&self) -> Option<String> {
         let convergence = &self.outcome.convergence;
         let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
+        let last_request = self.last_update_request().unwrap_or(last_update);
         if self.plan.entry().capabilities.is_opaque && !self.plan.has_repeated_reads() {
             return None;
         }
         let live_replicas = count_with_noun(convergence.live.into(), "live replica");
-        let (Some(time), true) = (convergence.time, convergence.since.is_some()) else {
+        let Some(time) = self.convergence_since_request() else {
             let never = self.describe_non_convergence();
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
@@ -180,11 +244,14 @@ impl RunReport<'_> {
             });
         };
         if self.plan.entry().capabilities.is_opaque {
-            return Some(format!("reads show that {live_replicas} agreed at most {} after the last update", format_nanos(time)));
+            return Some(format!(
+                "reads show that {live_replicas} agreed at most {} after the last update's request",
+                format_nanos(time)
+            ));
         }
-        let mut text = format!("{live_replicas} agreed {} after the last update", format_nanos(time));
+        let mut text = format!("{live_replicas} agreed {} after the last update's request", format_nanos(time));
         if let (Some(after_heal), Some(healed_at)) =
-            (convergence.after_heal, convergence.last_heal.filter(|healed_at| *healed_at > last_update))
+            (convergence.after_heal, convergence.last_heal.filter(|healed_at| *healed_at > last_request))
         {
             let ends_outage = |fault: &Fault| matches!(fault, Fault::Heal(_) | Fault::Restart(_) | Fault::Resume(_));
             let was_last_heal = |record: &&FaultRecord| {

@@ -1,21 +1,10 @@
-//! Describes how replicas kept up with clients that went on writing, which the time of convergence does not show.
+//! Says where `convergence.after_heal` differs from the time to catch up.
 
-use crate::numbers::{format_count, format_nanos};
+use crate::numbers::format_nanos;
 use crate::run::RunReport;
 use quorate_engine::fault::Fault;
 
 impl RunReport<'_> {
-    pub(super) fn describe_spread(&self) -> Option<String> {
-        let spread = self.spread()?;
-        let arrived = spread.count() - spread.unfinished_count;
-        let time_at = |rank| spread.at_rank(rank).map(|nanos| format_nanos(nanos as u64));
-        let (longest, median) = (time_at(arrived)?, time_at(arrived.div_ceil(2))?);
-        let times = format!("updates reached all live replicas within {longest} (median {median})");
-        let Some(first) = spread.first_unfinished else { return Some(times) };
-        let (arrived, total, first) = (format_count(arrived), format_count(spread.count()), format_nanos(first.0));
-        Some(format!("{arrived} of {total} {times}; the first that did not began at {first}"))
-    }
-
     /// `None` unless an expectation bounds `convergence.after_heal`, and this run makes that differ from the time to catch up.
     pub(super) fn describe_limits_of_after_heal(&self) -> Option<String> {
         const METRIC: &str = "convergence.after_heal";
@@ -39,7 +28,7 @@ impl RunReport<'_> {
             return None;
         }
         if !self.plan.entry().capabilities.is_opaque {
-            text += "; catch_up() measures each repair, and ignores later updates";
+            text += "; catchup.time measures each repair, and ignores later updates";
         }
         Some(text)
     }

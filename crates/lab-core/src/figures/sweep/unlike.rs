@@ -1,0 +1,72 @@
+//! Finds the rows of a sweep whose operations are not like those of the others, so that their costs cannot be compared.
+
+use super::keys::unquoted;
+use super::source::SweepSource;
+use crate::plan::Plan;
+use quorate_engine::workload::{Access, Mix};
+use quorate_harness::internal::narrower_updates;
+
+/// Reading a plan takes a while, so a larger sweep is judged by the first points alone.
+const POINTS_MAX: u64 = 64;
+
+/// Whether a key may change the protocol.
+pub(super) fn selects_protocol(key: &str) -> bool {
+    ["case", "protocol", "protocol.use"].contains(&key)
+}
+
+/// Whether a column counts messages, bytes or forced writes.
+pub(super) fn is_cost(metric: &str) -> bool {
+    ["cost.", "messages", "bytes", "disk.", "forced_writes("].iter().any(|prefix| metric.starts_with(prefix))
+}
+
+fn is_read_only(mix: &Mix) -> bool {
+    let writes = [mix.updates, mix.removes, mix.cas, mix.locks, mix.joins, mix.leaves, mix.transfers];
+    mix.reads > 0 && writes.iter().all(|weight| *weight == 0)
+}
+
+fn only_reads(plan: &Plan) -> bool {
+    let mixes = || plan.populations.iter().map(|entry| &entry.population.mix);
+    let has_reads = !plan.workload.is_empty() || mixes().next().is_some();
+    has_reads && plan.workload.iter().all(|operation| operation.ask.access() == Access::Read) && mixes().all(is_read_only)
+}
+
+fn peculiarity(plan: &Plan) -> Option<String> {
+    let plan = &*plan.for_seed(plan.seed);
+    if only_reads(plan) {
+        return Some("there are only reads, so a cost is that of a read and not of an update".to_string());
+    }
+    narrower_updates(plan.entry().rules(), &plan.job(&plan.setup(plan.seed), &plan.options_of(plan.seed)))
+}
+
+/// One sentence for each way in which some rows differ. Empty if all rows are alike.
+pub(super) fn notes(source: SweepSource<'_>) -> Vec<String> {
+    let manifest = source.manifest;
+    let protocol_axis = manifest.axes.iter().position(|axis| selects_protocol(&axis.key));
+    // Every protocol has its turn, even if it is the slowest key.
+    let stride: u64 =
+        protocol_axis.map_or(1, |axis| manifest.axes[axis + 1..].iter().map(|later| later.values.len() as u64).product());
+    let points = (0..manifest.points()).step_by(stride as usize).take(POINTS_MAX as usize);
+    let (mut groups, mut protocols): (Vec<(Option<String>, Vec<String>)>, Vec<&str>) = (Vec::new(), Vec::new());
+    for (point, plan) in points.filter_map(|point| Some((point, (source.plan_at)(point)?))) {
+        let place = match protocol_axis {
+            Some(axis) => unquoted(manifest.settings(point)[axis].1).to_string(),
+            None => crate::sweep::print::place_of(manifest, point),
+        };
+        protocols.push(plan.protocol.name);
+        // Within one protocol, how far an update reaches is what the sweep studies.
+        let clause = peculiarity(&plan).filter(|_| protocol_axis.is_some() || only_reads(&plan));
+        match groups.iter_mut().find(|(known, _)| *known == clause) {
+            Some((_, places)) if places.contains(&place) => {}
+            Some((_, places)) => places.push(place),
+            None => groups.push((clause, vec![place])),
+        }
+    }
+    let has_one_protocol = protocols.iter().all(|name| *name == protocols[0]);
+    if groups.len() < 2 || has_one_protocol && groups.iter().all(|(clause, _)| clause.is_some()) {
+        return Vec::new();
+    }
+    let sentence = |(clause, places): (Option<String>, Vec<String>)| {
+        Some(format!("The rows are not alike. In {}, {}.", places.join(", "), clause?))
+    };
+    groups.into_iter().filter_map(sentence).collect()
+}
