@@ -11,6 +11,7 @@ use crate::meter::MeteredLoad;
 use crate::monitoring::Sample;
 use crate::named_steps::StepEffect;
 use crate::observations::Observations;
+use crate::omissions::Omission;
 use crate::outcome::FormerTarget;
 use crate::retries::RetryCounts;
 use crate::rivals::ContestedAnswer;
@@ -60,6 +61,11 @@ pub struct OutcomeAdditions {
     pub event_answers: Vec<EventValues>,
     /// `None` unless the run was asked to measure them.
     pub headlines: Option<Box<Headlines>>,
+    pub end: Time,
+    /// For each response that a retry has led to: the length of its chain, with the messages before the retry.
+    pub retried_delays: ChunkMap<OpId, u16>,
+    /// What the protocol says about the values of metrics, by their names.
+    pub omissions: Vec<(&'static str, Omission)>,
     /// Whether the recorded script passed [its limit](crate::internal::limit_recorded_script), and was discarded.
     pub is_script_too_long: bool,
 }

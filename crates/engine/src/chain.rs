@@ -2,11 +2,14 @@
 //! a client's request. Every pending event carries a summary of its chain.
 
 /// One word, so that it moves between a register and an entry of the queue without repacking. From the lowest bit, it holds the
-/// depth (16 bits), the [`Work`] (8), nothing (8), and the parent plus one (32).
+/// depth (16 bits), the [`Work`] (3), the [skipped](Chain::skipped) messages (3), nothing (10), and the parent plus one (32).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Chain(u64);
 
 const WORK_SHIFT: u32 = 16;
+const WORK_MASK: u64 = 7 << WORK_SHIFT;
+const SKIPPED_SHIFT: u32 = 19;
+const SKIPPED_MAX: u16 = 7;
 const PARENT_SHIFT: u32 = 32;
 
 /// What a message or a forced write is for. [`crate::headlines`] decides that, and only in a run that measures it.
@@ -52,10 +55,29 @@ impl Chain {
 
     #[inline(always)]
     pub(crate) fn work(self) -> Work {
-        Work((self.0 >> WORK_SHIFT) as u8)
+        Work(((self.0 & WORK_MASK) >> WORK_SHIFT) as u8)
     }
 
-    /// The depth and the work, which is all that the queue keeps.
+    /// The messages that led to the original of a retry in this chain, and that [`Chain::depth`] lacks. It saturates.
+    #[inline(always)]
+    pub(crate) fn skipped(self) -> u16 {
+        (self.0 >> SKIPPED_SHIFT) as u16 & SKIPPED_MAX
+    }
+
+    /// The depth, if a retry continues the chain of its original.
+    #[inline(always)]
+    pub(crate) fn full_depth(self) -> u16 {
+        self.depth().saturating_add(self.skipped())
+    }
+
+    /// Makes [`Chain::full_depth`] this, if it is not less than the depth.
+    #[inline]
+    pub(crate) fn with_full_depth(self, full_depth: u16) -> Chain {
+        let skipped = full_depth.saturating_sub(self.depth()).min(SKIPPED_MAX);
+        Chain(self.0 & !(u64::from(SKIPPED_MAX) << SKIPPED_SHIFT) | u64::from(skipped) << SKIPPED_SHIFT)
+    }
+
+    /// All but the parent, which is all that the queue keeps.
     #[inline(always)]
     pub(crate) fn to_bits(self) -> u32 {
         self.0 as u32
@@ -75,12 +97,12 @@ impl Chain {
     /// The chain of an event that has also waited for a chain of `depth` messages.
     #[inline]
     pub(crate) fn at_least(self, depth: u16) -> Chain {
-        Chain(self.0 & !u64::from(u16::MAX) | u64::from(self.depth().max(depth)))
+        Chain(self.0 & !u64::from(u16::MAX) | u64::from(self.depth().max(depth))).with_full_depth(self.full_depth())
     }
 
     #[inline(always)]
     pub(crate) fn with_work(self, work: Work) -> Chain {
-        Chain(self.0 & !(u64::from(u8::MAX) << WORK_SHIFT) | u64::from(work.0) << WORK_SHIFT)
+        Chain(self.0 & !WORK_MASK | u64::from(work.0) << WORK_SHIFT)
     }
 
     /// `entry` is that of the last message or forced write in the event log.
@@ -104,5 +126,8 @@ mod tests {
         assert_eq!((chain.depth(), chain.work(), chain.parent()), (u16::MAX, Work::PENDING_READ, Some(0)));
         let stored = Chain::from_bits(chain.with_work(Work::READ_REQUEST).to_bits());
         assert_eq!((stored.depth(), stored.work(), stored.parent()), (u16::MAX, Work::READ_REQUEST, None));
+        let retried = Chain::new(1, Work::IDLE).with_full_depth(3).with_work(Work::PENDING_READ).extended();
+        assert_eq!((retried.depth(), retried.full_depth(), retried.work()), (2, 4, Work::PENDING_READ));
+        assert_eq!([3, 5].map(|depth| retried.at_least(depth).full_depth()), [4, 5]);
     }
 }

@@ -26,6 +26,7 @@ use crate::observations::{Metric, Observable, Observations};
 use crate::roles::Roles;
 use crate::signature::Signatures;
 use crate::time::{Nanos, Time};
+use crate::wire::Wire;
 use std::mem::ManuallyDrop;
 
 /// An action that a handler requests from the simulator. Effects are applied in the order in which they were pushed.
@@ -230,6 +231,27 @@ impl<'a, A: Actor> Context<'a, A> {
                 self.observations.record_in_interval(name, role, value);
             }
         }
+    }
+
+    /// Starts a wait, unless one with this metric and key is under way. The metric must be a duration. Any node may
+    /// [finish](Context::finish_wait) the wait. If none does, the metric's values say how many waits outlasted the run, and how old
+    /// they were, and the maximum counts them until the end. Waits are timed by the true time, do not change the run, and survive crashes.
+    pub fn start_wait(&mut self, metric: impl Metric, key: impl Wire) {
+        if !self.choices.is_exploring() {
+            self.observations.start_wait(metric.name(), key.wire_digest(), self.now);
+        }
+    }
+
+    /// Ends a wait, and [observes](Context::observe) its length. Does nothing unless the wait is under way.
+    pub fn finish_wait(&mut self, metric: impl Metric, key: impl Wire) {
+        if let Some(start) = self.observations.remove_wait(metric.name(), key.wire_digest()) {
+            self.observe(metric, self.now.since(start));
+        }
+    }
+
+    /// Forgets a wait whose event is no longer due, such as that of a refused job.
+    pub fn cancel_wait(&mut self, metric: impl Metric, key: impl Wire) {
+        self.observations.remove_wait(metric.name(), key.wire_digest());
     }
 
     /// Reports that a job has left a queue that this node keeps itself, so that reports can tell whether the run is overloaded.

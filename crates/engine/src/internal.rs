@@ -6,6 +6,7 @@ pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
 pub use crate::compat::stand_aside::stand_aside;
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};
+pub use crate::cuts::as_cut;
 pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
 pub use crate::event_log::{
@@ -19,6 +20,7 @@ pub use crate::events::{
 pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, TrafficSplit};
 pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
 pub use crate::network::inbound::InboundQueue;
+pub use crate::omissions::{Limit, Omission, Share, ShareKind};
 pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
 pub use crate::state::initial::Initial;
 pub use crate::state::log::{
@@ -98,4 +100,16 @@ pub fn allow_fingerprints(setup: &mut crate::setup::Setup) {
 #[inline]
 pub fn report_fingerprint<A: crate::Actor>(ctx: &mut crate::Context<'_, A>, fingerprint: u64, digest: impl FnOnce() -> u64) {
     ctx.report_digest(if ctx.run.settings.allows_fingerprints { fingerprint } else { digest() });
+}
+
+/// The changes of the nodes, and those of [who is cut off](as_cut) as partitions and heals.
+pub fn reachability_changes(faults: &crate::fault::timeline::FaultTimeline) -> Vec<(crate::Time, crate::fault::Fault)> {
+    faults.reachability_changes()
+}
+
+/// Like [`OperationOutcome::delays`](crate::outcome::OperationOutcome::delays), but a retry continues the chain of its original.
+/// The digest of a run covers that field, so it cannot be corrected.
+pub fn delays_of(outcome: &crate::outcome::Outcome, operation: crate::OpId) -> u16 {
+    let with_retries = outcome.additions().retried_delays.get(&operation).copied();
+    outcome.operations[operation.index()].delays.max(with_retries.unwrap_or(0))
 }

@@ -125,7 +125,10 @@ pub struct Observations {
     by_name: Vec<(&'static str, Summary)>,
     /// The values of the current interval of a monitored run.
     in_interval: Vec<ObservedValues>,
+    /// The start of each unfinished wait, by its metric and the hash of its key.
+    open_waits: ChunkMap<(&'static str, u64), Time>,
     marks: Vec<(&'static str, u64)>,
+
     pub(crate) coverage: Option<Box<Coverage>>,
     pub(crate) queues: Option<Box<ProtocolQueues>>,
     /// The notes of the running handler; `None` unless the run keeps a wait graph.
@@ -167,6 +170,20 @@ impl Observations {
     /// The summary of a metric; `None` if no node observed it.
     pub fn get(&self, name: &str) -> Option<&Summary> {
         self.by_name.iter().find(|(other, _)| *other == name).map(|(_, summary)| summary)
+    }
+
+    /// When each wait of a metric began that no node has finished or cancelled.
+    pub fn unfinished_waits(&self, name: &'static str) -> impl Iterator<Item = Time> {
+        self.open_waits.range((name, 0)..=(name, u64::MAX)).map(|(_, start)| *start)
+    }
+
+    pub(crate) fn start_wait(&mut self, name: &'static str, key: u64, now: Time) {
+        self.open_waits.entry((name, key)).or_insert(now);
+    }
+
+    /// Returns its start, if it is unfinished.
+    pub(crate) fn remove_wait(&mut self, name: &'static str, key: u64) -> Option<Time> {
+        self.open_waits.remove(&(name, key))
     }
 
     pub(crate) fn record(&mut self, name: &'static str, value: f64) {

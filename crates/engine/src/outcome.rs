@@ -96,6 +96,12 @@ impl Outcome {
         &self.additions().faults
     }
 
+    /// The end of the time that the run stands for, which every metric should use. It is later than [`Outcome::ended`] if no
+    /// event was left, because nothing happens then until the duration is over.
+    pub fn end(&self) -> Time {
+        self.ended.max(self.additions().end)
+    }
+
     /// How often the nodes announced each kind of fact, including the facts that the run does not keep.
     pub fn fact_counts(&self) -> &[(&'static str, u64)] {
         &self.additions().fact_counts

@@ -3,7 +3,7 @@
 //!
 //! Each event carries the [`Chain`] that led to it.
 
-use crate::chain::{Chain, Work};
+use crate::chain::Chain;
 use crate::collections::ChunkMap;
 use crate::id::{NodeId, OpId};
 use crate::ledger::LinkClass;
@@ -94,7 +94,7 @@ impl<M> Schedule<M> for TimedSchedule<M> {
 
     #[inline(always)]
     fn push_message(&mut self, key: Key, to: NodeId, chain: Chain, class: LinkClass, message: M) {
-        let tag = Tag::new(SLOW_MESSAGE_CLASS, chain.work().index() as u32, class.0, chain.depth());
+        let tag = Tag::new(SLOW_MESSAGE_CLASS, chain.to_bits() >> u16::BITS, class.0, chain.depth());
         let payload = self.messages.put(message);
         self.wheel.push(Entry { key, destination: to.0, tag, payload });
     }
@@ -155,7 +155,7 @@ pub(crate) fn chain_of_fast_message(tag: Tag) -> Chain {
 #[inline]
 pub(crate) fn chain_of(tag: Tag) -> Chain {
     if tag.class() == SLOW_MESSAGE_CLASS {
-        Chain::new(tag.depth(), Work::from_index(tag.timer() as u8))
+        Chain::from_bits(tag.timer() << u16::BITS | u32::from(tag.depth()))
     } else {
         Chain::from_bits(tag.low_fields())
     }

@@ -105,6 +105,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         world.start_sampling();
         world.start_gathering();
         world.start_headlines();
+        world.cut_dead_links();
         world.plan_probes();
         world.start();
         let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None };
@@ -386,7 +387,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             host_waits: self.world.hosts.waits.clone(),
             busiest_host: self.world.hosts.busiest(*now),
             overflows: self.world.overflows,
-            leaderless: self.world.leaders.finish(if end == Time::NEVER { Time(self.world.run.duration) } else { *now }),
+            leaderless: self.world.leaders.finish(additions.end),
             clock_bounds: self.world.clock_bounds.outcomes(),
             faulty: self.world.byzantine.ever_byzantine().to_vec(),
             signatures: self.world.signatures.totals,
@@ -416,6 +417,8 @@ impl<A: Actor> Simulation<A, Ledger> {
         let fact_names = A::fact_kinds(&world.options).iter().map(|kind| kind.name).chain([""]);
         let (absent, mut links) = (absent_at_start(&world.run.faults), world.links.take_history());
         links.has_dead_links = world.run.network.links.iter().any(|link| link.loss.to_f64() >= 1.0);
+        links.dead_links = crate::cuts::dead_links(&world.run.network, world.run.nodes);
+        let end_of_run = if end == Time::NEVER { Time(world.run.duration) } else { world.now };
         let event_answers = world.finish_gathering();
         let mut former_targets = std::mem::take(&mut world.operations.former_targets);
         former_targets.sort_by_key(|target| target.operation);
@@ -437,7 +440,10 @@ impl<A: Actor> Simulation<A, Ledger> {
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),
             event_answers,
-            headlines: world.finish_headlines(if end == Time::NEVER { Time(world.run.duration) } else { world.now }),
+            headlines: world.finish_headlines(end_of_run),
+            end: end_of_run,
+            retried_delays: std::mem::take(&mut world.operations.retried_delays),
+            omissions: Vec::new(),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),

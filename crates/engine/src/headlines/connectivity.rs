@@ -1,15 +1,12 @@
-//! Finds the connected nodes. Two running nodes are *linked* unless a partition, or a degradation that loses everything, drops their
-//! messages in either direction. The connected nodes are the largest group that links hold together; of equal groups, the one with
-//! the lowest node. This works on the classes of [`Partitions`], so a crash takes no time in proportion to the nodes.
+//! Finds the connected nodes. Two running nodes are *linked* unless they are [cut off](crate::cuts) from each other. The connected nodes
+//! are the largest group that links hold together; of equal groups, the one with the lowest node. This works on the classes of
+//! [`Partitions`], so a crash takes no time in proportion to the nodes.
 
 use crate::activations::EndedActivations;
-use crate::fault::{Fault, Partition};
+use crate::fault::Fault;
 use crate::id::NodeId;
 use crate::partitions::Partitions;
 use std::ops::Range;
-
-/// Tells the id of a degradation from that of a partition.
-const DEGRADATION_BIT: u32 = 1 << 31;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Group {
@@ -84,21 +81,10 @@ impl Connectivity {
         if self.connected == before { node.0..node.0 + 1 } else { self.nodes() }
     }
 
-    /// Returns the nodes whose connection may have changed.
-    pub(super) fn apply_fault(&mut self, fault: &Fault, ended: EndedActivations, absent_count: u32) -> Range<u32> {
+    /// `cut` is a result of [`crate::cuts::as_cut`]. Returns the nodes whose connection may have changed.
+    pub(super) fn apply_cut(&mut self, cut: Option<Fault>, ended: EndedActivations, absent_count: u32) -> Range<u32> {
         self.absent_count = absent_count;
-        // A cut that would make too many classes is left out. If it is a partition, the run fails anyway.
-        let has_changed = match fault {
-            Fault::Partition(id, partition) => self.cuts.add(id & !DEGRADATION_BIT, partition.clone(), 0).is_ok(),
-            Fault::Heal(id) => self.cuts.remove(id & !DEGRADATION_BIT, ended),
-            Fault::Degrade(id, degradation) if degradation.loss.to_f64() >= 1.0 => {
-                let cut = Partition::OneWay(degradation.from.clone(), degradation.to.clone());
-                self.cuts.add(id | DEGRADATION_BIT, cut, 0).is_ok()
-            }
-            Fault::Mend(id) if self.cuts.any_active => self.cuts.remove(id | DEGRADATION_BIT, ended),
-            _ => false,
-        };
-        if !has_changed {
+        if !cut.is_some_and(|cut| self.cuts.apply_cut(cut, ended)) {
             return 0..0;
         }
         self.links = (0..self.cuts.class_count()).map(|class| self.cuts.linked_classes(class)).collect();

@@ -15,6 +15,8 @@ use crate::activations::EndedActivations;
 use crate::actor::{Leadership, MessageKind};
 use crate::chain::Work;
 use crate::convergence::Convergence;
+use crate::cuts::{as_cut, dead_links};
+use crate::description::RunDescription;
 use crate::events::EventValues;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
@@ -87,11 +89,12 @@ pub(crate) struct HeadlineMeter {
 
 impl HeadlineMeter {
     pub(crate) fn start(
-        nodes: u32,
+        run: &RunDescription,
         kinds: &[MessageKind],
         absent: &NodeSet,
         convergence: &mut Convergence,
     ) -> Box<HeadlineMeter> {
+        let nodes = run.nodes;
         let mut meter = Box::new(HeadlineMeter {
             traffic: TrafficMeter::new(nodes, kinds),
             connectivity: Connectivity::new(nodes, absent.len() as u32),
@@ -108,6 +111,10 @@ impl HeadlineMeter {
             busy_time: 0,
         });
         absent.iter().for_each(|node| meter.set_running(Time::ZERO, node, false, convergence));
+        for cut in dead_links(&run.network, nodes) {
+            let changed = meter.connectivity.apply_cut(Some(cut), EndedActivations::All, absent.len() as u32);
+            meter.apply_connections(Time::ZERO, changed, convergence);
+        }
         meter
     }
 
@@ -230,7 +237,7 @@ impl HeadlineMeter {
         if outages::may_interrupt(fault) {
             self.note_fault(now);
         }
-        let changed = self.connectivity.apply_fault(fault, ended, absent_count);
+        let changed = self.connectivity.apply_cut(as_cut(fault), ended, absent_count);
         self.apply_connections(now, changed, convergence);
     }
 

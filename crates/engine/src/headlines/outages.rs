@@ -5,6 +5,9 @@ use crate::fault::Fault;
 use crate::outcome::{OperationOutcome, OperationStatus};
 use crate::time::{Nanos, Time};
 
+/// A service works if at most one operation in so many fails.
+const FAILURE_SHARE_DIVISOR: usize = 20;
+
 /// What clients saw after a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Outage {
@@ -15,6 +18,8 @@ pub struct Outage {
     pub pause: Nanos,
     /// Without `served`: the last time at which an operation failed, or the end of the run if one still waits.
     pub failed_until: Time,
+    /// Whether operations went on failing after `served`, or one hung beyond it until the end.
+    pub is_partly_served: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -78,9 +83,13 @@ pub(super) fn find<'o>(faults: &[Time], operations: impl Iterator<Item = &'o Ope
     let last_attempts = &attempts[last_success.map_or(0, |attempt| position(attempt.requested))..];
     let last_end = |is_ok: bool| last_attempts.iter().filter(|it| it.is_ok == is_ok).map(|it| it.ended.unwrap_or(end)).max();
     let (last_failure, last_response) = (last_end(false), last_end(true));
+    // An operation that has waited for no longer than others took may still succeed.
+    let latency_max = attempts.iter().filter_map(|attempt| Some(attempt.ended?.since(attempt.requested))).max().unwrap_or(0);
+    let first_open = attempts.iter().find(|attempt| attempt.ended.is_none()).map(|attempt| attempt.requested);
+    let first_open = first_open.filter(|requested| end.since(*requested) > latency_max);
     let outage = |&fault: &Time| {
         let (response, request) = first_successes[position(fault)];
-        let plain = Outage { fault, served: None, pause: 0, failed_until: fault };
+        let plain = Outage { fault, served: None, pause: 0, failed_until: fault, is_partly_served: false };
         if response != Time::NEVER {
             let (first, success) = (position(fault), pasts[position(request)]);
             let pause = match success.last_failure.filter(|failure| *failure >= first) {
@@ -89,7 +98,13 @@ pub(super) fn find<'o>(faults: &[Time], operations: impl Iterator<Item = &'o Ope
                     success.paused - pasts[first].paused + attempts[first].requested.since(pasts[first].waited_until.max(fault))
                 }
             };
-            return Some(Outage { served: Some(response), pause, ..plain });
+            let next_fault = faults.get(faults.partition_point(|other| *other <= fault)).copied().unwrap_or(Time::NEVER);
+            let until_next = &attempts[..position(next_fault)];
+            let later = until_next.get(position(response)..).unwrap_or_default();
+            let has_failed = |attempt: &&Attempt| !attempt.is_ok && attempt.ended.is_some_and(|ended| ended < next_fault);
+            let is_failing = later.iter().filter(has_failed).count() * FAILURE_SHARE_DIVISOR > later.len();
+            let is_partly_served = is_failing || first_open.is_some_and(|requested| requested <= request);
+            return Some(Outage { served: Some(response), pause, is_partly_served, ..plain });
         }
         match last_failure.filter(|failure| *failure >= fault) {
             Some(failed_until) => Some(Outage { failed_until, ..plain }),

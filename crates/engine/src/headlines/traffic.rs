@@ -58,6 +58,9 @@ struct KindCounts {
     is_heartbeat: bool,
     /// No cost includes such a kind.
     is_of_clients: bool,
+    is_retry: bool,
+    /// The full depth of the last such message that was work.
+    last_depth: u16,
     /// Messages and bytes.
     counts: [(u64, u64); Work::SLOTS],
 }
@@ -73,6 +76,8 @@ pub(crate) struct TrafficMeter {
     syncs: [u64; Work::SLOTS],
     is_connected: Vec<bool>,
     disconnected_count: u32,
+    /// For each node, the full depth of its last message that was work. Empty unless retries have kinds of their own.
+    last_depths: Vec<u16>,
 }
 
 impl TrafficMeter {
@@ -80,12 +85,14 @@ impl TrafficMeter {
         let counts = |kind: &MessageKind| KindCounts {
             is_heartbeat: kind.role == MessagePurpose::Heartbeat,
             is_of_clients: kind.role == MessagePurpose::Client,
+            is_retry: kind.role == MessagePurpose::Retry,
             ..KindCounts::default()
         };
         let inherited = std::array::from_fn(|index| Work::from_index(index as u8));
         let only_requested =
             inherited.map(|work| if matches!(work, Work::UPDATE_REQUEST | Work::READ_REQUEST) { work } else { Work::IDLE });
         let idle_depth_max = u16::try_from(nodes.saturating_mul(DEPTH_PER_NODE_MAX)).unwrap_or(u16::MAX);
+        let has_retry_kind = kinds.iter().any(|kind| kind.role == MessagePurpose::Retry);
         TrafficMeter {
             successors: [inherited, only_requested],
             depth_max: idle_depth_max,
@@ -94,6 +101,7 @@ impl TrafficMeter {
             syncs: [0; Work::SLOTS],
             is_connected: vec![true; nodes as usize],
             disconnected_count: 0,
+            last_depths: vec![0; if has_retry_kind { nodes as usize } else { 0 }],
         }
     }
 
@@ -132,11 +140,24 @@ impl TrafficMeter {
     }
 
     #[inline(always)]
-    pub(crate) fn count_message(&mut self, work: Work, kind: usize, (from, to): Endpoints, bytes: u64) {
+    pub(crate) fn count_message(&mut self, chain: Chain, kind: usize, (from, to): Endpoints, bytes: u64) {
+        let work = chain.work();
         let index = if self.is_connected(from) && self.is_connected(to) { work.index() } else { CUT_OFF };
         let counts = &mut self.kinds[kind].counts[index];
         counts.0 += 1;
         counts.1 += bytes;
+        if work != Work::IDLE {
+            self.kinds[kind].last_depth = chain.full_depth();
+            if let Some(last_depth) = self.last_depths.get_mut(from.index()) {
+                *last_depth = chain.full_depth();
+            }
+        }
+    }
+
+    /// The depth of the original of a retry. The engine cannot tell which message that is. It takes the last work of the same kind or,
+    /// if retries have a kind of their own, of the same sender.
+    pub(crate) fn depth_of_original(&self, kind: usize, from: NodeId) -> u16 {
+        if self.kinds[kind].is_retry { self.last_depths[from.index()] } else { self.kinds[kind].last_depth }
     }
 
     #[inline]

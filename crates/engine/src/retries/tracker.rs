@@ -133,6 +133,10 @@ impl RetryTracker {
         self.outgoing.map(|retry| retry.cause)
     }
 
+    pub(crate) fn is_sending_repeat(&self) -> bool {
+        self.outgoing.is_some_and(|retry| !retry.is_answer)
+    }
+
     /// Remembers that the message that is being routed will arrive under this key.
     #[inline]
     pub(crate) fn expect_arrival(&mut self, key: Key) {

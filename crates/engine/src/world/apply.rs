@@ -283,7 +283,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         if fact.is_kept() {
             self.facts.push((self.now, id, fact));
-            self.fact_depths.push(chain.depth());
+            self.fact_depths.push(chain.full_depth());
         }
         if let Some(kind) = kind {
             self.last_announcers[kind] = Some(id);

@@ -8,6 +8,7 @@ use super::World;
 use super::operations::{ClientPhase, ClientReply, ReplyBody};
 use super::stream::WorldEvent;
 use crate::actor::{Actor, ClientStep};
+use crate::chain::Chain;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
 use crate::outcome::{FormerTarget, OperationStatus};
@@ -111,8 +112,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule_client_event(self.operations.outcomes[operation.index()].client, delay, event);
     }
 
-    /// Handles a response, a refusal or a redirect. `depth` is the number of messages in the chain that led to the reply.
-    pub(super) fn handle_reply(&mut self, reply: ClientReply<A>, depth: u16) {
+    /// Handles a response, a refusal or a redirect. `chain` has led to the reply.
+    pub(super) fn handle_reply(&mut self, reply: ClientReply<A>, chain: Chain) {
+        let depth = chain.depth();
         let ClientReply { operation, from, round, body } = reply;
         let Some(open_operation) = self.operations.open.get_mut(&operation) else {
             let has_given_up = self.operations.outcomes[operation.index()].status == OperationStatus::Unknown;
@@ -130,6 +132,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             ReplyBody::Response(response) => {
                 open_operation.responses.retain(|(node, _)| *node != from);
                 open_operation.responses.push((from, response));
+                if chain.skipped() > 0 {
+                    let delays = self.operations.retried_delays.entry(operation).or_default();
+                    *delays = chain.full_depth().max(*delays);
+                }
                 open_operation.depth = open_operation.depth.max(depth);
                 let request = open_operation.request.as_ref().unwrap_or(&self.operations.exchanges[operation.index()].0);
                 match A::on_replies(&self.options, request, &open_operation.responses) {

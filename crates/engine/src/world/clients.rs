@@ -288,7 +288,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let follow_up = self.operations.follow_up_requests.remove(&message_number);
         self.record_first_reply(operation, &ReplyBody::Refusal);
         let round = follow_up.map_or(1, |(round, _)| round);
-        self.handle_reply(ClientReply { operation, from: to, round, body: ReplyBody::Refusal }, 0);
+        self.handle_reply(ClientReply { operation, from: to, round, body: ReplyBody::Refusal }, Chain::EMPTY);
     }
 
     /// Records the operation's first response or refusal for the run's digest.
@@ -346,7 +346,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let header = self.reply_header(MessageKey::ImmediateResponse(reply.operation), &reply);
             self.emit(handed_over(header, Content::Response(reply.operation, &reply.body)));
             self.emit(WorldEvent::ResponseDelivered { header, class: None });
-            return self.handle_reply(reply, chain.depth());
+            return self.handle_reply(reply, chain);
         };
         let (id, to) = path.endpoints;
         let node = &mut self.nodes[id.index()];
@@ -373,7 +373,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     #[inline(never)]
-    pub(super) fn receive_reply(&mut self, message_number: u32, depth: u16) {
+    pub(super) fn receive_reply(&mut self, message_number: u32, chain: Chain) {
         let reply = self.operations.replies_in_flight.remove(&message_number).expect("a reply arrives only once");
         let path = self.path_for_operation(reply.operation, reply.from).map(ClientPath::reversed);
         let (header, class) = (self.reply_header(MessageKey::Response(message_number), &reply), Some(LinkClass::CLIENT));
@@ -382,7 +382,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             return self.blame_partition_on(&path, DropCause::Partition);
         }
         self.emit(WorldEvent::ResponseDelivered { header, class });
-        self.handle_reply(reply, depth);
+        self.handle_reply(reply, chain);
     }
 }
 

@@ -198,7 +198,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline]
     pub(crate) fn handle_event(&mut self, to: NodeId, chain: Chain, event: Event) {
         match event {
-            Event::ReplyArrival(number) => return self.receive_reply(number, chain.depth()),
+            Event::ReplyArrival(number) => return self.receive_reply(number, chain),
             Event::Timeout(operation) => return self.time_out_operation(operation),
             Event::WaitOver(operation, wait_generation) => return self.handle_wait_expiry(operation, wait_generation),
             Event::NextOperation => return self.start_next_operation(to.0 - self.run.nodes),

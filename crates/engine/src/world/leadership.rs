@@ -1,7 +1,10 @@
 //! Tracks whether the system has an available leader: one that is up and reaches at least half of the members.
 
 use super::{NodeStatus, World};
+use crate::activations::EndedActivations;
 use crate::actor::{Actor, Leadership};
+use crate::cuts::{as_cut, dead_links};
+use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
 use crate::schedule::Schedule;
@@ -50,17 +53,46 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    /// Updates the leader's availability after a partition has begun or ended, or the membership has changed.
+    fn has_leaders(&self) -> bool {
+        A::fact_kinds(&self.options).iter().any(|kind| kind.leads)
+    }
+
+    /// Call this before the nodes start.
+    pub(crate) fn cut_dead_links(&mut self) {
+        for cut in dead_links(&self.run.network, self.run.nodes) {
+            self.update_cuts(&cut, EndedActivations::All, true);
+        }
+    }
+
+    /// Updates the leader's availability after a partition or a degradation has begun or ended.
+    pub(super) fn follow_cut(&mut self, fault: &Fault, ended: EndedActivations) {
+        if let Some(cut) = as_cut(fault) {
+            self.update_cuts(&cut, ended, matches!(fault, Fault::Degrade(..)));
+        }
+    }
+
+    fn update_cuts(&mut self, cut: &Fault, ended: EndedActivations, begins_dead_links: bool) {
+        if begins_dead_links && self.cuts.is_none() && self.has_leaders() {
+            self.cuts = Some(Box::new(self.partitions.clone()));
+        }
+        if let Some(cuts) = &mut self.cuts {
+            cuts.apply_cut(cut.clone(), ended);
+        }
+        self.update_leader_reachability();
+    }
+
+    /// Updates the leader's availability after the cuts or the membership have changed.
     pub(super) fn update_leader_reachability(&mut self) {
-        if A::fact_kinds(&self.options).iter().any(|kind| kind.leads) {
+        if self.has_leaders() {
             let members = NodeSet::range(0, self.run.nodes).without(&self.absent);
-            self.partitions.update_isolated(&members);
+            self.cuts.as_deref_mut().unwrap_or(&mut self.partitions).update_isolated(&members);
             self.record_leader_availability();
         }
     }
 
     fn record_leader_availability(&mut self) {
-        let is_available = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Up && !self.partitions.is_isolated(node);
+        let cuts = self.cuts.as_deref().unwrap_or(&self.partitions);
+        let is_available = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Up && !cuts.is_isolated(node);
         let has_available_leader = self.leaders.leader().is_some_and(is_available) && !self.leaders.stands_aside;
         self.leaders.record_availability(self.now, has_available_leader);
     }

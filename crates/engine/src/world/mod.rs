@@ -130,6 +130,8 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     /// For each kind of fact, how many were announced. The last entry counts those without a kind.
     pub(crate) fact_counts: Vec<u64>,
     pub(crate) leaders: LeaderTracker,
+    /// The partitions together with the links that lose everything. `None` until there is such a link, and without leaders.
+    cuts: Option<Box<Partitions>>,
     pub(crate) rivals: RivalLeaders,
     /// Nodes that have left or have not joined yet.
     absent: NodeSet,
@@ -332,6 +334,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             fact_counts: vec![0; if S::TIMED { A::fact_kinds(options).len() + 1 } else { 0 }],
             delivers_on_arrival: run.hosts.iter().all(|hosts| hosts.service.is_none()) && !triggers.has_receipt_triggers(),
             leaders: LeaderTracker::new(),
+            cuts: None,
             rivals: RivalLeaders::default(),
             absent: absent_at_start(&run.faults),
             triggers,

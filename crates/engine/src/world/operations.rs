@@ -29,6 +29,8 @@ pub(crate) struct Operations<A: Actor> {
     pub(crate) first_reply_digests: Vec<u64>,
     /// See [`crate::ledger::Ledger::late_responses`].
     pub(crate) late_responses: BTreeMap<OpId, Time>,
+    /// See [`crate::internal::delays_of`].
+    pub(crate) retried_delays: ChunkMap<OpId, u16>,
     /// The replica whose response ended an operation, unless the client had contacted it last.
     pub(crate) other_responders: ChunkMap<OpId, NodeId>,
     /// In order of time.
@@ -110,6 +112,7 @@ impl<A: Actor> Operations<A> {
             exchanges: Vec::with_capacity(planned_operations.len()),
             first_reply_digests: Vec::new(),
             late_responses: BTreeMap::new(),
+            retried_delays: ChunkMap::new(),
             other_responders: ChunkMap::new(),
             former_targets: Vec::new(),
             timeouts: planned_operations.iter().map(|planned| planned.timeout).collect(),
@@ -254,6 +257,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             outcomes,
             accesses: _,
             late_responses: _,
+            retried_delays: _,
             other_responders: _,
             former_targets: _,
             exchanges,

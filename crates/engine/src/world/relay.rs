@@ -74,7 +74,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn broadcast(&mut self, from: NodeId, chain: Chain, message: &A::Message) {
         let everyone = (0..self.run.nodes).map(NodeId);
         let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(everyone, from, chain, message) };
-        self.classify_message(message.kind(), (from, from), chain);
+        let chain = self.classify_message(message.kind(), (from, from), chain);
         for to in everyone.filter(|to| *to != from && tree.parent(*to).is_none()) {
             self.record_missing_route(from, to, chain, message);
         }
@@ -89,7 +89,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         to.dedup();
         to.retain(|to| *to != from);
         let Some(tree) = self.multicast_tree(from) else { return self.send_to_each(to.drain(..), from, chain, message) };
-        self.classify_message(message.kind(), (from, from), chain);
+        let chain = self.classify_message(message.kind(), (from, from), chain);
         let recipient_count = to.len();
         let (reachable, unreachable_recipients): (Vec<NodeId>, Vec<NodeId>) =
             to.drain(..).partition(|to| tree.parent(*to).is_some());

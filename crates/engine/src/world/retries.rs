@@ -11,8 +11,10 @@ use crate::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Decides whether the message that is about to be routed is a retry. For a multicast over a tree, `to` is the sender.
+    /// Returns its chain, which for a retry continues that of the original.
     #[inline]
-    pub(super) fn classify_message(&mut self, kind: usize, (from, to): Endpoints, chain: Chain) {
+    #[must_use]
+    pub(super) fn classify_message(&mut self, kind: usize, (from, to): Endpoints, chain: Chain) -> Chain {
         if S::TIMED && self.retries.start_message(kind) {
             let is_faulty = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Down || !self.byzantine.is_honest(node);
             let unentitled = match chain.depth() {
@@ -21,6 +23,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 _ => RetryCause::Prompted,
             };
             self.retries.classify(kind, (from, to), unentitled);
+            if let Some(meter) = self.headlines.as_ref().filter(|_| self.retries.is_sending_repeat()) {
+                return chain.with_full_depth(chain.full_depth().max(meter.traffic.depth_of_original(kind, from)));
+            }
         }
+        chain
     }
 }

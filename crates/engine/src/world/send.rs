@@ -61,9 +61,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let key = Key::new((self.now + message.outside_delay().unwrap_or(0)).0, node.rank, sequence);
         let class = counted_class(LinkClass::LOCAL, &message);
         let chain = self.classify_work(chain, Some(message.kind()));
-        if class.joins_replicas() {
-            self.classify_message(message.kind(), (id, id), chain);
-        }
+        let chain = if class.joins_replicas() { self.classify_message(message.kind(), (id, id), chain) } else { chain };
         self.emit(WorldEvent::Sent(Sent {
             header: MessageHeader::new(key.into(), (id, id), message.kind()),
             class: Some(class),
@@ -131,7 +129,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
 
     #[inline]
     pub(super) fn route_without_triggers(&mut self, from: NodeId, to: NodeId, chain: Chain, message: A::Message) {
-        self.classify_message(message.kind(), (from, to), chain);
+        let chain = self.classify_message(message.kind(), (from, to), chain);
         match self.links.next_hop(from, to) {
             NextHop::Via(_) if self.relays_hop_by_hop() => self.send_relayed(from, to, chain, message),
             NextHop::Direct | NextHop::Via(_) => self.send_to_neighbour(from, to, chain, message),

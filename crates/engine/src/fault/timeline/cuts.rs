@@ -1,6 +1,8 @@
 //! Tells who was cut off from whom: by a partition, by missing links, or by nodes that were down on every path.
 
 use super::{FaultTimeline, Impairment};
+use crate::collections::ChunkSet;
+use crate::cuts::as_cut;
 use crate::fault::{Fault, Partition};
 use crate::id::{NodeId, NodeSet};
 use crate::network::TopologyOverlay;
@@ -19,6 +21,8 @@ pub(crate) struct LinkHistory {
     pub(crate) changes: Vec<(Time, NetworkChange)>,
     /// Whether the scenario has links that lose every message.
     pub(crate) has_dead_links: bool,
+    /// Those links as partitions.
+    pub(crate) dead_links: Vec<Fault>,
 }
 
 impl LinkHistory {
@@ -72,6 +76,26 @@ impl FaultTimeline {
             }
         }
         (0..self.node_count).map(NodeId).filter(|node| is_reached[node.index()]).collect()
+    }
+
+    /// See [`crate::internal::reachability_changes`].
+    pub(crate) fn reachability_changes(&self) -> Vec<(Time, Fault)> {
+        use Fault::*;
+        let mut changes: Vec<(Time, Fault)> = self.links.dead_links.iter().map(|cut| (Time::ZERO, cut.clone())).collect();
+        let mut cut_ids = ChunkSet::new();
+        for (at, fault) in &self.changes {
+            let change = match (fault, as_cut(fault)) {
+                (Crash(..) | Restart(_) | Pause(_) | Resume(_) | Leave(_) | Join(_), _) => fault.clone(),
+                (Mend(_), Some(Heal(id))) if !cut_ids.contains(&id) => continue,
+                (_, Some(cut)) => cut,
+                (_, None) => continue,
+            };
+            if let Fault::Partition(id, _) = change {
+                cut_ids.insert(id);
+            }
+            changes.push((*at, change));
+        }
+        changes
     }
 
     /// Two running nodes without a path between them, in a network that is no full mesh.

@@ -24,7 +24,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.run.settings.event_queries.as_ref().is_some_and(|asked| asked.measures_headlines) {
             assert!(S::TIMED, "only a simulation measures the headlines");
             let kinds = A::message_kinds(&self.options);
-            self.headlines = Some(HeadlineMeter::start(self.run.nodes, kinds, &self.absent, &mut self.convergence));
+            self.headlines = Some(HeadlineMeter::start(&self.run, kinds, &self.absent, &mut self.convergence));
         }
     }
 
@@ -51,7 +51,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Sent(sent) => match sent.content {
                 Content::Message(_, chain) if sent.class.is_some_and(LinkClass::joins_replicas) => {
                     let header = sent.header;
-                    meter.traffic.count_message(chain.work(), header.kind.into(), (header.from, header.to), sent.bytes);
+                    meter.traffic.count_message(chain, header.kind.into(), (header.from, header.to), sent.bytes);
                 }
                 Content::Response(operation, _) => meter.send_response(now, sent.header.from, operation),
                 Content::Message(..) | Content::Request(..) => {}
