@@ -153,11 +153,13 @@ pub fn derive_options(input: TokenStream) -> TokenStream {
 /// Declares the metrics that a function measures, each once: with its nature, its name, its description and its value.
 ///
 /// `#[metrics(METRICS)]` defines the constant `METRICS` for `Declaration::METRICS`, and makes the function return its
-/// `Measurements`. A visibility may precede the name. The body must not `return`, and has these statements:
+/// `Measurements`, or a `MetricSet`, which also takes the values of `Waits` and `Units`. A visibility may precede the name.
+/// The body must not `return`, and has these statements:
 ///
 /// - `count!("name", value)`, and likewise `number!`, `share!`, `bytes!`, `seconds!` and `latency!`; see
 ///   `quorate::registry::Nature`. A doc comment gives the description. The value is a number or a flag, or `None` if the run has none.
 ///   With `#[harm]` after the doc comment, the short report shows the metric whenever it is not 0.
+/// - `fact_count!("name", &report.outcome, "kind")`: another name for the measure `facts(kind = …)`.
 /// - `shared!(INFO, value)`: a metric that a constant of the type `MetricInfo` declares.
 /// - `group!(LIST, measurements)`: the metrics of another such function.
 #[proc_macro_attribute]

@@ -4,7 +4,7 @@ use crate::attribute::doc_comment;
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 use quote::{format_ident, quote};
 use syn::parse::Parser;
-use syn::{Attribute, Error, Result};
+use syn::{Attribute, Error, LitStr, Result};
 
 /// Each statement that declares a metric, its constructor of `MetricInfo`, and its variant of `Nature`.
 const NATURES: [(&str, &str, &str); 6] = [
@@ -32,7 +32,7 @@ pub(crate) fn expand(list: TokenStream, function: TokenStream) -> Result<TokenSt
         };
 
         #(#signature)* {
-            let mut __measured = ::std::vec::Vec::new();
+            let mut __measured = ::core::default::Default::default();
             { #body }
             __measured
         }
@@ -65,7 +65,7 @@ fn rewrite(tokens: TokenStream, lists: &mut Vec<TokenStream>) -> Result<TokenStr
 }
 
 fn is_statement(name: &str) -> bool {
-    ["shared", "group"].contains(&name) || NATURES.iter().any(|(statement, ..)| *statement == name)
+    ["shared", "group", "fact_count"].contains(&name) || NATURES.iter().any(|(statement, ..)| *statement == name)
 }
 
 /// Removes the doc comment and other attributes at the end of `tokens`.
@@ -90,21 +90,43 @@ fn declare(statement: &str, attributes: &[Attribute], arguments: &Group, lists: 
     if value.is_empty() {
         return Err(Error::new(arguments.span(), "expected the metric and its value"));
     }
-    let add = |name| quote! { ::quorate::derived::add_measurement(&mut __measured, #name, #(#value)*) };
+    let add =
+        |name: TokenStream| quote! { ::quorate::derived::internal::TakesValue::take_value(&mut __measured, #name, #(#value)*) };
     let (list, code) = match NATURES.iter().find(|(nature, ..)| *nature == statement) {
         Some(_) if doc.is_empty() => return Err(Error::new(arguments.span(), "a metric needs a doc comment as its description")),
         Some((.., nature)) if is_harm => {
             let nature = format_ident!("{nature}");
             (quote! { &[::quorate::derived::MetricInfo::harm(::quorate::derived::Nature::#nature, #name, #doc)] }, add(name))
         }
+        None if statement == "fact_count" => declare_fact_count(name, &doc, is_harm, &value, arguments)?,
         None if is_harm => return Err(Error::new(arguments.span(), "write #[harm] where the metric is declared")),
         Some((_, constructor, _)) => {
             let constructor = format_ident!("{constructor}");
             (quote! { &[::quorate::derived::MetricInfo::#constructor(#name, #doc)] }, add(name))
         }
         None if statement == "shared" => (quote! { &[#name] }, add(quote! { #name.name })),
-        None => (name, quote! { __measured.extend(#(#value)*) }),
+        None => (name, quote! { ::quorate::derived::internal::TakesGroup::take_group(&mut __measured, #(#value)*) }),
     };
     lists.push(list);
     Ok(code)
+}
+
+/// `value` is the outcome, a comma and the kind of fact. Returns the entry of the list, and the code.
+fn declare_fact_count(
+    name: TokenStream,
+    doc: &str,
+    is_harm: bool,
+    value: &[TokenTree],
+    arguments: &Group,
+) -> Result<(TokenStream, TokenStream)> {
+    let usage = || Error::new(arguments.span(), "write `fact_count!(\"name\", outcome, \"kind\")` after a doc comment");
+    let [outcome @ .., _, kind] = value else { return Err(usage()) };
+    let kind: LitStr = syn::parse2(kind.clone().into()).ok().filter(|_| !doc.is_empty()).ok_or_else(usage)?;
+    let doc = format!("{doc}; the same as facts(kind = {})", kind.value());
+    let info = match is_harm {
+        true => quote! { ::quorate::derived::MetricInfo::harm(::quorate::derived::Nature::Count, #name, #doc) },
+        false => quote! { ::quorate::derived::MetricInfo::count(#name, #doc) },
+    };
+    let count = quote! { ::quorate::derived::internal::count_facts(#(#outcome)*, #kind) };
+    Ok((quote! { &[#info] }, quote! { ::quorate::derived::internal::TakesValue::take_value(&mut __measured, #name, #count) }))
 }

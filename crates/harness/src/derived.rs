@@ -15,5 +15,6 @@ pub use quorate_engine::{
 /// Not offered: only the derives may use it.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::measurements::measured::{TakesGroup, TakesValue, count_facts};
     pub use quorate_engine::internal::{Datum, FactField, ReadFactField};
 }

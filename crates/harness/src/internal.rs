@@ -13,6 +13,11 @@ pub use crate::fingerprint::{Fingerprint, run_with_fingerprints};
 pub use crate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 pub use crate::initial::NEEDS_PAST;
 pub use crate::judge::verdict::{WORDING, Wording};
+pub use crate::measurements::limits::{
+    after_last_fault, chain_length, loss, per_answer, since_last_fault, traffic_per_answer, until_last_event,
+};
+pub use crate::measurements::measured::{note_omission, omission_of, omitting};
+pub use crate::measurements::units::without_repairs;
 pub use crate::options::reach::{declare_narrower_updates, fewer_copies, narrower_updates};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
 pub use crate::options::tuning::tunings;

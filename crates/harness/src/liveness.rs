@@ -2,6 +2,8 @@
 
 use crate::judge::ServesObject;
 use crate::machine::Request;
+use crate::measurements::limits::after_last_fault;
+use crate::measurements::measured::{note_omission, omission_of};
 use crate::registry::{MetricInfo, Report};
 use crate::run::RunView;
 use quorate_engine::fault::Fault;
@@ -21,6 +23,13 @@ pub const LONGEST_GAP: &str = "availability.longest_gap";
 /// The name and value of [`UNANSWERED_OPERATIONS`]. Ignores admin commands (`Request::Change`). A refusal counts as a response.
 pub fn unanswered_metric<A: ServesObject>(view: &RunView<'_, A>, report: &Report) -> (&'static str, f64) {
     (UNANSWERED_OPERATIONS.name, count_unanswered(view, report, |request, _| !matches!(request, Request::Change(_))))
+}
+
+/// Notes if [`UNANSWERED_OPERATIONS`] is 0 only because no operation followed the last fault.
+pub(crate) fn qualify_unanswered(report: &mut Report) {
+    let name = UNANSWERED_OPERATIONS.name;
+    let count = report.metrics.iter().find(|(metric, _)| *metric == name).map(|(_, count)| *count);
+    note_omission(report, name, omission_of(after_last_fault(count, &report.outcome)));
 }
 
 /// Counts the operations that satisfy `is_counted`, started after the last fault, and never got a response.

@@ -1,5 +1,14 @@
 //! Helpers that compute the metrics and the JSON details of reports. A [`Ledger`] counts the messages of a run by kind.
 
+pub(crate) mod limits;
+pub(crate) mod measured;
+pub(crate) mod units;
+mod waits;
+
+pub use measured::{Measured, MetricSet};
+pub use units::Units;
+pub use waits::Waits;
+
 use crate::registry::MetricInfo;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::observations::Observable;

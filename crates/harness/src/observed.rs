@@ -1,10 +1,12 @@
 //! Turns the values that a protocol observes into metrics: their mean, percentiles, maximum, number and sum.
 
 use crate::declaration::Declaration;
+use crate::measurements::measured::note_omission;
 use crate::registry::{MetricInfo, Report};
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::internal::{HasAdditions, Omission};
 use quorate_engine::observations::Summary;
-use quorate_engine::time::SECOND;
+use quorate_engine::outcome::Outcome;
+use quorate_engine::time::{Nanos, SECOND};
 
 /// The metrics of one observed quantity, as `#[derive(Metric)]` declares them: the mean, under the quantity's own name, and those
 /// with the suffixes `_p50`, `_p90`, `_p99`, `_p999`, `_max`, `_count` and `_sum`.
@@ -18,13 +20,28 @@ pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
     for metrics in declared.iter().copied().flatten() {
         let summary = report.outcome.additions().observations.get(metrics[0].name).unwrap_or(&empty);
         let [p50, p90, p99, p999, max] = [500, 900, 990, 999, 1_000].map(|permille| summary.quantile(permille));
+        // A bound on the maximum must not hold while an older wait is under way.
+        let max = max.into_iter().chain(oldest_wait(&report.outcome, metrics[0].name).map(|age| age as f64)).reduce(f64::max);
         let values = [summary.mean(), p50, p90, p99, p999, max, Some(summary.count() as f64), Some(summary.sum())];
+        let omission = unfinished_waits(&report.outcome, metrics[0].name, summary);
         for (metric, value) in metrics.iter().zip(values) {
+            note_omission(report, metric.name, omission);
             // Protocols observe durations in ns.
             let scale = if metric.unit == "s" { SECOND as f64 } else { 1.0 };
             report.metrics.extend(value.map(|value| (metric.name, value / scale)));
         }
     }
+}
+
+fn oldest_wait(outcome: &Outcome, name: &'static str) -> Option<Nanos> {
+    outcome.additions().observations.unfinished_waits(name).min().map(|start| outcome.end().since(start))
+}
+
+fn unfinished_waits(outcome: &Outcome, name: &'static str, finished: &Summary) -> Option<Omission> {
+    let oldest = oldest_wait(outcome, name)?;
+    let count = outcome.additions().observations.unfinished_waits(name).count() as u64;
+    let longest_finished = finished.quantile(1_000).unwrap_or(0.0) as Nanos;
+    Omission::of_waits(count, count + finished.count(), oldest, longest_finished)
 }
 
 /// Concatenates a protocol's metrics at compile time: those of its report, then the observed ones.

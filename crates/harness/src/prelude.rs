@@ -5,7 +5,7 @@ pub use crate::hash_ring::HashRing;
 pub use crate::history::HistoryAdapter;
 pub use crate::judge::{Cases, CasesOfChecks, IntoFinding};
 pub use crate::links::{LinkKinds, LinkOptions, Links, Packet};
-pub use crate::measurements::Measurements;
+pub use crate::measurements::{Measured, Measurements, MetricSet, Units, Waits};
 pub use crate::objects::{self, Object};
 pub use crate::options::{Field, OptionError, OptionValue, Options, Tuning, Values};
 pub use crate::outbox::Outbox;

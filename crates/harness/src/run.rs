@@ -13,7 +13,7 @@ use crate::objects::Object;
 use crate::options::Field;
 pub use crate::options::unknown_variant;
 use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation, Variant};
-use crate::{history, judge, observed, roles};
+use crate::{history, judge, liveness, observed, roles};
 use quorate_check::history::History;
 use quorate_check::history::Model;
 use quorate_check::{Verdict, eventual};
@@ -175,6 +175,7 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
     initial::set_aside_checks(job, &mut report, D::needs_past);
     // This comes last, because `D::report` may replace the list of metrics.
     observed::add_metrics(&mut report, D::OBSERVED);
+    liveness::qualify_unanswered(&mut report);
     report.outcome.ledger.declare_marks(D::MARKS);
     attach_history(job, &mut report, &history);
     report

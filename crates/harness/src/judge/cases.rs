@@ -9,7 +9,7 @@ use quorate_engine::workload::Access;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Cases {
-    /// The operations that clients started.
+    /// The operations that clients started, without the refused ones.
     Requests,
     /// The operations that succeeded.
     Answers,
@@ -40,7 +40,10 @@ impl Cases {
         };
         let facts = outcome.fact_counts().iter();
         match self {
-            Cases::Requests => outcome.operations.iter().filter(|operation| operation.invoked().is_some()).count() as u64,
+            Cases::Requests => {
+                let started = outcome.operations.iter().filter(|operation| operation.invoked().is_some());
+                started.filter(|operation| operation.status != OperationStatus::Refused).count() as u64
+            }
             Cases::Answers => {
                 outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Ok).count() as u64
             }
@@ -61,7 +64,7 @@ impl Cases {
     pub fn nothing_seen(self) -> Finding {
         let any_of = |kinds: &[&str]| kinds.iter().map(|kind| format!("\"{kind}\"")).collect::<Vec<_>>().join(" or ");
         Finding::nothing_seen(match self {
-            Cases::Requests => "no client started an operation".to_string(),
+            Cases::Requests => "no client started an operation that was not refused".to_string(),
             Cases::Answers => "no operation succeeded".to_string(),
             Cases::Reads => "no read succeeded".to_string(),
             Cases::Writes => "no write succeeded".to_string(),

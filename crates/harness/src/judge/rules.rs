@@ -9,9 +9,10 @@ use super::{Cases, CasesOfChecks, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION
 use super::{SESSION_GUARANTEES, STRICT_SERIALIZABLE};
 use crate::registry::{CheckInfo, Job, Report};
 use quorate_engine::actions::DURABLE_PROMISES;
-use quorate_engine::fault::timeline::Impairment;
+use quorate_engine::fault::timeline::{FaultTimeline, Impairment, Period};
 use quorate_engine::finding::{Finding, Status};
 use quorate_engine::outcome::Outcome;
+use quorate_engine::{NodeId, Time};
 
 const CHECKS_OF_ANSWERS: [CheckInfo; 7] =
     [LINEARIZABLE, NOTHING_LOST, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, MUTUAL_EXCLUSION, FENCING_TOKENS];
@@ -55,6 +56,8 @@ pub fn apply_rules(job: &Job<'_>, report: &mut Report, declared: &DeclaredChecks
     let mut counts: Vec<(Cases, u64)> = Vec::new();
     report.revise_all(|mut finding, outcome| {
         let kinds = declared.cases_of(finding.check);
+        let is_counted_by_check = finding.cases.is_some() && kinds == [Cases::AllFacts];
+        let kind = kinds.first().copied().filter(|_| !is_counted_by_check);
         if finding.cases.is_none() && !kinds.is_empty() && finding.status != Status::NotJudged {
             let mut count = |kind: &Cases| {
                 let known = counts.iter().find(|(known, _)| known == kind).map(|(_, count)| *count);
@@ -65,7 +68,7 @@ pub fn apply_rules(job: &Job<'_>, report: &mut Report, declared: &DeclaredChecks
             };
             finding.cases = Some(kinds.iter().map(&mut count).sum());
         }
-        excuse_if_obstructed(require_cases(finding, kinds.first().copied(), outcome), outcome, declared.tolerates_liars)
+        excuse_if_obstructed(require_cases(finding, kind, outcome), outcome, declared.tolerates_liars)
     });
 }
 
@@ -80,8 +83,15 @@ fn require_cases(finding: Finding, kind: Option<Cases>, outcome: &Outcome) -> Fi
         _ if is_idle() && outcome.fact_counts().iter().all(|(_, count)| *count == 0) => {
             Finding::nothing_seen("nothing happened in the run")
         }
+        // Nodes start before a fault at time 0, and what they state or send then looks like a case.
+        _ if was_always_down(outcome.faults()) => Finding::nothing_seen("no node ever ran"),
         _ => finding,
     }
+}
+
+fn was_always_down(faults: &FaultTimeline) -> bool {
+    let always = Period { from: Time::ZERO, until: Time::NEVER };
+    faults.node_count() > 0 && (0..faults.node_count()).all(|node| faults.last_outage(NodeId(node), Time::NEVER) == Some(always))
 }
 
 fn excuse_if_obstructed(finding: Finding, outcome: &Outcome, tolerates_liars: bool) -> Finding {
