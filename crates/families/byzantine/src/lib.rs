@@ -151,8 +151,10 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
-    const CASES: &'static [CasesOfChecks] =
-        &[(Cases::Requests, &["agreement", "validity", "decisions-locked", "accountability", proofs::VALID_PROOFS])];
+    const CASES: &'static [CasesOfChecks] = &[
+        (Cases::Facts(&["decided"]), &["agreement", "validity", "decisions-locked"]),
+        (Cases::Facts(&["decided", "suspects", "view-changed"]), &["accountability", proofs::VALID_PROOFS]),
+    ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = PROTOCOL_TABLE[INDEX].options;
     const ADDED_OPTIONS: &'static [Field] =

@@ -4,6 +4,7 @@ use super::durable_locks::DECISIONS_LOCKED;
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, EquivocationProof, Fact, TERMINATION, VALIDITY, describe_proof};
 use super::options::{Algorithm, quorum};
 use super::service::BftReplica;
+use quorate::internal::without_repairs;
 use quorate::judge;
 use quorate::liveness::{UNANSWERED_OPERATIONS, unanswered_metric};
 use quorate::measurements::ratio;
@@ -41,7 +42,7 @@ pub(super) fn report<A: BftReplica>(run: &RunView<'_, A>, report: &mut Report) {
     let normal_case_kinds = report.outcome.ledger.by_kind().filter(|(kind, _)| A::NORMAL_CASE_KINDS.contains(&kind.name));
     let (message_count, bytes) =
         normal_case_kinds.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
-    report.metrics.extend(measure(run, report, decision_count, message_count, bytes));
+    report.add_metrics(measure(run, report, decision_count, message_count, bytes));
     let form = closed_form(run, &report.outcome, decision_count);
     report.evidence = run.details_if_requested(|| {
         let expected_message_count = json!({ format!("messages_per_{}", form.unit): form.messages_per_unit as u64 });
@@ -79,14 +80,15 @@ fn closed_form<A: BftReplica>(run: &RunView<'_, A>, outcome: &Outcome, decision_
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure<A: BftReplica>(run: &RunView<'_, A>, report: &Report, decision_count: u64, sent: u64, bytes: u64) -> Measurements {
+fn measure<A: BftReplica>(run: &RunView<'_, A>, report: &Report, decision_count: u64, sent: u64, bytes: u64) -> MetricSet {
+    let per_decision = |amount| without_repairs(Units::completed(decision_count).per_unit(amount), sent, &report.outcome);
     /// Non-empty batches or blocks decided by an honest replica
     count!("byzantine.decisions", decision_count);
     /// Proposals, votes, phase certificates and HotStuff new-view messages per decision, including those resent or sent after a
     /// timeout
-    number!("byzantine.messages_per_decision", ratio(sent, decision_count));
+    number!("byzantine.messages_per_decision", per_decision(sent));
     /// Bytes per decision in the messages that byzantine.messages_per_decision counts
-    bytes!("byzantine.bytes_per_decision", ratio(bytes, decision_count));
+    bytes!("byzantine.bytes_per_decision", per_decision(bytes));
     let view_entered_by_honest_replica = |(_, node, fact): &(Time, NodeId, Fact)| match fact {
         Fact::ViewChanged { view } if !run.byzantine_nodes.contains(node) => Some(*view),
         _ => None,

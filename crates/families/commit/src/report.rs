@@ -5,15 +5,17 @@ use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
 use crate::costs::Attempt;
 use crate::{Access, BuiltIn, CommitActor, CommitDeclaration, Fact, ObjectType, TxId};
 use quorate::history;
+use quorate::internal::{after_last_fault, without_repairs};
+use quorate::internal::{chain_length, omitting};
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, judge_history};
 use quorate::liveness::count_unanswered;
-use quorate::measurements::{mean, mean_of, metrics_as_json, ratio};
+use quorate::measurements::{mean_of, metrics_as_json, ratio};
 use quorate::options::Value as OptionValue;
 use quorate::prelude::*;
 use quorate::registry::Nature;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
-use quorate_engine::time::{format_duration, seconds};
+use quorate_engine::time::format_duration;
 use serde_json::{Value, json};
 
 pub(super) const MONEY_CONSERVED: CheckInfo =
@@ -50,32 +52,33 @@ struct Timeline {
     last_yes_depth: u16,
     /// The time and the depth at which the last participant applied the decision.
     ended: Option<(Nanos, u16)>,
+    /// Whether a live participant is in doubt at the end.
+    is_blocked: bool,
 }
 
 /// The costs of all transactions, computed from the facts (events) that the nodes reported.
-#[derive(Default)]
 struct Costs {
     transactions: ChunkMap<TxId, Timeline>,
-    /// For each yes vote, the time until the participant applied the decision.
-    in_doubt_durations: Vec<Nanos>,
-    /// Participants that are still in doubt, with the time of their vote.
-    in_doubt_since: ChunkMap<(TxId, NodeId), Nanos>,
-    /// How long participants held the locks of a transaction.
-    lock_durations: Vec<Nanos>,
+    /// From each yes vote until the participant applies the decision.
+    in_doubt: Waits,
+    /// For the locks of each transaction at each participant.
+    locked: Waits,
     wrong_guess_count: usize,
 }
 
 impl Costs {
-    fn from_facts<A: CommitActor>(run: &RunView<'_, A>) -> Costs {
-        let mut costs = Costs::default();
-        let mut locked_since: ChunkMap<(TxId, NodeId), Nanos> = ChunkMap::new();
+    fn from_facts<A: CommitActor>(run: &RunView<'_, A>, outcome: &Outcome) -> Costs {
+        let waits = Waits::new(outcome);
+        let mut costs = Costs { transactions: ChunkMap::new(), in_doubt: waits.clone(), locked: waits, wrong_guess_count: 0 };
+        let (mut in_doubt_since, mut locked_since) = (ChunkMap::new(), ChunkMap::new());
         for ((time, node, fact), depth) in run.facts.iter().zip(run.causal_depths) {
-            let elapsed = |since: Nanos| time.0 - since;
+            let mut unlock =
+                |tx| locked_since.remove(&(tx, *node)).into_iter().for_each(|since| costs.locked.add(since, Some(*time)));
             match *fact {
                 Fact::Began { tx, .. } => costs.transactions.entry(tx).or_default().began = Some((time.0, *depth)),
-                Fact::Locked(tx) => _ = locked_since.insert((tx, *node), time.0),
+                Fact::Locked(tx) => _ = locked_since.insert((tx, *node), *time),
                 Fact::Voted { tx, yes: true } => {
-                    costs.in_doubt_since.entry((tx, *node)).or_insert(time.0);
+                    in_doubt_since.entry((tx, *node)).or_insert(*time);
                     let timeline = costs.transactions.entry(tx).or_default();
                     timeline.last_yes_depth = timeline.last_yes_depth.max(*depth);
                 }
@@ -86,17 +89,23 @@ impl Costs {
                 Fact::Applied { tx, commit } => {
                     let timeline = costs.transactions.entry(tx).or_default();
                     timeline.is_committed.get_or_insert(commit);
-                    if let Some(voted_at) = costs.in_doubt_since.remove(&(tx, *node)) {
-                        costs.in_doubt_durations.push(elapsed(voted_at));
+                    if let Some(voted_at) = in_doubt_since.remove(&(tx, *node)) {
+                        costs.in_doubt.add(voted_at, Some(*time));
                         let (last_time, max_depth) = timeline.ended.unwrap_or_default();
                         timeline.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
                     }
-                    costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed));
+                    unlock(tx);
                 }
-                Fact::HeuristicDecision { tx, .. } => costs.lock_durations.extend(locked_since.remove(&(tx, *node)).map(elapsed)),
+                Fact::HeuristicDecision { tx, .. } => unlock(tx),
                 Fact::HeuristicDamage(_) => costs.wrong_guess_count += 1,
                 Fact::Precommitted(_) | Fact::TimedOut(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
+        }
+        for (&(tx, node), since) in &in_doubt_since {
+            costs.in_doubt.add(*since, None);
+            // Any other lock ends with a timeout or a crash.
+            costs.locked.add_unfinished(locked_since.get(&(tx, node)).copied());
+            costs.transactions.entry(tx).or_default().is_blocked |= run.replicas[node.index()].is_some();
         }
         costs
     }
@@ -115,7 +124,7 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     } else if let Some(evidence) = &run.monitor.needless_abort.0 {
         report.judge(NON_TRIVIALITY, Finding::violated(evidence));
     }
-    let costs = Costs::from_facts(run);
+    let costs = Costs::from_facts(run, &report.outcome);
     let undecided: Vec<(u32, _)> =
         run.live().flat_map(|(id, node)| node.undecided_transactions().map(move |entry| (id, entry))).collect();
     let undecided_writer_count =
@@ -130,7 +139,9 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     report.set_closed_form(closed_form(run, &costs));
     let mut metrics = measure(run, report, &costs, undecided.len());
     // The JSON details list the counts first.
-    metrics.compact_sort_by_key(|(name, _)| METRICS.iter().any(|info| info.name == *name && info.nature() != Nature::Count));
+    metrics
+        .values
+        .compact_sort_by_key(|(name, _)| METRICS.iter().any(|info| info.name == *name && info.nature() != Nature::Count));
     report.evidence = run.details_if_requested(|| {
         let (decided, committed) = run.monitor.count_decisions();
         let by_kind = report.outcome.ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
@@ -145,10 +156,10 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
             // The cost according to the published formulas, for comparison with `measured`.
             "closed_form": A::closed_form(run.options),
             "sent": by_kind.map(|(kind, tally)| (kind.name.to_string(), json!(tally.sent))).collect::<serde_json::Map<_, _>>(),
-            "measured": metrics_as_json(&metrics),
+            "measured": metrics_as_json(&metrics.values),
         })
     });
-    report.metrics.extend(metrics);
+    report.add_metrics(metrics);
 }
 
 /// Applies the protocol's formula to the participants and the outcome of each transaction. An undecided one counts as a commit.
@@ -170,31 +181,34 @@ fn closed_form<A: BuiltIn>(run: &RunView<'_, A>, costs: &Costs) -> ClosedForm {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs, undecided_count: usize) -> Measurements {
+fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs, undecided_count: usize) -> MetricSet {
     let (ledger, timelines) = (&report.outcome.ledger, || costs.transactions.values());
     // `work` and `worked` are the request and the response of the work phase, which precedes the commit protocol.
     let is_commit_protocol_message =
         |kind: &MessageKind| kind.role == MessagePurpose::Protocol && !["work", "worked"].contains(&kind.name);
     let sent: u64 = ledger.by_kind().filter(|(kind, _)| is_commit_protocol_message(kind)).map(|(_, tally)| tally.sent).sum();
     let (decided, committed) = run.monitor.count_decisions();
-    let per_transaction = |amount: u64| ratio(amount, decided as u64);
+    let transactions = Units::completed(committed as u64).and_undone((decided - committed) as u64);
     let mean_delays = |commit: bool, start_depth: fn(&Timeline) -> Option<u16>| {
         let transactions = timelines().filter(move |timeline| timeline.is_committed == Some(commit));
-        mean_of(transactions.filter_map(|timeline| Some(timeline.ended?.1.saturating_sub(start_depth(timeline)?))))
+        let delays = transactions.filter_map(|timeline| Some(timeline.ended?.1.saturating_sub(start_depth(timeline)?)));
+        chain_length(omitting(mean_of(delays), None), &report.outcome)
     };
     let began_depth = |timeline: &Timeline| timeline.began.map(|(_, depth)| depth);
-    let mean_seconds = |times: &[Nanos]| mean(times.iter().map(|nanos| seconds(*nanos)));
-    let ongoing_in_doubt_durations = costs.in_doubt_since.values().map(|since| report.outcome.ended.0.saturating_sub(*since));
+    let span = |timeline: &Timeline| {
+        let end = if timeline.is_blocked { None } else { Some(Time(timeline.ended?.0)) };
+        Some((Time(timeline.began?.0), end))
+    };
     /// Decided transactions; each retry counts separately
     count!("commit.transactions", decided);
     /// Committed transactions
     count!("commit.committed", committed);
     /// Share of the decided transactions that were aborted
-    share!("commit.abort_rate", per_transaction((decided - committed) as u64));
+    share!("commit.abort_rate", ratio((decided - committed) as u64, decided as u64));
     /// Messages between replicas per decided transaction, excluding recovery and the work phase before the vote
-    number!("commit.messages", per_transaction(sent));
+    number!("commit.messages", without_repairs(transactions.per_unit(sent), sent, &report.outcome));
     /// Forced writes per decided transaction
-    number!("commit.forced_writes", per_transaction(ledger.forced_writes));
+    number!("commit.forced_writes", transactions.per_unit(ledger.forced_writes));
     /// Mean number of message delays from the start of a transaction until the last participant applies its commit
     number!("commit.delays", mean_delays(true, began_depth));
     /// Mean number of message delays from the start of a transaction until the last participant applies its abort
@@ -202,13 +216,13 @@ fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs,
     /// Mean number of message delays from the last yes vote until the last participant applies the commit
     number!("commit.delays_of_decision", mean_delays(true, |timeline| Some(timeline.last_yes_depth)));
     /// Mean time from the start of a transaction until the last participant applies the decision
-    latency!("commit.latency", mean(timelines().filter_map(|timeline| Some(seconds(timeline.ended?.0 - timeline.began?.0)))));
+    latency!("commit.latency", Waits::of(&report.outcome, timelines().filter_map(span)).mean());
     /// Mean time from a participant's yes vote until it applies the decision
-    seconds!("commit.in_doubt", mean_seconds(&costs.in_doubt_durations));
+    seconds!("commit.in_doubt", costs.in_doubt.mean());
     /// Longest time from a participant's yes vote until it applies the decision, or until the run ends
-    seconds!("commit.blocked", ongoing_in_doubt_durations.chain(costs.in_doubt_durations.iter().copied()).max().map(seconds));
+    seconds!("commit.blocked", costs.in_doubt.longest_so_far());
     /// Mean time for which a participant holds a transaction's locks
-    seconds!("commit.lock_time", mean_seconds(&costs.lock_durations));
+    seconds!("commit.lock_time", costs.locked.mean());
     /// Transactions still undecided at the end, summed over the live participants
     #[harm]
     count!("commit.undecided", undecided_count);
@@ -219,7 +233,7 @@ fn measure<A: CommitActor>(run: &RunView<'_, A>, report: &Report, costs: &Costs,
     #[harm]
     count!(WRONG_HEURISTICS, costs.wrong_guess_count);
     /// Operations started after the last fault whose outcome the client never learned
-    count!("commit.unserved", count_unanswered(run, report, |_, _| true));
+    count!("commit.unserved", after_last_fault(count_unanswered(run, report, |_, _| true), &report.outcome));
 }
 
 const UNDECIDED_LISTED_MAX: usize = 20;

@@ -79,8 +79,10 @@ fn nodes_that_take_over_back_off_until_one_succeeds() {
             workload.clients = [{{ every = '1s', until = '1500ms', mix = {{ transactions = 1, length = [3, 3] }}, keys = 3 }}]
             faults = [{{ at = '1100ms', crash = 0 }}]"
         );
-        let [fixed, backing_off] = by_schema(&SUITE, "commit.blocked", &keys);
-        assert!(fixed > 18.0 && backing_off < 12.0, "{protocol}: blocked for {fixed} s and {backing_off} s");
+        // The crashed participant stays in doubt until the end, so `commit.blocked` cannot show when the others decide.
+        let [fixed, _] = by_schema(&SUITE, "commit.undecided", &keys);
+        let [_, backing_off] = by_schema(&SUITE, "commit.undecided", &keys.replace("'20s'", "'13s'"));
+        assert!(fixed > 0.0 && backing_off == 0.0, "{protocol}: {fixed} and {backing_off} parts are undecided");
     }
 }
 

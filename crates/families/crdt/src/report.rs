@@ -9,6 +9,8 @@ use super::replica::{Replica, costs};
 use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders, results_converge};
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
+use quorate::internal::loss;
+use quorate::measurements::MetricSet;
 use quorate::measurements::{Measurements, mean_of};
 use quorate::registry::{CheckInfo, Report};
 use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
@@ -79,7 +81,7 @@ fn add_type_specific_results(run: &RunView<'_, Replica>, report: &mut Report) {
         _ => {}
     }
     if matches!(run.options.kind, CrdtKind::Counter | CrdtKind::Bounded | CrdtKind::Log | CrdtKind::ReadModifyWrite) {
-        report.metrics.extend(measure_counter(run, report));
+        report.add_metrics(measure_counter(run, report));
     }
 }
 
@@ -99,10 +101,10 @@ fn measure(run: &RunView<'_, Replica>, report: &Report, state_sizes: &[u64], los
 }
 
 #[metrics(pub(super) COUNTER_METRICS)]
-fn measure_counter(run: &RunView<'_, Replica>, report: &Report) -> Measurements {
+fn measure_counter(run: &RunView<'_, Replica>, report: &Report) -> MetricSet {
     /// amount lost: the sum of all acknowledged updates minus the final value at the first live replica
     #[harm]
-    number!("crdt.missing", lost_amount(run, report));
+    number!("crdt.missing", loss(lost_amount(run, report), &report.outcome));
     /// lowest global value of the counter, including its initial value; a negative value is an overdraft
     number!("crdt.least_sum", (run.options.initial_sum() + run.monitor.minimum_sum) as f64);
 }

@@ -4,12 +4,15 @@
 use super::role::Fact;
 use super::synchrony::find_synchrony_violation;
 use super::timeline::{self, Election, Overlap, Status, Timeline};
+use quorate::internal::omitting;
+use quorate::internal::since_last_fault;
 use quorate::judge::overdue;
 use quorate::liveness::{TOLERATED_LOSS, baseline_loss};
 use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate::registry::{Job, ReportDetail};
 use quorate_engine::fault::timeline::Impairment;
+use quorate_engine::internal::{Limit, Omission};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
@@ -49,16 +52,15 @@ pub(super) enum UniqueLeader {
 
 pub(super) fn report(job: &Job<'_>, facts: &[(Time, NodeId, Fact)], guarantees: &Guarantees, report: &mut Report) {
     let outcome = &report.outcome;
-    let mut timeline = Timeline::new(&timeline::merge_events(facts, outcome.faults()), job.setup.nodes, outcome.ended);
+    let mut timeline = Timeline::new(&timeline::merge_events(facts, outcome.faults()), job.setup.nodes, outcome.end());
     timeline.add_answers(outcome.ledger.contested_answers());
     if !matches!(guarantees.unique_leader, UniqueLeader::PerEpoch) {
         report.judge(ONE_LEADER, check_one_leader(job, &report.outcome, &timeline, guarantees));
     }
     report.judge(LEADER_AGREED, check_agreement(&report.outcome, &timeline, guarantees));
-    let outcome = &report.outcome;
-    report.metrics.extend(measure(outcome, &timeline));
+    report.add_metrics(measure(&report.outcome, &timeline));
     if job.keep >= ReportDetail::Evidence {
-        report.evidence = build_evidence(outcome, &timeline);
+        report.evidence = build_evidence(&report.outcome, &timeline);
     }
 }
 
@@ -106,25 +108,30 @@ fn check_agreement(outcome: &Outcome, timeline: &Timeline, guarantees: &Guarante
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(outcome: &Outcome, timeline: &Timeline) -> Measurements {
+fn measure(outcome: &Outcome, timeline: &Timeline) -> MetricSet {
     let (overlaps, won_count) = (&timeline.overlaps, timeline.won_elections.len());
     let election_time = seconds(timeline.won_elections.iter().map(|election| election.duration).sum());
     let time_to_agreement = seconds(timeline.agreement_changed_at.since(outcome.faults().calm_since()));
     let kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Protocol && kind.name != "ack");
     let message_count = kinds.map(|(_, counts)| counts.sent).sum();
+    // The general gaps also count the time in which a leader runs, but is cut off.
+    let was_cut_off = outcome.leaderless.total > timeline.leaderless_time + timeline.leaderless_time / 100;
     /// Total time with two or more running leaders; an instant in which one of them answers counts as 1 ns
     #[harm]
     seconds!("election.overlap", seconds(overlaps.iter().map(|overlap| overlap.until - overlap.from).sum()));
     /// Total time without a running leader, including startup
-    seconds!("election.leaderless", seconds(timeline.leaderless_time));
+    seconds!(
+        "election.leaderless",
+        omitting(seconds(timeline.leaderless_time), was_cut_off.then_some(Omission::Limit(Limit::CutOffLeader)))
+    );
     /// Messages per successful election, excluding heartbeats and acknowledgements
     number!("election.messages", ratio(message_count, won_count as u64));
     /// Mean time from the first candidacy until a node wins
     seconds!("election.time", (won_count > 0).then(|| election_time / won_count as f64));
     /// Time from the last fault or heal until all running nodes reach lasting agreement on a leader
-    seconds!("election.settled", timeline.has_agreed_leader.then_some(time_to_agreement));
+    seconds!("election.settled", since_last_fault(timeline.has_agreed_leader.then_some(time_to_agreement), outcome));
     /// Elections that produced a leader
-    count!("election.won", won_count);
+    fact_count!("election.won", outcome, "elected");
     /// Largest number of running leaders at one time
     number!("election.leaders_max", overlaps.iter().map(|overlap| overlap.leaders.len()).max().unwrap_or(won_count.min(1)));
 }

@@ -2,9 +2,9 @@
 
 use super::checks::{BroadcastActor, DeliveryMonitor, EventKind};
 use crate::MessageId;
-use quorate::measurements::{mean, mean_of, metrics_as_json, ratio};
+use quorate::internal::chain_length;
+use quorate::measurements::{mean_of, metrics_as_json};
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
 use serde_json::{Map, Value, json};
 
 const MESSAGES_SHOWN_MAX: usize = 20;
@@ -12,6 +12,8 @@ const MESSAGES_SHOWN_MAX: usize = 20;
 /// When each message was broadcast and delivered, collected from the facts (events) that the processes reported.
 pub(crate) struct MessageTimelines {
     by_message: ChunkMap<MessageId, MessageTimeline>,
+    /// The processes that are up at the end, and have not withdrawn.
+    correct_nodes: Vec<NodeId>,
 }
 
 /// When one message was broadcast and last delivered.
@@ -20,6 +22,8 @@ struct MessageTimeline {
     broadcast: Option<Moment>,
     last_delivery: Option<Moment>,
     delivered_by: ChunkSet<NodeId>,
+    /// The correct processes that must deliver the message, and have not.
+    missing_count: usize,
 }
 
 /// When an event happened, in simulated time and in message delays.
@@ -32,6 +36,14 @@ struct Moment {
 
 impl MessageTimelines {
     pub(crate) fn collect<A: BroadcastActor>(run: &RunView<'_, A>) -> MessageTimelines {
+        MessageTimelines::for_recipients(run, |_, _| true)
+    }
+
+    /// For a protocol in which only some processes deliver a message.
+    pub(crate) fn for_recipients<A: BroadcastActor>(
+        run: &RunView<'_, A>,
+        is_recipient: impl Fn(MessageId, NodeId) -> bool,
+    ) -> MessageTimelines {
         let mut by_message: ChunkMap<MessageId, MessageTimeline> = ChunkMap::new();
         for (&(time, node, ref fact), &depth) in run.facts.iter().zip(run.causal_depths) {
             let Some(event) = A::to_broadcast_event(fact) else { continue };
@@ -43,16 +55,32 @@ impl MessageTimelines {
                 timeline.last_delivery = Some(Moment { time: last.time.max(time), depth: last.depth.max(depth) });
             }
         }
-        MessageTimelines { by_message }
+        let correct = run.live().filter(|(_, process)| !process.has_withdrawn());
+        let correct_nodes: Vec<NodeId> = correct.map(|(node, _)| NodeId(node)).collect();
+        let is_correct = |node: &NodeId| correct_nodes.binary_search(node).is_ok();
+        for (id, timeline) in by_message.iter_mut() {
+            // Nobody must deliver a message that only faulty processes have seen.
+            if is_correct(&id.origin) || timeline.delivered_by.iter().any(is_correct) {
+                let lacks = |node: &&NodeId| !timeline.delivered_by.contains(node) && is_recipient(*id, **node);
+                timeline.missing_count = correct_nodes.iter().filter(lacks).count();
+            }
+        }
+        MessageTimelines { by_message, correct_nodes }
+    }
+
+    /// The broadcast of each message, and its last delivery unless a correct process still lacks it.
+    fn spans(&self) -> impl Iterator<Item = (Moment, Option<Moment>)> {
+        self.by_message.values().filter_map(|timeline| match timeline.missing_count {
+            0 => Some((timeline.broadcast?, Some(timeline.last_delivery?))),
+            _ => Some((timeline.broadcast?, None)),
+        })
     }
 
     /// Lists the messages that some correct process has not delivered.
-    pub(crate) fn describe_missing_deliveries<A: BroadcastActor>(&self, run: &RunView<'_, A>) -> Vec<Value> {
-        let correct_nodes: Vec<NodeId> =
-            run.live().filter(|(_, process)| !process.has_withdrawn()).map(|(node, _)| NodeId(node)).collect();
+    pub(crate) fn describe_missing_deliveries(&self) -> Vec<Value> {
         let partially_delivered = self.by_message.iter().filter_map(|(id, timeline)| {
             let missing_at: Vec<String> =
-                correct_nodes.iter().filter(|node| !timeline.delivered_by.contains(node)).map(ToString::to_string).collect();
+                self.correct_nodes.iter().filter(|node| !timeline.delivered_by.contains(node)).map(ToString::to_string).collect();
             let delivered_by: Vec<String> = timeline.delivered_by.iter().map(ToString::to_string).collect();
             (!missing_at.is_empty())
                 .then(|| json!({ "message": id.to_string(), "delivered_by": delivered_by, "not_by": missing_at }))
@@ -68,28 +96,31 @@ pub(crate) fn measure<A: BroadcastActor<Monitor = DeliveryMonitor>>(
     report: &Report,
     timelines: &MessageTimelines,
     excluded_kinds: &[&str],
-) -> Measurements {
+) -> MetricSet {
     let ledger = &report.outcome.ledger;
     let is_counted = |kind: &MessageKind| {
         matches!(kind.role, MessagePurpose::Protocol | MessagePurpose::Retry) && !excluded_kinds.contains(&kind.name)
     };
     let counted_kinds = || ledger.by_kind().filter(|(kind, _)| is_counted(kind));
-    let per_broadcast = |amount: u64| ratio(amount, run.monitor.broadcasts.len() as u64);
-    let spans = || timelines.by_message.values().filter_map(|timeline| timeline.broadcast.zip(timeline.last_delivery));
+    let waits = Waits::of(&report.outcome, timelines.spans().map(|(start, end)| (start.time, end.map(|end| end.time))));
+    let (broadcast_count, finished_count) = (run.monitor.broadcasts.len() as u64, waits.finished().len() as u64);
+    let broadcasts =
+        Units::completed(finished_count.min(broadcast_count)).and_undone(broadcast_count.saturating_sub(finished_count));
+    let delays = timelines.spans().filter_map(|(start, end)| Some(end?.depth.saturating_sub(start.depth)));
     /// Number of messages broadcast
-    count!("broadcast.broadcasts", run.monitor.broadcasts.len());
+    count!("broadcast.broadcasts", broadcast_count);
     /// Number of deliveries, summed over all processes
     count!("broadcast.deliveries", run.monitor.delivery_count());
     /// Network messages per broadcast, excluding heartbeats and elections
-    number!("broadcast.messages", per_broadcast(counted_kinds().map(|(_, counts)| counts.sent).sum()));
+    number!("broadcast.messages", broadcasts.per_unit(counted_kinds().map(|(_, counts)| counts.sent).sum()));
     /// Bytes sent per broadcast, excluding heartbeats and elections
-    bytes!("broadcast.bytes", per_broadcast(counted_kinds().map(|(_, counts)| counts.bytes).sum()));
+    bytes!("broadcast.bytes", broadcasts.per_unit(counted_kinds().map(|(_, counts)| counts.bytes).sum()));
     /// Mean number of message delays from a broadcast until the last process delivers it
-    number!("broadcast.delays", mean_of(spans().map(|(start, end)| end.depth.saturating_sub(start.depth))));
+    number!("broadcast.delays", chain_length(waits.qualify(mean_of(delays)), &report.outcome));
     /// Mean time from a broadcast until the last process delivers it
-    latency!("broadcast.latency", mean(spans().map(|(start, end)| seconds(end.time.0.saturating_sub(start.time.0)))));
+    latency!("broadcast.latency", waits.mean());
     /// Forced writes per broadcast
-    number!("broadcast.forced_writes", per_broadcast(ledger.forced_writes));
+    number!("broadcast.forced_writes", broadcasts.per_unit(ledger.forced_writes));
 }
 
 pub(crate) fn closed_form<A: Actor<Monitor = DeliveryMonitor>>(run: &RunView<'_, A>, messages: f64) -> ClosedForm {

@@ -10,8 +10,9 @@
 //! `availability.majority` and `availability.minority` for the sides of a partition.
 
 use crate::regions::bytes_between_regions;
+use quorate::internal::traffic_per_answer;
 use quorate::measurements::{mean, percentile, ratio};
-use quorate::prelude::{Job, Measurements, Report, metrics};
+use quorate::prelude::{Job, MetricSet, Report, metrics};
 use quorate_check::history::{Act, Answer, Call, History, Operation, Outcome, ReadResult, Value};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Nanos, Time};
@@ -21,7 +22,7 @@ const NEVER: i64 = i64::MAX;
 
 /// `ages` has the age of each answered read, or `None` for a fresh one.
 #[metrics(pub(crate) METRICS)]
-pub(crate) fn measure(job: &Job<'_>, ages: &[Option<Nanos>], report: &Report) -> Measurements {
+pub(crate) fn measure(job: &Job<'_>, ages: &[Option<Nanos>], report: &Report) -> MetricSet {
     let staleness: Vec<Nanos> = ages.iter().map(|age| age.unwrap_or(0)).collect();
     let seconds = |duration: Nanos| Time(duration).seconds();
 
@@ -46,7 +47,10 @@ pub(crate) fn measure(job: &Job<'_>, ages: &[Option<Nanos>], report: &Report) ->
     /// Size of the messages between nodes in different regions; no value if links with a name of their own carry messages
     bytes!("store.region_bytes", region_bytes);
     /// store.region_bytes per answered operation
-    bytes!("store.region_bytes_per_op", region_bytes.and_then(|bytes| ratio(bytes, answered_count as u64)));
+    bytes!(
+        "store.region_bytes_per_op",
+        traffic_per_answer(region_bytes.and_then(|bytes| ratio(bytes, answered_count as u64)), outcome, |amount| amount.bytes)
+    );
 }
 
 /// Lists the age of each answered read, or `None` if it is fresh. The reads of a transaction count separately, and a read

@@ -41,7 +41,7 @@ impl Declaration for Node {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("its time servers are the first nodes");
     const CHECKS: &'static [CheckInfo] = &[bound::ERROR_BOUNDED, monitor::SLEW_LIMITED, monitor::NO_NEGATIVE_DURATION];
     const TIMED_CHECKS: &'static [&'static str] = &["error-bounded", "slew-limited", "no-negative-duration"];
-    const CASES: &'static [CasesOfChecks] = &[(Cases::AllFacts, &["slew-limited", "no-negative-duration"])];
+    const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["stepped", "slewing"]), &["slew-limited", "no-negative-duration"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[message::Measure::METRICS];
     const SCENARIOS: &'static [&'static str] = &[

@@ -3,16 +3,19 @@
 use super::admin_check;
 use super::monitor::Fact;
 use super::server::Raft;
+use quorate::internal::after_last_fault;
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::Request;
-use quorate::measurements::{Measurements, ratio};
+use quorate::measurements::MetricSet;
+use quorate::measurements::ratio;
 use quorate::prelude::ClosedForm;
 use quorate::registry::Report;
 use quorate::run::{CONVERGES, RunView};
 use quorate_derive::metrics;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::fault::Fault;
+use quorate_engine::internal::as_cut;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::{Actor, NodeId, Time};
 use serde_json::{Map, Value, json};
@@ -40,7 +43,7 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     };
     let elections: Vec<Election> = run.facts.iter().filter_map(to_election).collect();
     let committed_count = run.monitor.committed_count();
-    report.metrics.extend(measure(run, report, &elections, committed_count));
+    report.add_metrics(measure(run, report, &elections, committed_count));
     report.set_closed_form(closed_form(run, committed_count));
     report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
 }
@@ -61,7 +64,7 @@ fn closed_form(run: &RunView<'_, Raft>, committed_count: u64) -> ClosedForm {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed_count: u64) -> Measurements {
+fn measure(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], committed_count: u64) -> MetricSet {
     /// elections won
     count!("raft.elections", elections.len());
     shared!(UNANSWERED_OPERATIONS, liveness::unanswered_metric(run, report).1);
@@ -69,7 +72,10 @@ fn measure(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], com
     let is_unrefused_admin_command =
         |request: &Request, operation: &OperationOutcome| matches!(request, Request::Change(_)) && !operation.ended_by_refusal();
     /// membership changes and leadership transfers requested after the last fault that were neither confirmed nor refused
-    count!("raft.unanswered_orders", liveness::count_unanswered(run, report, is_unrefused_admin_command));
+    count!(
+        "raft.unanswered_orders",
+        after_last_fault(liveness::count_unanswered(run, report, is_unrefused_admin_command), &report.outcome)
+    );
     /// voters in the last leader's configuration that are down at the end or have lost their disk
     count!("raft.absent_voters", count_absent_voters(run));
     let facts = || run.facts.iter().map(|(_, _, fact)| fact);
@@ -101,7 +107,7 @@ fn measure(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], com
     number!("raft.first_election_terms", elections.first().map(|_| started_terms.len()));
     /// 1 if the first term ended without a leader, else 0; the mean over many runs is the split-vote rate
     share!("raft.split_votes", started_terms.first().map(|first| elections.iter().all(|election| election.term != *first)));
-    /// elections that replaced a healthy leader: since its election, no fault had hit it and no partition had begun. A transfer
+    /// elections that replaced a healthy leader: since its election, no fault had hit it and no link had been cut. A transfer
     /// of leadership counts too
     count!("raft.needless_elections", count_needless_elections(elections, &report.outcome));
 }
@@ -110,7 +116,8 @@ fn measure(run: &RunView<'_, Raft>, report: &Report, elections: &[Election], com
 fn count_needless_elections(elections: &[Election], outcome: &Outcome) -> usize {
     let is_justified = |previous: &Election, next: &Election| {
         outcome.faults().changes().iter().filter(|(at, _)| (previous.time..=next.time).contains(at)).any(|(_, fault)| {
-            matches!(fault, Fault::Partition(..)) || fault.affected_nodes().is_some_and(|hit| hit.contains(previous.leader))
+            matches!(as_cut(fault), Some(Fault::Partition(..)))
+                || fault.affected_nodes().is_some_and(|hit| hit.contains(previous.leader))
         })
     };
     elections.windows(2).filter(|pair| !is_justified(&pair[0], &pair[1])).count()

@@ -8,6 +8,7 @@ use super::options::ReadMode;
 use super::tally::Tallies;
 use super::{FINAL_VALUE_CHECK, HybridCounter};
 use quorate::history::{self, HistoryAdapter};
+use quorate::internal::note_omission;
 use quorate::judge::Finding;
 use quorate::judge::{LINEARIZABLE, judge_linearizable};
 use quorate::measurements::{Measurements, mean, percentile};
@@ -16,6 +17,8 @@ use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
 use quorate_check::{Verdict, counter};
 use quorate_derive::metrics;
 use quorate_engine::collections::ChunkMap;
+use quorate_engine::collections::ChunkSet;
+use quorate_engine::internal::{Limit, Omission};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, seconds};
 use quorate_engine::{NodeId, Time};
@@ -56,6 +59,11 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     let speedup = fast_latency_mean.zip(slow_latency_mean).filter(|(fast, _)| *fast > 0.0).map(|(fast, slow)| slow / fast);
     let lost_sum = all_replicas_are_up.then_some(lost_sum);
     report.metrics.extend(measure(lost_sum, fast_latencies.len(), commits.len(), slow_latency_mean, speedup));
+    // The replicas agree on what is committed, but each also reads its own increments. Their cost is still to come.
+    let read_values: ChunkSet<u64> = run.live().map(|(_, replica)| replica.fast_read_value()).collect();
+    for metric in ["convergence.time", "convergence.rounds", "cost.messages", "cost.bytes", "cost.syncs"] {
+        note_omission(report, metric, (read_values.len() > 1).then_some(Omission::Limit(Limit::ReadsDiffer)));
+    }
     let run_seconds = seconds(report.outcome.ended.0).max(f64::MIN_POSITIVE);
     let to_milliseconds = |nanos: f64| nanos / MILLISECOND as f64;
     let operation_count = fast_latencies.len() + commits.len();

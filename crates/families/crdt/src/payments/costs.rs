@@ -28,6 +28,9 @@ pub(super) enum Waste {
 
 pub(super) fn closed_form(report: &Report) -> ClosedForm {
     let forwarded = report.outcome.operations.iter().filter(|operation| operation.to != LEDGER_NODE);
+    // A gateway that is down refuses a request at once.
+    let forwarded =
+        forwarded.filter(|operation| operation.invoked().is_none_or(|at| report.outcome.faults().is_up(operation.to, at)));
     ClosedForm::new("forwarded request", 2.0, forwarded.count() as u64)
 }
 

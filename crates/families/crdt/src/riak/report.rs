@@ -8,7 +8,7 @@ use super::node::RiakNode;
 use super::{DURABILITY_CHECK, FINAL_VALUE_CHECK};
 use crate::types::dot::Origin;
 use quorate::judge::{Finding, IntoFinding, Status};
-use quorate::measurements::{Measurements, mean, percentile};
+use quorate::measurements::{MetricSet, Waits, percentile};
 use quorate::registry::Report;
 use quorate::run::{RunView, is_refuted};
 use quorate_check::{Verdict, counter};
@@ -56,9 +56,9 @@ pub(super) fn report(run: &RunView<'_, RiakNode>, report: &mut Report) {
         };
         report.judge(check, finding);
     }
-    let delays = replication_delays(run);
-    report.metrics.extend(measure(run, report, &increments_by_key, &delays, is_decided));
-    report.evidence = run.details_if_requested(|| build_evidence(run, report, &increments_by_key, &delays));
+    let delays = replication_delays(run, report);
+    report.add_metrics(measure(run, report, &increments_by_key, &delays, is_decided));
+    report.evidence = run.details_if_requested(|| build_evidence(run, report, &increments_by_key, delays.finished()));
 }
 
 #[metrics(pub(super) METRICS)]
@@ -66,9 +66,9 @@ fn measure(
     run: &RunView<'_, RiakNode>,
     report: &Report,
     increments: &IncrementsByKey,
-    delays: &[Nanos],
+    delays: &Waits,
     is_decided: bool,
-) -> Measurements {
+) -> MetricSet {
     /// sum of the acknowledged increments that were lost with all disks that held them
     #[harm]
     count!("riak.lost_with_disks", is_decided.then(|| lost_amount(run, increments)));
@@ -78,7 +78,7 @@ fn measure(
     #[harm]
     share!("riak.stale_reads", stale_read_fraction(run, report, increments));
     /// mean time from an increment at one vnode until another vnode has merged it
-    seconds!("riak.remote_delay", mean(delays.iter().copied().map(seconds)));
+    seconds!("riak.remote_delay", delays.mean());
 }
 
 /// Collects, by key, all increments that may have taken effect. An increment may legitimately be lost if at least a write quorum
@@ -182,19 +182,22 @@ fn check_surviving_increments(run: &RunView<'_, RiakNode>) -> Verdict {
 fn lost_amount(run: &RunView<'_, RiakNode>, increments_by_key: &IncrementsByKey) -> i64 {
     let lost_of_key = |(key, increments): (&u32, &Vec<Increment>)| {
         let acknowledged = increments.iter().filter(|increment| increment.acknowledged_at.is_some());
-        let acknowledged_sum: i64 = acknowledged.map(|increment| increment.amount).sum();
-        live_vnodes(run, *key).map(|(_, node)| acknowledged_sum - node.counter(*key).sum()).max().unwrap_or(0).max(0)
+        let acknowledged_sum: i64 = acknowledged.clone().map(|increment| increment.amount).sum();
+        // What any vnode has is not lost, nor is an increment whose disks have survived.
+        let missing = live_vnodes(run, *key).map(|(_, node)| acknowledged_sum - node.counter(*key).sum()).min().unwrap_or(0);
+        let at_risk = acknowledged.filter(|increment| increment.may_be_lost).map(|increment| increment.amount.max(0));
+        missing.clamp(0, at_risk.sum())
     };
     increments_by_key.iter().map(lost_of_key).sum()
 }
 
 /// The delay from each increment until another vnode merged it. There is one delay per increment and merging vnode.
-fn replication_delays(run: &RunView<'_, RiakNode>) -> Vec<Nanos> {
+fn replication_delays(run: &RunView<'_, RiakNode>, report: &Report) -> Waits {
     // By `(key, actor)`: the time of each increment, and the actor's gross total (increments plus decrements) afterwards.
     let mut increments: ChunkMap<(u32, Origin), Vec<(Time, u64)>> = ChunkMap::new();
     // By `(key, actor, merging node)`: the highest gross total that the node has merged.
     let mut merged_totals: ChunkMap<(u32, Origin, NodeId), u64> = ChunkMap::new();
-    let mut delays = Vec::new();
+    let mut delays = Waits::new(&report.outcome);
     for (time, node, fact) in run.facts {
         match fact {
             Fact::Incremented { key, actor, tally, .. } => {
@@ -207,10 +210,16 @@ fn replication_delays(run: &RunView<'_, RiakNode>) -> Vec<Nanos> {
                     let history = increments.get(&(*key, *actor)).map_or(&[][..], Vec::as_slice);
                     let first_new = history.partition_point(|(_, total)| *total <= previous);
                     let new_increments = history[first_new..].iter().take_while(|(_, total)| *total <= gross_total(tally));
-                    delays.extend(new_increments.map(|(incremented_at, _)| time.0 - incremented_at.0));
+                    new_increments.for_each(|(incremented_at, _)| delays.add(*incremented_at, Some(*time)));
                 }
             }
             _ => {}
+        }
+    }
+    for (&(key, actor), history) in &increments {
+        for node in live_vnodes(run, key).map(|(node, _)| NodeId(node)).filter(|node| *node != actor.node) {
+            let merged = merged_totals.get(&(key, actor, node)).copied().unwrap_or(0);
+            delays.add_unfinished(history.iter().filter(|(_, total)| *total > merged).map(|(incremented_at, _)| *incremented_at));
         }
     }
     delays

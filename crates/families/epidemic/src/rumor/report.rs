@@ -6,10 +6,12 @@ use super::node::Node;
 use super::options::Options;
 use super::{NO_FABRICATION, NO_FORGETTING};
 use crate::newest::Entry;
+use quorate::internal::omitting;
 use quorate::measurements::mean;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 use quorate_check::register;
+use quorate_engine::internal::Omission;
 use quorate_engine::outcome::OperationStatus;
 use serde_json::{Value, json};
 
@@ -37,21 +39,27 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         spreads.iter().filter(|(update, _)| !replaced.contains(update)).map(|(_, spread)| spread).collect();
     let node_count = f64::from(run.job.setup.nodes);
     let traffic = traffic(report, node_count);
-    report.metrics.extend(measure(&not_replaced, node_count, traffic));
+    report.add_metrics(measure(run, report, &not_replaced, traffic));
     report.evidence = run.details_if_requested(|| build_evidence(run.options, &spreads, &replaced, node_count, traffic));
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(spreads: &[&RumorSpread], node_count: f64, traffic: Option<f64>) -> Measurements {
+fn measure(run: &RunView<'_, Node>, report: &Report, spreads: &[&RumorSpread], traffic: Option<f64>) -> MetricSet {
+    let node_count = f64::from(run.job.setup.nodes);
+    // Each node waits for each rumor. There may be millions, and a few that never hear it are the protocol's price.
+    let total = spreads.len() as u64 * u64::from(run.job.setup.nodes);
+    let unheard = total - spreads.iter().map(|spread| spread.heard_by.len() as u64).sum::<u64>();
+    let oldest = spreads.iter().filter(|spread| spread.residue(node_count) > 0.0).map(|spread| spread.written_at).min();
+    let omission = oldest.and_then(|oldest| Omission::of_waits(unheard, total, report.outcome.end().since(oldest), Nanos::MAX));
     /// share of the nodes that never heard a rumor, averaged over the rumors that were not replaced by newer ones
     #[harm]
     share!("rumor.residue", mean(spreads.iter().map(|spread| spread.residue(node_count))));
     /// messages that carried a rumor, per node and rumor
     number!("rumor.traffic", traffic);
     /// mean number of cycles until a rumor reached its last recipient
-    number!("rumor.t_last", mean(spreads.iter().map(|spread| spread.last_delay())));
+    number!("rumor.t_last", omitting(mean(spreads.iter().map(|spread| spread.last_delay())), omission));
     /// mean number of cycles until a node heard a rumor
-    number!("rumor.t_ave", mean(spreads.iter().map(|spread| spread.mean_delay())));
+    number!("rumor.t_ave", omitting(mean(spreads.iter().map(|spread| spread.mean_delay())), omission));
 }
 
 impl RumorSpread {

@@ -62,6 +62,11 @@ impl Conflict {
 }
 
 impl Observed {
+    /// The mean time of the receipts; `None` if there are fewer than `count`.
+    pub(super) fn mean_receipt(&self, count: usize) -> Option<Time> {
+        (self.receipt_count >= count as u64).then(|| self.created + self.receipt_delays / self.receipt_count.max(1))
+    }
+
     pub(super) fn mean_delay_sec(&self) -> Option<f64> {
         (self.receipt_count > 0).then(|| seconds(self.receipt_delays) / self.receipt_count as f64)
     }

@@ -7,6 +7,7 @@ use quorate::judge::FALSE_ALARM_RATE;
 use quorate::liveness::UNANSWERED_OPERATIONS;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
+use quorate_engine::outcome::Outcome;
 
 pub(crate) const COMMON_PREFIX: CheckInfo =
     CheckInfo::new("common-prefix", "all blocks that honest nodes ever confirm or finalise lie on one chain");
@@ -124,21 +125,29 @@ impl<'a> Chains<'a> {
 }
 
 #[metrics(pub(crate) CHAIN_METRICS)]
-pub(crate) fn measure_chains(chains: &Chains<'_>, fates: &[BlockFate<'_>], unanswered_count: f64) -> Measurements {
+pub(crate) fn measure_chains(
+    chains: &Chains<'_>,
+    fates: &[BlockFate<'_>],
+    outcome: &Outcome,
+    unanswered_count: f64,
+) -> MetricSet {
     let best = chains.best();
     let (height, accepted_count) = (u64::from(best.height()), chains.accepted().count() as u64);
     /// Share of the blocks that honest nodes accepted but the best chain lacks
     share!("chain.stale_rate", ratio(accepted_count.saturating_sub(height), accepted_count));
-    shared!(CONFIRMATION_TIME, confirmation_time(fates, chains.conditions));
+    shared!(CONFIRMATION_TIME, confirmation_time(fates, chains.conditions, outcome));
     /// Blocks in the best chain of a live honest node
     count!("chain.height", height);
     /// The most blocks that an honest node abandoned at once
     number!("chain.reorganisation_max", chains.monitor.reorganisation_max);
     /// Duration of the run per block of the best chain
-    seconds!("chain.interval", (height > 0).then(|| chains.conditions.ended.seconds() / height as f64));
+    seconds!("chain.interval", (height > 0).then(|| outcome.end().seconds() / height as f64));
     let honest = chains.monitor.blocks.values().filter(|observed| chains.is_honest(&observed.block));
+    let is_recipient = |node: &NodeId| outcome.faults().is_up(*node, Time::NEVER) && !chains.conditions.dishonest.contains(*node);
+    let recipient_count = (0..outcome.faults().node_count()).map(NodeId).filter(is_recipient).count().saturating_sub(1);
+    let receipts = Waits::of(outcome, honest.clone().map(|observed| (observed.created, observed.mean_receipt(recipient_count))));
     /// Mean time from an honest block until another honest node has it
-    seconds!("chain.propagation_time", mean(honest.filter_map(|observed| observed.mean_delay_sec())));
+    seconds!("chain.propagation_time", receipts.qualify(mean(honest.filter_map(|observed| observed.mean_delay_sec()))));
     /// Share of the best chain that the attacker and byzantine nodes produced
     share!("chain.attacker_share", ratio(best.chain().filter(|block| !chains.is_honest(block)).count() as u64, height));
     shared!(UNANSWERED_OPERATIONS, unanswered_count);

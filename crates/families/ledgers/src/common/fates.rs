@@ -1,10 +1,9 @@
 //! The fate of each block, with the checks, metrics and evidence that follow from it.
 
 use super::{BlockId, Conditions, Transaction};
-use quorate::measurements::{mean, ratio};
+use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate_engine::outcome::{OperationStatus, Outcome};
-use quorate_engine::time::seconds;
 
 pub(crate) const CONFIRMED_ANSWERS: CheckInfo =
     CheckInfo::new("confirmed-answers", "an honest node answers a client only after the client's transaction is confirmed");
@@ -46,9 +45,11 @@ pub(crate) fn check_answers(blocks: &[BlockFate<'_>], outcome: &Outcome, conditi
     flaw.into_finding()
 }
 
-pub(crate) fn confirmation_time(blocks: &[BlockFate<'_>], conditions: &Conditions) -> Option<f64> {
+/// A stale block waits for nothing.
+pub(crate) fn confirmation_time(blocks: &[BlockFate<'_>], conditions: &Conditions, outcome: &Outcome) -> Measured {
     let honest = blocks.iter().filter(|block| !conditions.dishonest.contains(block.producer));
-    mean(honest.filter_map(|block| Some(seconds(block.confirmed?.since(block.created)))))
+    let due = honest.filter(|block| block.is_kept || block.confirmed.is_some());
+    Waits::of(outcome, due.map(|block| (block.created, block.confirmed))).mean()
 }
 
 /// A race is won if its payment was once confirmed, but the ledger ends with the other spend of the coin.

@@ -6,12 +6,14 @@ use crate::chain::BEST_CHAIN;
 use crate::chain::report::{CHAIN_GROWTH, CHAIN_METRICS, CHAIN_QUALITY, COMMON_PREFIX, Chains, VALID_CHAIN, measure_chains};
 use crate::common::{BlockFate, CONFIRMED_ANSWERS, Conditions, blocks_as_json, check_answers};
 use crate::stakes::few_liars;
+use quorate::internal::note_omission;
 use quorate::liveness::count_unanswered;
 use quorate::measurements::ratio;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 use quorate_engine::fault::Fault;
+use quorate_engine::internal::{Limit, Omission};
 
 /// Leaders by stake, with Casper FFG and slashing.
 pub const PROOF_OF_STAKE: Protocol = Protocol::on_shared_engine::<Validator>();
@@ -89,13 +91,17 @@ impl Declaration for Validator {
             (CONFIRMED_ANSWERS, check_answers(&fates, &report.outcome, conditions)),
         ]);
 
-        report.metrics = measure(run, report, &chains, &fates);
+        report.add_metrics(measure(run, report, &chains, &fates));
+        // Each slot has a block, with or without transactions.
+        for metric in ["cost.messages", "cost.bytes", "cost.syncs", "convergence.time", "convergence.rounds"] {
+            note_omission(report, metric, Some(Omission::Limit(Limit::StateMovesOn)));
+        }
         report.evidence = run.details_if_requested(|| blocks_as_json(&fates, conditions));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Validator>, report: &Report, chains: &Chains<'_>, fates: &[BlockFate<'_>]) -> Measurements {
+fn measure(run: &RunView<'_, Validator>, report: &Report, chains: &Chains<'_>, fates: &[BlockFate<'_>]) -> MetricSet {
     let (stakes, state) = (&run.options.stakes, chains.best().finality());
     /// Share of the stake that signed conflicting justifications in blocks of honest nodes
     share!("stake.guilty", ratio(stakes.sum(convict(chains).iter()), stakes.total));
@@ -103,7 +109,7 @@ fn measure(run: &RunView<'_, Validator>, report: &Report, chains: &Chains<'_>, f
     share!("stake.slashed", ratio(stakes.sum(state.slashed.iter()), stakes.total));
     /// Final blocks in the best chain
     count!("stake.final_height", state.finalised.block.height);
-    group!(CHAIN_METRICS, measure_chains(chains, fates, count_unanswered(run, report, |_, _| true)));
+    group!(CHAIN_METRICS, measure_chains(chains, fates, &report.outcome, count_unanswered(run, report, |_, _| true)));
 }
 
 fn check_safety(run: &RunView<'_, Validator>, chains: &Chains<'_>, guilty: &NodeSet) -> [(CheckInfo, Finding); 3] {

@@ -94,14 +94,14 @@ impl Declaration for Miner {
             (CONFIRMED_ANSWERS, check_answers(&fates, &report.outcome, conditions)),
         ]);
 
-        report.metrics = measure(run, report, &chains, &fates);
+        report.add_metrics(measure(run, report, &chains, &fates));
         report.evidence = run.details_if_requested(|| blocks_as_json(&fates, conditions));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Miner>, report: &Report, chains: &Chains<'_>, fates: &[BlockFate<'_>]) -> Measurements {
-    group!(CHAIN_METRICS, measure_chains(chains, fates, count_unanswered(run, report, |_, _| true)));
+fn measure(run: &RunView<'_, Miner>, report: &Report, chains: &Chains<'_>, fates: &[BlockFate<'_>]) -> MetricSet {
+    group!(CHAIN_METRICS, measure_chains(chains, fates, &report.outcome, count_unanswered(run, report, |_, _| true)));
     group!(RACE_METRICS, measure_races(fates));
     /// The difficulty at the end of the best chain, as a multiple of the first
     number!("chain.difficulty", run.options.difficulty_after(&chains.best()) as f64 / Work::GENESIS.difficulty as f64);

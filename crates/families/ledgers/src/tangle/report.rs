@@ -3,16 +3,15 @@
 use super::graph::{DOUBLE_SPEND, PAYMENT, Spends};
 use super::monitor::{TangleMonitor, VALID_APPROVALS};
 use super::{Fact, Measure, Node, Options};
+use crate::common::Transaction;
 use crate::common::{
     BlockFate, CONFIRMATION_TIME, CONFIRMED_ANSWERS, Conditions, RACE_METRICS, blocks_as_json, check_answers, confirmation_time,
     measure_races,
 };
 use quorate::liveness::{UNANSWERED_OPERATIONS, count_unanswered};
-use quorate::measurements::mean;
 use quorate::options::OptionRules;
 use quorate::options::conditions::above;
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
 
 /// A ledger in which each transaction approves two earlier ones.
 pub const TANGLE: Protocol = Protocol::on_shared_engine::<Node>();
@@ -71,25 +70,25 @@ impl Declaration for Node {
             (CONFIRMED_ANSWERS, check_answers(&fates, &report.outcome, conditions)),
         ]);
 
-        report.metrics = measure(run, report, &fates, conditions);
+        report.add_metrics(measure(run, report, &fates, conditions));
         report.evidence = run.details_if_requested(|| blocks_as_json(&fates, conditions));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Node>, report: &Report, fates: &[BlockFate<'_>], conditions: &Conditions) -> Measurements {
-    shared!(CONFIRMATION_TIME, confirmation_time(fates, conditions));
+fn measure(run: &RunView<'_, Node>, report: &Report, fates: &[BlockFate<'_>], conditions: &Conditions) -> MetricSet {
+    shared!(CONFIRMATION_TIME, confirmation_time(fates, conditions, &report.outcome));
     /// Blocks that were issued
     count!("tangle.blocks", run.monitor.blocks.len());
-    let waits = run.monitor.blocks.values().filter_map(|observed| Some(observed.approved?.since(observed.created)));
+    let approvals = run.monitor.blocks.values().map(|observed| (observed.created, observed.approved));
     /// Mean time from a block until its first approval
-    seconds!("tangle.approval_time", mean(waits.map(seconds)));
+    seconds!("tangle.approval_time", Waits::of(&report.outcome, approvals).mean());
     /// Mean time from a client's block until 25 % confidence
-    seconds!("tangle.time_to_25", time_to_confidence(run, 25));
+    seconds!("tangle.time_to_25", time_to_confidence(run, report, fates, 25));
     /// Mean time from a client's block until 50 % confidence
-    seconds!("tangle.time_to_50", time_to_confidence(run, 50));
+    seconds!("tangle.time_to_50", time_to_confidence(run, report, fates, 50));
     /// Mean time from a client's block until 75 % confidence
-    seconds!("tangle.time_to_75", time_to_confidence(run, 75));
+    seconds!("tangle.time_to_75", time_to_confidence(run, report, fates, 75));
     group!(RACE_METRICS, measure_races(fates));
     shared!(UNANSWERED_OPERATIONS, count_unanswered(run, report, |_, _| true));
 }
@@ -133,11 +132,15 @@ fn check_left_behind(run: &RunView<'_, Node>, conditions: &Conditions, loser: Sp
     conditions.lacks_period(age).unwrap_or_else(|| Finding::stalled_if(flaw).unless(excuse))
 }
 
-fn time_to_confidence(run: &RunView<'_, Node>, level: u32) -> Option<f64> {
+fn time_to_confidence(run: &RunView<'_, Node>, report: &Report, fates: &[BlockFate<'_>], level: u32) -> Measured {
     let mut reached = ChunkSet::new();
-    mean(run.facts.iter().filter_map(|(at, _, fact)| {
+    let spans = run.facts.iter().filter_map(|(at, _, fact)| {
         let Fact::Confidence { block, percent } = fact else { return None };
         let created = run.monitor.blocks.get(block)?.created;
-        (*percent >= level && reached.insert(block)).then(|| seconds(at.since(created)))
-    }))
+        (*percent >= level && reached.insert(block)).then_some((created, Some(*at)))
+    });
+    let mut waits = Waits::of(&report.outcome, spans);
+    let is_of_client = |fate: &&BlockFate<'_>| fate.transactions.iter().any(|it| matches!(it, Transaction::Client(_)));
+    waits.add_unfinished(fates.iter().filter(is_of_client).filter(|fate| !reached.contains(&fate.id)).map(|fate| fate.created));
+    waits.mean()
 }

@@ -2,6 +2,7 @@
 
 use super::checks::Run;
 use super::monitor::Event;
+use quorate::internal::without_repairs;
 use quorate::liveness::{UNANSWERED_OPERATIONS, unanswered_metric};
 use quorate::measurements::ratio;
 use quorate::options::metric_of_table;
@@ -17,7 +18,7 @@ pub(super) fn add_metrics(run: &Run<'_>, report: &mut Report) {
     let convictions = blocks().flat_map(|block| &block.evidence);
     let convicted: BTreeMap<String, String> =
         convictions.map(|(first, second)| (first.signer().to_string(), format!("signed {} and {}", **first, **second))).collect();
-    report.metrics.extend(measure(run, report, convicted.len()));
+    report.add_metrics(measure(run, report, convicted.len()));
     let mut nodes = 0..0;
     for (name, group) in &run.options.groups.0 {
         nodes = nodes.end..nodes.end + group.count;
@@ -31,7 +32,7 @@ pub(super) fn add_metrics(run: &Run<'_>, report: &mut Report) {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &Run<'_>, report: &Report, convicted_count: usize) -> Measurements {
+fn measure(run: &Run<'_>, report: &Report, convicted_count: usize) -> MetricSet {
     let block_count = run.monitor.decisions.len() as u64;
     /// Blocks that an honest validator decided, including empty ones
     count!("tendermint.blocks", block_count);
@@ -43,10 +44,11 @@ fn measure(run: &Run<'_>, report: &Report, convicted_count: usize) -> Measuremen
     count!("tendermint.convicted", convicted_count);
     let counted = report.outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Protocol);
     let (sent, bytes) = counted.fold((0, 0), |(sent, bytes), (_, counts)| (sent + counts.sent, bytes + counts.bytes));
+    let per_block = |amount| without_repairs(Units::completed(block_count).per_unit(amount), sent, &report.outcome);
     /// Proposals, prevotes and precommits per block, without retransmissions
-    number!("tendermint.messages_per_block", ratio(sent, block_count));
+    number!("tendermint.messages_per_block", per_block(sent));
     /// Bytes per block in the messages that tendermint.messages_per_block counts
-    bytes!("tendermint.bytes_per_block", ratio(bytes, block_count));
+    bytes!("tendermint.bytes_per_block", per_block(bytes));
     /// Share of the blocks that the validators of one table made; write validator.block_share(NAME)
     share!(BLOCK_SHARE, None::<f64>); // `add_metrics` adds one value for each table.
     shared!(UNANSWERED_OPERATIONS, unanswered_metric(run, report).1);

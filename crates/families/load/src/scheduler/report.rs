@@ -4,7 +4,7 @@ use super::Node;
 use super::message::{Event, Message, Record, Task};
 use super::options::Settings;
 use quorate::judge::overdue;
-use quorate::measurements::{mean, ratio};
+use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate_engine::actions::Reply;
 use quorate_engine::outcome::Outcome;
@@ -80,7 +80,9 @@ struct TaskHistory {
 struct Executions {
     tasks: ChunkMap<OpId, Vec<TaskHistory>>,
     queued_jobs: ChunkSet<u32>,
-    waits: Vec<Nanos>,
+    accepted_at: ChunkMap<u32, Time>,
+    /// When the job of each started task was accepted, and when the task first started.
+    waits: Vec<(Time, Time)>,
     repeated_count: u32,
     first_repetition: Option<String>,
     first_start: Option<Time>,
@@ -91,14 +93,14 @@ struct Executions {
 impl Executions {
     fn of(run: &RunView<'_, Node>) -> Executions {
         let mut all = Executions::default();
-        let (mut accepted_at, mut busy_since) = (ChunkMap::new(), vec![Time::ZERO; run.replicas.len()]);
+        let mut busy_since = vec![Time::ZERO; run.replicas.len()];
         for &(time, node, ref event) in run.facts {
             match *event {
-                Event::Accepted { job } => _ = accepted_at.entry(job).or_insert(time),
+                Event::Accepted { job } => _ = all.accepted_at.entry(job).or_insert(time),
                 Event::Queued { job } => _ = all.queued_jobs.insert(job),
                 Event::Started(task) => {
                     busy_since[node.index()] = time;
-                    all.add_start(task, time, node, accepted_at.get(&task.job.0).copied());
+                    all.add_start(task, time, node);
                 }
                 Event::Finished(task) if !all.is_finished(task) => {
                     slot_of(&mut all.tasks, task).is_finished = true;
@@ -111,7 +113,7 @@ impl Executions {
         all
     }
 
-    fn add_start(&mut self, task: Task, time: Time, node: NodeId, accepted_at: Option<Time>) {
+    fn add_start(&mut self, task: Task, time: Time, node: NodeId) {
         self.first_start.get_or_insert(time);
         let history = slot_of(&mut self.tasks, task);
         if let Some((earlier, worker)) = history.first_start {
@@ -120,12 +122,20 @@ impl Executions {
             self.first_repetition.get_or_insert_with(describe);
         } else {
             history.first_start = Some((time, node));
-            self.waits.extend(accepted_at.map(|accepted_at| time.since(accepted_at)));
+            self.waits.extend(self.accepted_at.get(&task.job.0).map(|accepted_at| (*accepted_at, time)));
         }
     }
 
+    fn history(&self, task: Task) -> Option<&TaskHistory> {
+        self.tasks.get(&task.job)?.get(task.index as usize)
+    }
+
+    fn has_started(&self, task: Task) -> bool {
+        self.history(task).is_some_and(|history| history.first_start.is_some())
+    }
+
     fn is_finished(&self, task: Task) -> bool {
-        self.tasks.get(&task.job).and_then(|tasks| tasks.get(task.index as usize)).is_some_and(|history| history.is_finished)
+        self.history(task).is_some_and(|history| history.is_finished)
     }
 }
 
@@ -137,11 +147,17 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
         (TASKS_COMPLETE, exemption.unwrap_or_else(|| check_completion(run, outcome).with_cases(task_count))),
         (RUNS_ONCE, check_runs_once(run.options, &executions, outcome)),
     ]);
-    report.metrics.extend(measure(run, &executions));
+    report.add_metrics(measure(run, &report.outcome, &executions));
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Node>, executions: &Executions) -> Measurements {
+fn measure(run: &RunView<'_, Node>, outcome: &Outcome, executions: &Executions) -> MetricSet {
+    let unstarted = run.monitor.tasks().filter(|(task, _)| !executions.has_started(*task));
+    let mut waits = Waits::of(outcome, executions.waits.iter().map(|(start, end)| (*start, Some(*end))));
+    waits.add_unfinished(unstarted.filter_map(|(task, _)| executions.accepted_at.get(&task.job.0).copied()));
+    let requested_count = outcome.operations.iter().filter(|job| job.invoked().is_some()).count();
+    let accepted_count = executions.accepted_at.len();
+    let jobs = Units::completed(accepted_count as u64).and_undone(requested_count.saturating_sub(accepted_count) as u64);
     let is_all_finished = run.monitor.tasks().all(|(task, _)| executions.is_finished(task));
     let period = executions.first_start.zip(executions.last_finish).filter(|_| is_all_finished);
     let makespan = period.map(|(start, end)| seconds(end.since(start)));
@@ -154,9 +170,9 @@ fn measure(run: &RunView<'_, Node>, executions: &Executions) -> Measurements {
     #[harm]
     count!("tasks.repeated", executions.repeated_count);
     /// Time from the first start until every task has finished once; no value if one has not
-    seconds!("tasks.makespan", makespan);
+    seconds!("tasks.makespan", jobs.qualify(makespan));
     /// Mean time from the arrival of a job until a task of it first starts, over the tasks that started
-    seconds!("tasks.wait", mean(executions.waits.iter().copied().map(seconds)));
+    seconds!("tasks.wait", waits.mean());
     /// Share of the completed jobs of which no task had to wait for a busy worker
     share!("tasks.unqueued_jobs", ratio(unqueued_count as u64, completed_jobs().count() as u64));
     /// Share of the workers' time during tasks.makespan that went into the execution that finished first

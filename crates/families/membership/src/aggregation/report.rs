@@ -4,6 +4,7 @@ use super::groups::BETWEEN_REGIONS;
 use super::options::{Function, Method};
 use super::{AggregationNode, FIRST_EPOCH, Fact, Options, Request, Response};
 use crate::conditions::{Conditions, Suspicion, answered};
+use quorate::internal::since_last_fault;
 use quorate::judge::overdue;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
@@ -62,9 +63,10 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         last_update: updates.filter_map(|(_, operation)| operation.completed().or(operation.invoked())).max(),
     };
     let finding = judge.verdict().with_cases(run.live().count());
-    report.metrics = measure(&judge);
+    let metrics = measure(&judge);
     report.evidence = run.details_if_requested(|| judge.evidence());
     let Judge { conditions, .. } = judge;
+    report.add_metrics(metrics);
     conditions.add_to(report, [(ACCURATE, finding)]);
 }
 
@@ -186,7 +188,7 @@ impl Judge<'_> {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(judge: &Judge<'_>) -> Measurements {
+fn measure(judge: &Judge<'_>) -> MetricSet {
     let error = judge.final_answers().map(|(node, answer)| judge.error(node, answer)).reduce(f64::max);
     let is_accurate = error.is_some_and(|error| error <= judge.run.options.tolerance());
     let last_change = judge.conditions.quiet_since().map(|since| since.max(judge.last_update.unwrap_or(since)));
@@ -197,7 +199,10 @@ fn measure(judge: &Judge<'_>) -> Measurements {
     /// Largest error of a node's answer at the end, relative to the aggregate of the absolute values
     number!("aggregate.error", error);
     /// Time from the last fault or update until no answer moves by more than the accepted error, if all end up accurate
-    seconds!("aggregate.settled", last_move.zip(last_change).map(|((at, ..), since)| seconds(at.since(since))));
+    seconds!(
+        "aggregate.settled",
+        since_last_fault(last_move.zip(last_change).map(|((at, ..), since)| seconds(at.since(since))), judge.outcome)
+    );
     /// Factor by which a round of gossip shrinks the variance of the estimated means, if the run ends undisturbed in its first
     /// epoch
     number!("aggregate.variance_factor", judge.variance_factor().filter(|_| last_change == Some(Time::ZERO)));

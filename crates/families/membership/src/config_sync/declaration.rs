@@ -6,11 +6,10 @@ use super::messages::{Epoch, Fact};
 use super::options::Options;
 use super::{Member, STORE};
 use crate::timing::excuse_drift;
-use quorate::measurements::{mean, sent_counts_as_json};
+use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
-use quorate_engine::time::seconds;
 
 /// Configuration epochs and key rotation.
 pub const CONFIG_SYNC: Protocol = Protocol::on_shared_engine::<Member>();
@@ -51,23 +50,26 @@ impl Declaration for Member {
         report.judge_all(Self::CHECKS.iter().map(|check| (*check, run.monitor.violations.get(check.name).cloned())));
         report.excuse(Self::CHECKS, quorate::judge::lost_disk(&report.outcome));
         excuse_drift(STEPS_CONFIRMED, run.job, report);
-        report.metrics.extend(measure(run, &report.outcome));
+        report.add_metrics(measure(run, &report.outcome));
         report.evidence = run.details_if_requested(|| json!({ "messages": sent_counts_as_json(&report.outcome.ledger) }));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Member>, outcome: &Outcome) -> Measurements {
-    let (mut created_at, mut rotated_at, mut undecryptable_count) = (ChunkMap::new(), ChunkMap::new(), 0_u32);
+fn measure(run: &RunView<'_, Member>, outcome: &Outcome) -> MetricSet {
+    let (mut created_at, mut rotated_at) = (ChunkMap::new(), ChunkMap::new());
     for &(at, node, fact) in run.facts {
         match fact {
             Fact::KeysChanged { keys } if node == STORE => _ = created_at.entry(keys.newest).or_insert(at),
             Fact::Rotated { key } => _ = rotated_at.entry(key).or_insert(at),
-            Fact::Undecryptable { .. } => undecryptable_count += 1,
+
             _ => {}
         }
     }
-    let rotation_times = rotated_at.iter().filter_map(|(key, at)| Some(seconds(at.since(*created_at.get(key)?))));
+    let mut rotations = Waits::of(outcome, rotated_at.iter().filter_map(|(key, at)| Some((*created_at.get(key)?, Some(*at)))));
+    // The first key replaces none.
+    let later_keys = created_at.iter().skip(1).filter(|(key, _)| rotated_at.keys().all(|rotated| rotated < *key));
+    rotations.add_unfinished(later_keys.map(|(_, at)| *at));
     let refusals = outcome.ledger.by_kind().find(|(kind, _)| kind.name == "refused");
     /// The highest epoch of a running member at the end
     number!("config.epoch", run.live().map(|(_, member)| member.epoch).max());
@@ -76,8 +78,8 @@ fn measure(run: &RunView<'_, Member>, outcome: &Outcome) -> Measurements {
     /// Completed key rotations
     count!("config.rotations", rotated_at.len());
     /// Mean time from the creation of a key until all have removed the one before
-    seconds!("config.rotation_time", mean(rotation_times));
+    seconds!("config.rotation_time", rotations.mean());
     /// Messages that were dropped because the recipient lacked their key
     #[harm]
-    count!("config.undecryptable", undecryptable_count);
+    fact_count!("config.undecryptable", outcome, "undecryptable");
 }

@@ -1,6 +1,7 @@
 //! The speed, the errors and the cost of a failure detector.
 
 use super::timeline::{Crash, FalseSuspicion, Findings, Timeline};
+use quorate::internal::since_last_fault;
 use quorate::measurements::sent_counts_as_json;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;
@@ -10,7 +11,7 @@ const SECONDS_PER_HOUR: f64 = 3_600.0;
 const ITEMS_SHOWN_MAX: usize = 10;
 
 #[metrics(pub(crate) METRICS)]
-pub(super) fn measure(timeline: &Timeline<'_>, outcome: &Outcome) -> Measurements {
+pub(super) fn measure(timeline: &Timeline<'_>, outcome: &Outcome) -> MetricSet {
     let findings = &timeline.findings;
     let per_member_second = |amount: f64| (findings.member_seconds > 0.0).then(|| amount / findings.member_seconds);
     let false_suspicions = findings.false_suspicions.len() as f64;
@@ -26,7 +27,10 @@ pub(super) fn measure(timeline: &Timeline<'_>, outcome: &Outcome) -> Measurement
     /// Bytes sent per member and second
     bytes!("membership.traffic", per_member_second(outcome.ledger.between_replicas().bytes as f64));
     /// Time from the last fault or heal until every view lists exactly the members that are up, and stays so
-    seconds!("membership.settled", findings.correct_since.map(|since| seconds(since.since(outcome.faults().calm_since()))));
+    seconds!(
+        "membership.settled",
+        since_last_fault(findings.correct_since.map(|since| seconds(since.since(outcome.faults().calm_since()))), outcome)
+    );
     /// Longest time from a crash until some member declares it
     seconds!("detection.first_conviction", longest(findings, |crash| crash.first_conviction));
     /// False suspicions per member and hour

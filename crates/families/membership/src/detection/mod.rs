@@ -84,7 +84,7 @@ pub(crate) fn report<D: Detector>(run: &RunView<'_, D>, report: &mut Report) {
     let (setup, outcome, contract) = (run.job.setup, &report.outcome, D::contract(run));
     let reported = run.facts.iter().filter_map(|(at, node, fact)| Some((*at, *node, D::event(fact)?)));
     let timeline = Timeline::replay(&contract, setup, &events::merge(reported.collect(), outcome.faults()), outcome.ended);
-    report.metrics.extend(metrics::measure(&timeline, outcome));
+    let metrics = metrics::measure(&timeline, outcome);
     report.evidence = run.details_if_requested(|| metrics::evidence(&timeline, outcome));
     let judge = checks::Judge::new(&timeline, setup, outcome);
     let convergence = find_unreported_change(run, &timeline).into_finding().or_else(|| judge.convergence());
@@ -94,6 +94,7 @@ pub(crate) fn report<D: Detector>(run: &RunView<'_, D>, report: &mut Report) {
         (ACCURACY, judge.accuracy()),
         (VIEWS_CONVERGE, convergence.with_cases(node_count)),
     ]);
+    report.add_metrics(metrics);
 }
 
 /// Compares the final states with the views that the facts describe, because the checks rely on those facts.

@@ -2,6 +2,7 @@
 
 use super::{Contact, Find, IdSpace, Key, Owner};
 use crate::conditions::{Answered, Conditions, Period, Suspicion, answered};
+use quorate::internal::since_last_fault;
 use quorate::measurements::mean_of;
 use quorate::prelude::*;
 use quorate_engine::outcome::{OperationStatus, Outcome};
@@ -47,8 +48,8 @@ impl LookupJudge<'_> {
         let recovery =
             self.conditions.quiet_since().filter(has_recovered).map(|since| last_failure.map_or(0, |at| at.since(since)));
         let entry_counts = run.live().take(TABLES_COUNTED_MAX).map(|(_, node)| entry_count(node));
-        report.metrics.extend(measure(answers.len(), wrong.len(), recovery, entry_counts));
-        match wrong.into_iter().find(|answer| !self.is_excused(answer)) {
+        let metrics = measure(answers.len(), wrong.len(), since_last_fault(recovery.map(seconds), &report.outcome), entry_counts);
+        let finding = match wrong.into_iter().find(|answer| !self.is_excused(answer)) {
             Some(answer) => Finding::violated(format!(
                 "at {} {} answered that {} owns key {}, but {} does",
                 answer.period.until,
@@ -60,7 +61,9 @@ impl LookupJudge<'_> {
             .on(answer.node)
             .at(answer.period.until),
             None => Finding::default(),
-        }
+        };
+        report.add_metrics(metrics);
+        finding
     }
 
     /// Nodes that start or stop during the lookup count in favour of the answer.
@@ -96,16 +99,11 @@ impl LookupJudge<'_> {
 }
 
 #[metrics(pub(crate) METRICS)]
-fn measure(
-    answer_count: usize,
-    wrong_count: usize,
-    recovery: Option<Nanos>,
-    entries: impl Iterator<Item = usize>,
-) -> Measurements {
+fn measure(answer_count: usize, wrong_count: usize, recovery: Measured, entries: impl Iterator<Item = usize>) -> MetricSet {
     /// Share of the answers that name the live owner of the key
     share!("lookup.correct", (answer_count > 0).then(|| 1.0 - wrong_count as f64 / answer_count as f64));
     /// Time from the last fault to the start of the last lookup at a live node that got a wrong answer or none
-    seconds!("lookup.recovery", recovery.map(seconds));
+    seconds!("lookup.recovery", recovery);
     /// Mean number of fingers and successors, or of contacts, of up to 10,000 live nodes at the end
     number!("dht.routing_entries", mean_of(entries));
 }

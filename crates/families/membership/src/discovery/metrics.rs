@@ -10,32 +10,36 @@ use quorate_engine::time::seconds;
 const ENDPOINTS_SHOWN_MAX: usize = 10;
 
 #[metrics(pub(super) METRICS)]
-pub(super) fn measure(options: &Options, conditions: &Conditions, listings: &[Listing]) -> Measurements {
+pub(super) fn measure(options: &Options, conditions: &Conditions, listings: &[Listing], report: &Report) -> MetricSet {
     // By instance and time of its crash.
     let mut last_listed: ChunkMap<(NodeId, Time), Time> = ChunkMap::new();
     // By node and time of its start.
-    let mut waits: ChunkMap<(NodeId, Time), f64> = ChunkMap::new();
+    let mut first_complete: ChunkMap<(NodeId, Time), Option<Time>> = ChunkMap::new();
     for Listing { node, period, dead, missing, .. } in listings {
         last_listed.extend(dead.iter().map(|crash| (*crash, period.from)));
-        if let Some(outage) =
-            conditions.faults.last_outage(*node, period.from).filter(|outage| outage.until <= period.until && missing.is_empty())
-        {
-            waits.entry((*node, outage.until)).or_insert(seconds(period.until.since(outage.until)));
+        if let Some(outage) = conditions.faults.last_outage(*node, period.from).filter(|outage| outage.until <= period.until) {
+            let answered = first_complete.entry((*node, outage.until)).or_default();
+            *answered = answered.or(missing.is_empty().then_some(period.until));
         }
     }
     let detection_times =
         conditions.faults.outages().filter(|(_, outage)| outage.from > Time::ZERO).filter_map(|(node, outage)| {
             let (service, last) = (options.service_of(node)?, *last_listed.get(&(node, outage.from)).unwrap_or(&outage.from));
             let later = &listings[listings.partition_point(|listing| listing.period.from <= last)..];
-            let next = later.iter().find(|listing| listing.service == service)?;
-            (next.period.until < outage.until).then(|| seconds(last.since(outage.from)))
+            match later.iter().find(|listing| listing.service == service) {
+                Some(next) => (next.period.until < outage.until).then_some((outage.from, Some(last))),
+                None => (last > outage.from && outage.until == Time::NEVER).then_some((outage.from, None)),
+            }
         });
     let staleness_max = last_listed.iter().map(|((_, crashed), at)| at.since(*crashed)).max().unwrap_or(0);
     let with_instances = listings.iter().filter(|listing| listing.live_count > 0);
     /// Mean time from a crash to the last lookup that lists the instance, over the crashes that a later lookup shows as noticed
-    seconds!("discovery.detection_time", mean(detection_times));
+    seconds!("discovery.detection_time", Waits::of(&report.outcome, detection_times).mean());
     /// Mean time from a node's join or restart to its first answer that lists all live instances
-    seconds!("discovery.newcomer_wait", mean(waits.into_values()));
+    seconds!(
+        "discovery.newcomer_wait",
+        Waits::of(&report.outcome, first_complete.iter().map(|((_, started), answered)| (*started, *answered))).mean()
+    );
     /// Share of the answers that list a dead instance
     #[harm]
     share!("discovery.stale", mean_of(listings.iter().map(|listing| !listing.dead.is_empty())));

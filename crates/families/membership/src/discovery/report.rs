@@ -44,7 +44,7 @@ pub(super) fn report(run: &RunView<'_, DiscoveryNode>, report: &mut Report) {
     let drift = drift_max(run.job.setup, &report.outcome);
     let judge = Judge { options: run.options, conditions: &conditions, node_count: run.job.setup.nodes, drift };
     conditions.add_to(report, [(DEAD_EXPIRE, judge.check_dead(&listings)), (LIVE_LISTED, judge.check_live(&listings))]);
-    report.metrics.extend(metrics::measure(run.options, &conditions, &listings));
+    report.add_metrics(metrics::measure(run.options, &conditions, &listings, report));
     report.evidence = run.details_if_requested(|| metrics::evidence(run, report));
 }
 

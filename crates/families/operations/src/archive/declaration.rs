@@ -6,11 +6,12 @@ use super::messages::{Fact, Request};
 use super::options::{self, Options};
 use super::storage::{ItemId, Version};
 use crate::verdicts::WRITES_KEPT;
-use quorate::measurements::{mean, sent_counts_as_json};
+use quorate::internal::loss;
+use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{above, is_zero};
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
+use quorate_engine::outcome::Outcome;
 
 /// Registers that move to an append-only archive, with reconciliation and scrubbing.
 pub const ARCHIVE: Protocol = Protocol::on_shared_engine::<Node>();
@@ -54,64 +55,65 @@ impl Declaration for Node {
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let lost = checks::lost_items(run);
         checks::judge(run, &lost, report);
-        report.metrics.extend(measure(run, &lost, report.outcome.ended));
+        report.add_metrics(measure(run, &lost, &report.outcome));
         report.evidence = run.details_if_requested(|| json!({ "messages": sent_counts_as_json(&report.outcome.ledger) }));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Node>, lost: &[ItemId], ended: Time) -> Measurements {
-    let count = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(.., fact)| is_counted(fact)).count();
-    let Durations { transitions, repairs, lags } = Durations::of(run.facts, ended);
+fn measure(run: &RunView<'_, Node>, lost: &[ItemId], outcome: &Outcome) -> MetricSet {
+    let Durations { transitions, repairs, lags } = Durations::of(run.facts, outcome);
     /// Items that moved to the archive
-    count!("archive.transitions", transitions.len());
+    count!("archive.transitions", transitions.finished().len());
     /// Mean time from the first freeze of an item until the primary removes it
-    seconds!("archive.transition_time", mean(transitions.into_iter().map(seconds)));
+    seconds!("archive.transition_time", transitions.mean());
     /// Transitions that were rolled back
-    count!("archive.rollbacks", count(|fact| matches!(fact, Fact::RolledBack(_))));
+    fact_count!("archive.rollbacks", outcome, "rolled-back");
     /// Keys whose last acknowledged write has no intact copy on a running node at the end
     #[harm]
-    count!("archive.lost_keys", lost.len());
+    count!("archive.lost_keys", loss(lost.len(), outcome));
     /// Items that transitions and reconciliations delivered
-    count!("archive.items_sent", count(|fact| matches!(fact, Fact::Confirmed(_))));
+    fact_count!("archive.items_sent", outcome, "confirmed");
     /// Longest time from a write until the archive had it or a later one, or the run ended
-    seconds!("archive.lag_max", lags.into_iter().max().map(seconds));
+    seconds!("archive.lag_max", lags.longest_so_far());
     /// Times that bit rot changed a copy
-    count!("archive.corruptions", count(|fact| matches!(fact, Fact::Rotted(_))));
+    fact_count!("archive.corruptions", outcome, "rotted");
     /// Corrupt or missing copies that were replaced
-    count!("archive.repairs", count(|fact| matches!(fact, Fact::Repaired { .. })));
+    fact_count!("archive.repairs", outcome, "repaired");
     /// Mean time from bit rot until its repair
-    seconds!("archive.repair_time", mean(repairs.into_iter().map(seconds)));
+    seconds!("archive.repair_time", repairs.mean());
 }
 
-#[derive(Default)]
 struct Durations {
-    transitions: Vec<Nanos>,
-    repairs: Vec<Nanos>,
-    lags: Vec<Nanos>,
+    transitions: Waits,
+    repairs: Waits,
+    lags: Waits,
 }
 
 impl Durations {
-    fn of(facts: &[(Time, NodeId, Fact)], end: Time) -> Durations {
-        let mut durations = Durations::default();
+    fn of(facts: &[(Time, NodeId, Fact)], outcome: &Outcome) -> Durations {
+        let none = Waits::new(outcome);
+        let mut durations = Durations { transitions: none.clone(), repairs: none.clone(), lags: none };
         let (mut written, mut frozen, mut rotted) = (ChunkMap::new(), ChunkMap::new(), ChunkMap::new());
         for &(at, node, fact) in facts {
-            let since = |start: Time| at.since(start);
+            let finish = |waits: &mut Waits, start: Option<Time>| start.into_iter().for_each(|start| waits.add(start, Some(at)));
             match fact {
                 Fact::Wrote(id) => _ = written.insert(id, at),
                 Fact::Confirmed(id) => {
                     while let Some((&covered, _)) = written.range(ItemId { version: Version::default(), ..id }..=id).next() {
-                        durations.lags.extend(written.remove(&covered).map(since));
+                        finish(&mut durations.lags, written.remove(&covered));
                     }
                 }
                 Fact::Frozen(id) => _ = frozen.entry(id).or_insert(at),
-                Fact::Removed(id) => durations.transitions.extend(frozen.remove(&id).map(since)),
+                Fact::Removed(id) => finish(&mut durations.transitions, frozen.remove(&id)),
                 Fact::Rotted(id) => _ = rotted.entry((node, id)).or_insert(at),
-                Fact::Repaired { id, .. } => durations.repairs.extend(rotted.remove(&(node, id)).map(since)),
+                Fact::Repaired { id, .. } => finish(&mut durations.repairs, rotted.remove(&(node, id))),
                 _ => {}
             }
         }
-        durations.lags.extend(written.into_values().map(|start| end.since(start)));
+        durations.lags.add_unfinished(written.into_values());
+        durations.transitions.add_unfinished(frozen.into_values());
+        durations.repairs.add_unfinished(rotted.into_values());
         durations
     }
 }

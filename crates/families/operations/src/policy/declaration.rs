@@ -7,7 +7,7 @@ use super::options::Settings;
 use super::plan::{Policy, Step};
 use super::timeline::Timeline;
 use crate::verdicts::bounded_drift;
-use quorate::measurements::{mean, sent_counts_as_json};
+use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate_consensus::internal::LogOptions;
@@ -52,13 +52,13 @@ impl Declaration for Node {
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let timeline = Timeline::of(run, &report.outcome);
         checks::judge(run, &timeline, report);
-        report.metrics.extend(measure(run.options, &timeline));
+        report.add_metrics(measure(run.options, &timeline, report));
         report.evidence = run.details_if_requested(|| json!({ "messages": sent_counts_as_json(&report.outcome.ledger) }));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(settings: &Settings, timeline: &Timeline) -> Measurements {
+fn measure(settings: &Settings, timeline: &Timeline, report: &Report) -> MetricSet {
     let with = |decision| timeline.accesses.iter().filter(move |access| access.decision == decision);
     let harm_times = with(Decision::Harmed).filter_map(|access| {
         let (started, _) = timeline.rollouts.get(&access.rules)?.steps.first()?;
@@ -67,9 +67,11 @@ fn measure(settings: &Settings, timeline: &Timeline) -> Measurements {
     let late_uses: Vec<Nanos> = timeline.accesses.iter().filter_map(|access| timeline.time_since_revocation(access)).collect();
     let revocation_time = late_uses.iter().max().copied().or(with(Decision::Denied).next().map(|_| 0));
     let rollouts = timeline.rollouts.values();
-    let times = rollouts.clone().filter_map(|rollout| Some(seconds(rollout.time_of(Step::Complete)?.since(rollout.agreed))));
+    let completions = rollouts.clone().filter_map(|rollout| Some((rollout.agreed, Some(rollout.time_of(Step::Complete)?))));
+    let mut times = Waits::of(&report.outcome, completions);
     let rolled_back = timeline.rollouts.iter().filter(|(_, rollout)| rollout.time_of(Step::RollBack).is_some());
     let open = rollouts.filter(|rollout| rollout.in_force().or(rollout.time_of(Step::RollBack)).is_none());
+    times.add_unfinished(open.clone().map(|rollout| rollout.agreed));
     /// Operations that failed because of bad rules
     #[harm]
     count!("policy.harmed", with(Decision::Harmed).count());
@@ -78,11 +80,11 @@ fn measure(settings: &Settings, timeline: &Timeline) -> Measurements {
     /// Longest time for which a revoked permission still worked; no value unless a revoked user tried it
     seconds!("policy.revocation_time", revocation_time.map(seconds));
     /// Mean time from the agreement on a change until it passed its last stage
-    seconds!("policy.rollout_time", mean(times.clone()));
+    seconds!("policy.rollout_time", times.mean());
     /// Nodes at which bad rules made an operation fail
     count!("policy.harmed_nodes", ChunkSet::from_iter(with(Decision::Harmed).map(|access| access.node)).len());
     /// Changes that passed all stages
-    count!("policy.completed", times.count());
+    count!("policy.completed", times.finished().len());
     /// Changes that were rolled back
     count!("policy.rollbacks", rolled_back.clone().count());
     /// Good changes that were rolled back

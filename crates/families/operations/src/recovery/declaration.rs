@@ -5,6 +5,7 @@ use super::messages::Fact;
 use super::options::{Options, long_messages};
 use super::{Node, chunk_of};
 use crate::verdicts::{WRITES_KEPT, bounded_drift};
+use quorate::internal::loss;
 use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom, is_not, is_on};
@@ -59,30 +60,29 @@ impl Declaration for Node {
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         let lost_writes = checks::lost_writes(run);
         checks::judge(run, &lost_writes, report);
-        report.metrics.extend(measure(run, lost_writes.len(), &report.outcome));
+        report.add_metrics(measure(run, lost_writes.len(), &report.outcome));
         report.evidence = run.details_if_requested(|| json!({ "messages": sent_counts_as_json(&report.outcome.ledger) }));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Node>, lost_write_count: usize, outcome: &Outcome) -> Measurements {
-    let count = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(.., fact)| is_counted(fact)).count();
+fn measure(run: &RunView<'_, Node>, lost_write_count: usize, outcome: &Outcome) -> MetricSet {
     /// Longest time from a request until its chunk next answered one; no value if a chunk has not recovered at the end
     seconds!("recovery.outage", longest_outage(run, outcome).map(seconds));
     /// Longest time from the detection of a failure until all chunks had all copies; no value if they lack some at the end
     seconds!("recovery.repair_time", longest_repair(run.facts).map(seconds));
     /// Acknowledged writes that their chunk's running servers lack at the end
     #[harm]
-    count!("recovery.lost_writes", lost_write_count);
+    count!("recovery.lost_writes", loss(lost_write_count, outcome));
     /// Chunks without a complete copy on a running server at the end
     #[harm]
-    count!("recovery.lost_chunks", (0..run.options.chunks).filter(|chunk| checks::is_lost(run, *chunk)).count());
+    count!("recovery.lost_chunks", loss((0..run.options.chunks).filter(|chunk| checks::is_lost(run, *chunk)).count(), outcome));
     /// Times that a chunk got another primary
-    count!("recovery.failovers", count(|fact| matches!(fact, Fact::FailedOver { .. })));
+    fact_count!("recovery.failovers", outcome, "failed-over");
     /// New copies of chunks that the controller ordered
-    count!("recovery.copies", count(|fact| matches!(fact, Fact::CopyOrdered { .. })));
+    fact_count!("recovery.copies", outcome, "copy-ordered");
     /// Times that the controller paged the operator
-    count!("recovery.pages", count(|fact| *fact == Fact::Paged));
+    fact_count!("recovery.pages", outcome, "paged");
     /// Times that a chunk was rolled back or reconstructed
     count!("recovery.restores", run.monitor.restores.len());
 }

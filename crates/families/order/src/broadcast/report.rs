@@ -38,14 +38,14 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
         liveness_checks.into_iter().for_each(|check| report.revise(check, |finding| without_promise(finding, reason)));
     }
     let timelines = MessageTimelines::collect(run);
-    report.metrics.extend(measure(run, report, &timelines));
+    report.add_metrics(measure(run, report, &timelines));
     report.set_closed_form(closed_form(run));
     report.evidence = run.details_if_requested(|| {
         json!({
             "promised": describe_guarantee(options), // the guarantee, in words
             "links": options.links.name(),
             "asked_by_clients": crate::request::count_broadcast_requests(run),
-            "not_everywhere": timelines.describe_missing_deliveries(run), // messages that a correct process lacks
+            "not_everywhere": timelines.describe_missing_deliveries(), // messages that a correct process lacks
             "processes": costs::describe_processes(run, Process::delivered_ids),
             "sent": costs::sent_by_kind(report),
             "closed_form": theoretical_cost(options, u64::from(run.job.setup.nodes)),
@@ -55,10 +55,10 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Process>, report: &Report, timelines: &MessageTimelines) -> Measurements {
+fn measure(run: &RunView<'_, Process>, report: &Report, timelines: &MessageTimelines) -> MetricSet {
     group!(costs::METRICS, costs::measure(run, report, timelines, &[]));
     /// Messages that could not be delivered on arrival and were held back
-    count!("broadcast.held", run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::HeldBack(_))).count());
+    fact_count!("broadcast.held", &report.outcome, "held");
 }
 
 fn describe_guarantee(options: &Options) -> &'static str {

@@ -4,7 +4,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::Links;
 use super::{MutexAlgorithm, NO_STARVATION, SECTIONS_DISJOINT};
-use quorate::measurements::ratio;
+use quorate::internal::without_repairs;
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;
@@ -87,8 +87,9 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
     let entry_count = timeline.sections.len();
     let algorithm_kinds = report.outcome.ledger.by_kind().skip(LinkKinds::KINDS.len());
     let first_sends = algorithm_kinds.filter(|(kind, _)| kind.role == MessagePurpose::Protocol).map(|(_, counts)| counts.sent);
-    let messages_per_entry = ratio(first_sends.sum(), entry_count as u64);
-    report.metrics.extend(measure(&timeline, messages_per_entry));
+    let sent = first_sends.sum();
+    let messages_per_entry = without_repairs(Units::completed(entry_count as u64).per_unit(sent), sent, &report.outcome);
+    report.add_metrics(measure(run, report, &timeline, messages_per_entry));
     if let Some(form) = super::limits::closed_form(run, (entry_count + timeline.waiting_since.len()) as u64) {
         report.set_closed_form(form);
     }
@@ -105,7 +106,7 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
             "messages": inter_node_kinds.map(|(kind, counts)| (kind.name.to_string(), json!(counts.sent))).collect::<Map<_, _>>(),
             "closed_form": A::theoretical_cost(run.job.setup.nodes),
             "measured": {
-                "messages_per_entry": messages_per_entry,
+                "messages_per_entry": messages_per_entry.value(),
                 "wait_sec": describe_durations(&timeline.wait_durations),
                 "sync_delay_sec": describe_durations(&timeline.sync_delays),
                 "handed_on_to_one_that_waited": timeline.sync_delays.len(), // entries that have a sync delay
@@ -115,13 +116,20 @@ pub(super) fn report<A: MutexAlgorithm>(run: &RunView<'_, Node<A>>, report: &mut
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(timeline: &Timeline, messages_per_entry: Option<f64>) -> Measurements {
+fn measure<A: MutexAlgorithm>(
+    run: &RunView<'_, Node<A>>,
+    report: &Report,
+    timeline: &Timeline,
+    messages_per_entry: Measured,
+) -> MetricSet {
+    let mut waits = Waits::of(&report.outcome, timeline.wait_durations.iter().map(|length| (Time::ZERO, Some(Time(*length)))));
+    waits.add_unfinished(run.live().filter_map(|(node, _)| timeline.waiting_since.get(&NodeId(node)).copied()));
     /// entries into the critical section
-    count!("mutex.entries", timeline.sections.len());
+    fact_count!("mutex.entries", &report.outcome, "entered");
     /// messages per entry into the critical section, excluding acknowledgements and retransmissions
     number!("mutex.messages_per_entry", messages_per_entry);
     /// mean time from a node's request until it enters the critical section
-    latency!("mutex.wait", mean_seconds(&timeline.wait_durations));
+    latency!("mutex.wait", waits.qualify(mean_seconds(waits.finished())));
     /// mean time from one node's exit until the next waiting node enters (synchronization delay)
     seconds!("mutex.sync_delay", mean_seconds(&timeline.sync_delays));
 }

@@ -6,7 +6,8 @@ use super::node::Node;
 use super::options::Guarantee;
 use crate::MessageId;
 use crate::{checks, costs};
-use quorate::measurements::{mean_of, metrics_as_json, ratio};
+use quorate::internal::loss;
+use quorate::measurements::{mean_of, metrics_as_json};
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
@@ -35,7 +36,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let count_messages =
         |condition: fn(&MessageTimeline) -> bool| timelines.values().filter(|timeline| condition(timeline)).count();
     let dropped_duplicate_count = run.facts.iter().filter(|(.., fact)| matches!(fact, Fact::DuplicateDropped(_))).count();
-    report.metrics.extend(measure(run, report, &timelines, dropped_duplicate_count));
+    report.add_metrics(measure(run, report, &timelines));
     // The JSON details list the costs last, in this order.
     let cost_names =
         ["delivery.messages", "delivery.bytes", "delivery.forced_writes", "delivery.relative_cost", "delivery.delays"];
@@ -72,15 +73,10 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(
-    run: &RunView<'_, Node>,
-    report: &Report,
-    timelines: &ChunkMap<MessageId, MessageTimeline>,
-    dropped_duplicate_count: usize,
-) -> Measurements {
+fn measure(run: &RunView<'_, Node>, report: &Report, timelines: &ChunkMap<MessageId, MessageTimeline>) -> MetricSet {
     let (traffic, forced_writes) = (report.outcome.ledger.between_replicas(), report.outcome.ledger.forced_writes);
     let delivered_count = timelines.values().filter(|timeline| timeline.delivery_count > 0).count();
-    let per_message = |amount: u64| ratio(amount, timelines.len() as u64);
+    let messages = Units::completed(delivered_count as u64).and_undone((timelines.len() - delivered_count) as u64);
     let delays_until_ack = |timeline: &MessageTimeline| {
         // With fire and forget, the sender waits for nothing.
         let acked_depth = if run.options.uses_acks() { timeline.acked_depth? } else { timeline.sent_depth };
@@ -93,22 +89,22 @@ fn measure(
     count!("delivery.arrived", delivered_count);
     /// Client messages still undelivered at the end of the run
     #[harm]
-    count!("delivery.lost", timelines.len() - delivered_count);
+    count!("delivery.lost", loss(timelines.len() - delivered_count, &report.outcome));
     /// Repeated deliveries of the same message
     #[harm]
     count!("delivery.duplicates", timelines.values().map(|timeline| timeline.delivery_count.saturating_sub(1)).sum::<u64>());
     /// Duplicates that the receiver recognised and dropped
-    count!("delivery.turned_away", dropped_duplicate_count);
+    fact_count!("delivery.turned_away", &report.outcome, "turned-away");
     /// Network messages per client message
-    number!("delivery.messages", per_message(traffic.sent));
+    number!("delivery.messages", messages.per_unit(traffic.sent));
     /// Bytes sent per client message
-    bytes!("delivery.bytes", per_message(traffic.bytes));
+    bytes!("delivery.bytes", messages.per_unit(traffic.bytes));
     /// Forced writes per client message
-    number!("delivery.forced_writes", per_message(forced_writes));
+    number!("delivery.forced_writes", messages.per_unit(forced_writes));
     /// Number of message delays until the acknowledgement arrives; 0 with fire and forget
     number!("delivery.delays", mean_of(timelines.values().filter_map(delays_until_ack)));
     /// Network messages plus forced writes per client message; 1 with fire and forget
-    number!("delivery.relative_cost", per_message(traffic.sent + forced_writes));
+    number!("delivery.relative_cost", messages.per_unit(traffic.sent + forced_writes));
     /// Entries in the deduplication windows of all nodes at the end
     count!("delivery.remembered", dedup_windows.map(DedupWindow::len).sum::<usize>());
 }

@@ -9,7 +9,8 @@ use crate::MessageId;
 use crate::sequencer::epoch::Epoch;
 use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
-use quorate::measurements::{mean, ratio};
+use quorate::internal::without_repairs;
+use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
@@ -30,9 +31,12 @@ struct Timeline {
 }
 
 impl Timeline {
-    /// For each sequenced message, the time since it became durable, in seconds.
-    fn token_waits_sec(&self) -> impl Iterator<Item = f64> {
-        self.sequenced.iter().filter_map(|(id, (sequenced_at, _))| Some(seconds(sequenced_at.0 - self.durable_at.get(id)?.0)))
+    /// The waits of the durable messages for their sequence numbers. That of a process that is down has no end to wait for.
+    fn token_waits(&self, run: &RunView<'_, Process>, report: &Report) -> Waits {
+        let waits =
+            self.durable_at.iter().map(|(id, at)| (id, *at, self.sequenced.get(id).map(|(sequenced_at, _)| *sequenced_at)));
+        let due = waits.filter(|(id, _, end)| end.is_some() || run.replicas[id.origin.index()].is_some());
+        Waits::of(&report.outcome, due.map(|(_, start, end)| (start, end)))
     }
 
     /// The mean duration of one rotation of the token, in seconds.
@@ -57,7 +61,8 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     }
     let timeline = collect_timeline(run);
     let sequenced_count = run.monitor.id_by_epoch_and_number.values().collect::<ChunkSet<&MessageId>>().len();
-    report.metrics.extend(measure(run, report, &timeline, sequenced_count));
+    let token_waits = timeline.token_waits(run, report);
+    report.add_metrics(measure(run, report, &timeline, &token_waits, sequenced_count));
     report.set_closed_form(closed_form(run, report, &timeline));
     let delivered_count = |(_, process): (u32, &Process)| process.delivered.len();
     let last_position = run.live().map(|(_, process)| process.last_seen_position).max();
@@ -75,7 +80,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
             "delivered_most": run.live().map(delivered_count).max(), // the most deliveries at any one process
             "delivered_least": run.live().filter(|(_, process)| !process.has_lost_disk).map(delivered_count).min(),
         },
-        "wait_for_a_number_sec": { "mean": mean(timeline.token_waits_sec()), "most": timeline.token_waits_sec().reduce(f64::max) },
+        "wait_for_a_number_sec": { "mean": token_waits.mean().value(), "most": token_waits.longest().value() },
         "token": {
             "hops": run.monitor.hop_count,
             "rotation_sec": timeline.mean_rotation_sec(),
@@ -101,19 +106,28 @@ fn closed_form(run: &RunView<'_, Process>, report: &Report, timeline: &Timeline)
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Process>, report: &Report, timeline: &Timeline, sequenced_count: usize) -> Measurements {
+fn measure(
+    run: &RunView<'_, Process>,
+    report: &Report,
+    timeline: &Timeline,
+    token_waits: &Waits,
+    sequenced_count: usize,
+) -> MetricSet {
     let sent_count = report.outcome.ledger.by_kind().take(Message::BROADCAST_KIND_COUNT).map(|(_, counts)| counts.sent).sum();
     let assigned_counts = || run.monitor.assigned_counts.values();
     /// mean time between logging a message and assigning its sequence number
-    seconds!("ring.wait", mean(timeline.token_waits_sec()));
+    seconds!("ring.wait", token_waits.mean());
     /// mean time of one rotation of the token, excluding regenerations
     seconds!("ring.rotation", timeline.mean_rotation_sec());
     /// number of times that a lost token was replaced
-    count!("ring.regenerations", timeline.regenerations.len());
+    fact_count!("ring.regenerations", &report.outcome, "regenerated");
     /// messages per broadcast, excluding the token, token acknowledgements and retransmissions
-    number!("ring.messages", ratio(sent_count, sequenced_count as u64));
+    number!(
+        "ring.messages",
+        without_repairs(Units::completed(sequenced_count as u64).per_unit(sent_count), sent_count, &report.outcome)
+    );
     /// number of times that a process received the token
-    count!("ring.token_hops", run.monitor.hop_count);
+    fact_count!("ring.token_hops", &report.outcome, "took-token");
     /// share of all sequence numbers that the busiest process assigned: 1/n if the load is balanced, 1 with a fixed sequencer
     share!("ring.busiest_share", assigned_counts().max().and_then(|count| ratio(*count, assigned_counts().sum())));
 }

@@ -10,9 +10,11 @@ use crate::MessageId;
 use crate::costs::{self, MessageTimelines};
 use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
+use quorate::internal::note_omission;
 use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
+use quorate_engine::internal::{Limit, Omission};
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
@@ -22,6 +24,12 @@ struct Takeover {
     channel: u32,
     at: Time,
     epoch: Epoch,
+}
+
+struct Broadcast {
+    channel: u32,
+    at: Time,
+    first_delivery: Option<Time>,
 }
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
@@ -37,9 +45,7 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let initial_sequencer = |channel: u32| placement.replicas(channel)[0];
     let mut current_sequencers: Vec<NodeId> = (0..placement.channel_count()).map(initial_sequencer).collect();
     let mut takeovers: Vec<Takeover> = Vec::new();
-    let mut broadcast_at: ChunkMap<MessageId, Time> = ChunkMap::new();
-    // The longest time from a broadcast until its first delivery, per channel.
-    let mut longest_waits: ChunkMap<u32, Nanos> = ChunkMap::new();
+    let mut broadcasts: ChunkMap<MessageId, Broadcast> = ChunkMap::new();
     // How many sequence numbers each (channel, sequencer) assigned.
     let mut assigned_counts: ChunkMap<(u32, NodeId), u64> = ChunkMap::new();
     let mut delivered_ids: ChunkSet<MessageId> = ChunkSet::new();
@@ -49,15 +55,14 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
                 current_sequencers[channel as usize] = epoch.node;
                 takeovers.extend((epoch.round > 0).then_some(Takeover { channel, at: *time, epoch }));
             }
-            Fact::Broadcast(envelope) => _ = broadcast_at.entry(envelope.id).or_insert(*time),
+            Fact::Broadcast(Envelope { id, channel, .. }) => {
+                broadcasts.entry(id).or_insert(Broadcast { channel, at: *time, first_delivery: None });
+            }
             Fact::Delivered { envelope: Envelope { id, channel, .. }, .. }
             | Fact::RecoveredDelivery { envelope: Envelope { id, channel, .. }, .. } => {
                 if delivered_ids.insert(id) {
                     *assigned_counts.entry((channel, current_sequencers[channel as usize])).or_default() += 1;
-                    if let Some(sent_at) = broadcast_at.get(&id) {
-                        let longest_wait = longest_waits.entry(channel).or_default();
-                        *longest_wait = time.since(*sent_at).max(*longest_wait);
-                    }
+                    broadcasts.get_mut(&id).into_iter().for_each(|broadcast| broadcast.first_delivery = Some(*time));
                 }
             }
             Fact::SealedEpoch { .. } => {}
@@ -67,7 +72,11 @@ pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
     let moved_channel_count =
         (0..).zip(&current_sequencers).filter(|(channel, sequencer)| **sequencer != initial_sequencer(*channel)).count();
     let assigned_by_node = count_assigned_numbers(run, &assigned_counts, &takeovers);
-    report.metrics.extend(measure(run, report, &takeovers, moved_channel_count, &assigned_by_node, &longest_waits));
+    report.add_metrics(measure(run, report, &takeovers, moved_channel_count, &assigned_by_node, &broadcasts));
+    let has_other_gaps = placement.channel_count() > 1 && !takeovers.is_empty();
+    for metric in ["leader.recovery", "leader.longest_gap", "leader.total_gap", "failover.leader"] {
+        note_omission(report, metric, has_other_gaps.then_some(Omission::Limit(Limit::OneLeader)));
+    }
     report.set_closed_form(closed_form(run, &takeovers));
     let describe_takeover = |Takeover { channel, at, epoch }: &Takeover| json!({ "channel": channel, "at_sec": seconds(at.0), "sequencer": epoch.node.0, "epoch": epoch.round });
     report.evidence = run.details_if_requested(|| json!({
@@ -111,11 +120,21 @@ fn measure(
     takeovers: &[Takeover],
     moved_channel_count: usize,
     assigned_by_node: &ChunkMap<NodeId, u64>,
-    longest_waits: &ChunkMap<u32, Nanos>,
-) -> Measurements {
+    broadcasts: &ChunkMap<MessageId, Broadcast>,
+) -> MetricSet {
     let assigned_by_busiest = assigned_by_node.values().copied().max().unwrap_or(0);
-    let unmoved = longest_waits.iter().filter(|(channel, _)| takeovers.iter().all(|takeover| takeover.channel != **channel));
-    group!(costs::METRICS, costs::measure(run, report, &MessageTimelines::collect(run), &[]));
+    let longest_wait = |is_counted: &dyn Fn(u32) -> bool| {
+        let due = broadcasts
+            .iter()
+            .filter(|(id, broadcast)| broadcast.first_delivery.is_some() || run.replicas[id.origin.index()].is_some());
+        let counted = due.map(|(_, broadcast)| broadcast).filter(|broadcast| is_counted(broadcast.channel));
+        Waits::of(&report.outcome, counted.map(|broadcast| (broadcast.at, broadcast.first_delivery))).longest()
+    };
+    let moved: ChunkSet<u32> = takeovers.iter().map(|takeover| takeover.channel).collect();
+    let placement = &run.options.placement;
+    let is_member = |id, node| broadcasts.get(&id).is_some_and(|broadcast| placement.replicas(broadcast.channel).contains(&node));
+    let timelines = MessageTimelines::for_recipients(run, |id, node| placement.all_nodes_deliver() || is_member(id, node));
+    group!(costs::METRICS, costs::measure(run, report, &timelines, &[]));
     /// Number of times that a sequencer, new or the same, took over a channel in a new epoch
     count!("sequencer.takeovers", takeovers.len());
     /// Channels whose final sequencer differs from the initial one
@@ -123,9 +142,9 @@ fn measure(
     /// Share of all sequence numbers that the busiest node assigned: 1 with a single sequencer
     share!("sequencer.busiest_share", ratio(assigned_by_busiest, assigned_by_node.values().sum()).unwrap_or(0.0));
     /// Longest time from a broadcast until its first delivery, on any channel
-    seconds!("sequencer.longest_wait", longest_waits.values().copied().max().map_or(0.0, seconds));
+    seconds!("sequencer.longest_wait", longest_wait(&|_| true));
     /// Longest time from a broadcast until its first delivery, on channels without a takeover
-    seconds!("sequencer.wait_unmoved", unmoved.map(|(_, wait)| *wait).max().map_or(0.0, seconds));
+    seconds!("sequencer.wait_unmoved", longest_wait(&|channel| !moved.contains(&channel)));
 }
 
 /// Counts the sequence numbers that each node assigned. For a channel without a takeover, uses the nodes' final state.

@@ -76,7 +76,7 @@ impl Declaration for Process {
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         checks::add_to_report(run, report);
         let timelines = MessageTimelines::collect(run);
-        report.metrics.extend(costs::measure(run, report, &timelines, &ELECTION_KINDS));
+        report.add_metrics(costs::measure(run, report, &timelines, &ELECTION_KINDS));
         let node_count = run.job.setup.nodes;
         // A proposal, and an append with its answer for each follower.
         report.set_closed_form(costs::closed_form(run, f64::from(2 * node_count - 1)).without(&ELECTION_KINDS));
@@ -84,7 +84,7 @@ impl Declaration for Process {
             json!({
                 "promised": "all processes deliver the same messages in the same order, as long as a majority is up",
                 "asked_by_clients": request::count_broadcast_requests(run),
-                "not_everywhere": timelines.describe_missing_deliveries(run), // messages that a correct process lacks
+                "not_everywhere": timelines.describe_missing_deliveries(), // messages that a correct process lacks
                 "processes": costs::describe_processes(run, |process| process.delivered.iter().map(|envelope| envelope.id).collect()),
                 "sent": costs::sent_by_kind(report),
                 // The theoretical cost of a broadcast by the leader, and by any other process.

@@ -5,10 +5,11 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::{Options, Pattern};
 use crate::sums::{Request, Response};
-use quorate::measurements::{count_sent, mean, metrics_as_json, ratio, sent_counts_as_json};
+use quorate::internal::without_repairs;
+use quorate::measurements::{count_sent, mean, metrics_as_json, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
-use quorate_engine::outcome::OperationOutcome;
+use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
@@ -56,33 +57,43 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             "last_update": timelines.last().map(describe_update),
             "sent": sent_counts_as_json(&report.outcome.ledger),
             "busiest": report.outcome.busiest.0.to_string(),
-            "measured": metrics_as_json(&metrics),
+            "measured": metrics_as_json(&metrics.values),
             "updates": timelines.iter().take(UPDATES_SHOWN_MAX).map(describe_update).collect::<Vec<Value>>(),
         })
     });
-    report.metrics.extend(metrics);
+    report.add_metrics(metrics);
     if let Some(count) = expected_message_count(run.options, node_count) {
         report.set_closed_form(ClosedForm::new("update", count as f64, timelines.len() as u64));
     }
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Node>, report: &Report, timelines: &[UpdateTimeline]) -> Measurements {
+fn measure(run: &RunView<'_, Node>, report: &Report, timelines: &[UpdateTimeline]) -> MetricSet {
     let (node_count, live_count) = (run.job.setup.nodes, run.live().count());
     let (ledger, (_, busiest_traffic)) = (&report.outcome.ledger, report.outcome.busiest);
-    let per_update = |amount: u64| ratio(amount, timelines.len() as u64);
+    let waits = |end: fn(&UpdateTimeline) -> Option<Time>| {
+        Waits::of(&report.outcome, timelines.iter().map(|timeline| (timeline.requested_at, end(timeline))))
+    };
+    let propagation = waits(|timeline| timeline.propagated_at);
+    // Some patterns do not try to reach all nodes.
+    let updates = if run.options.non_convergence_reason().is_some() {
+        Units::completed(timelines.len() as u64)
+    } else {
+        propagation.units()
+    };
+    let sent = count_sent(ledger, MessagePurpose::Protocol);
     let mean_by = |value: &dyn Fn(&UpdateTimeline) -> Option<f64>| mean(timelines.iter().filter_map(value));
     let coverage = |timeline: &UpdateTimeline| 1.0 - timeline.nodes_without_update.len() as f64 / live_count as f64;
     /// Messages between nodes per update, excluding retries
-    number!("pattern.messages", per_update(count_sent(ledger, MessagePurpose::Protocol)));
+    number!("pattern.messages", without_repairs(updates.per_unit(sent), sent, &report.outcome));
     /// Retransmissions and the replies to them, per update
-    number!("pattern.retries", per_update(count_sent(ledger, MessagePurpose::Retry)));
+    number!("pattern.retries", updates.per_unit(count_sent(ledger, MessagePurpose::Retry)));
     /// Messages that the busiest node sends and receives per update
-    number!("pattern.busiest", per_update(u64::from(busiest_traffic.sent) + u64::from(busiest_traffic.received)));
+    number!("pattern.busiest", updates.per_unit(u64::from(busiest_traffic.sent) + u64::from(busiest_traffic.received)));
     /// Mean time from the request until the last live node has the update, over updates that reached all live nodes
-    seconds!("pattern.time_all_have", mean_by(&|timeline| timeline.seconds_until(timeline.propagated_at)));
+    seconds!("pattern.time_all_have", propagation.mean());
     /// Mean time from the request until the contacted node knows that all nodes have the update, over confirmed updates
-    seconds!("pattern.time_known", mean_by(&|timeline| timeline.seconds_until(timeline.confirmed_at)));
+    seconds!("pattern.time_known", waits(|timeline| timeline.confirmed_at).mean());
     /// Mean share of live nodes that have an update at the end
     share!("pattern.reached", mean_by(&|timeline| (live_count > 0).then(|| coverage(timeline))));
     /// Mean number of nodes that had not confirmed an update when the client was answered
@@ -100,7 +111,7 @@ fn skip_convergence_if_tree_is_cut(run: &RunView<'_, Node>, report: &mut Report)
     report.excuse(&[CONVERGES], Some(format!("{node} is down at the end, and updates travel through it")));
 }
 
-/// Builds the timeline of every requested update, including those that reached no node.
+/// Builds the timeline of every update that was not refused, including those that reached no node.
 fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTimeline> {
     let mut received_at: ChunkMap<(OpId, NodeId), Time> = ChunkMap::new();
     let mut confirmation_times: ChunkMap<(OpId, NodeId), Time> = ChunkMap::new();
@@ -116,7 +127,9 @@ fn collect_timelines(run: &RunView<'_, Node>, report: &Report) -> Vec<UpdateTime
     let client_calls = run.client_calls.iter().zip(&report.outcome.operations).zip(0..);
     type ClientCall = (Request, Option<Response<u32>>);
     let to_timeline = |(((request, response), outcome), operation_index): ((&ClientCall, &OperationOutcome), u32)| {
-        let Request::Add { .. } = request else { return None };
+        if !matches!(request, Request::Add { .. }) || outcome.status == OperationStatus::Refused {
+            return None;
+        }
         let operation = OpId(operation_index);
         let nodes_without_update: Vec<u32> =
             updates_by_node.iter().filter(|(_, updates)| !updates.contains(&operation)).map(|(node_id, _)| *node_id).collect();

@@ -40,7 +40,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
             run.facts.iter().filter_map(|fact| describe_transition(run, fact)).take(TRANSITIONS_MAX).collect();
         json!({ "paths": metrics_as_json(&measure_paths(run, &calls)), "first_transitions": transitions })
     });
-    report.metrics = measure(run, &calls, &sums, report);
+    report.add_metrics(measure(run, &calls, &sums, report));
 }
 
 fn find_overdraft(sums: &Sums, call: &ClientCall<'_>) -> Option<String> {
@@ -94,12 +94,12 @@ fn measure_paths(run: &RunView<'_, Node>, calls: &[ClientCall<'_>]) -> Measureme
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], sums: &Sums, report: &Report) -> Measurements {
+fn measure(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], sums: &Sums, report: &Report) -> MetricSet {
     let (mut degraded_since, mut catching_up_since) = (ChunkMap::new(), ChunkMap::new());
-    let (mut degraded_sec, mut catch_up_sec) = (Vec::new(), Vec::new());
+    let (mut degraded, mut catching_up) = (Waits::new(&report.outcome), Waits::new(&report.outcome));
     let (mut degradations, mut replayed) = (0.0, 0.0);
     for (time, node, fact) in run.facts {
-        let seconds_since = |start: Time| Time(time.since(start)).seconds();
+        let finish = |waits: &mut Waits, start: Option<Time>| start.into_iter().for_each(|start| waits.add(start, Some(*time)));
         match fact {
             Fact::Degraded { .. } => {
                 degradations += 1.0;
@@ -107,13 +107,15 @@ fn measure(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], sums: &Sums, repor
             }
             Fact::CatchUp { buffered, .. } => {
                 replayed += f64::from(*buffered);
-                degraded_sec.extend(degraded_since.remove(&node.0).map(seconds_since));
+                finish(&mut degraded, degraded_since.remove(&node.0));
                 catching_up_since.insert(node.0, *time);
             }
-            Fact::CaughtUp { .. } => catch_up_sec.extend(catching_up_since.remove(&node.0).map(seconds_since)),
+            Fact::CaughtUp { .. } => finish(&mut catching_up, catching_up_since.remove(&node.0)),
             _ => {}
         }
     }
+    degraded.add_unfinished(run.live().filter_map(|(node, _)| degraded_since.get(&node).copied()));
+    catching_up.add_unfinished(run.live().filter_map(|(node, _)| catching_up_since.get(&node).copied()));
     let behind = run.live().filter(|(node, _)| degraded_since.contains_key(node) || catching_up_since.contains_key(node));
     group!(PATH_METRICS, measure_paths(run, calls));
     /// Times that a node entered the degraded mode
@@ -121,9 +123,9 @@ fn measure(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], sums: &Sums, repor
     /// Buffered deposits that nodes had when they began to catch up
     count!("adaptive.replayed", replayed);
     /// Mean length of the degraded periods that ended
-    seconds!("adaptive.degraded_time", mean_of(degraded_sec));
+    seconds!("adaptive.degraded_time", degraded.mean());
     /// Mean length of the catch-ups that led to the normal mode
-    seconds!("adaptive.catch_up_time", mean_of(catch_up_sec));
+    seconds!("adaptive.catch_up_time", catching_up.mean());
     /// Live nodes that are degraded or catching up at the end
     count!("adaptive.behind", behind.count());
     group!(staleness::METRICS, staleness::measure(run.job, &sums.read_ages(calls), report));

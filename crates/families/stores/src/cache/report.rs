@@ -67,18 +67,12 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         (WRITES_KEPT, unless_held(writes_verdict, writes_back)),
     ]);
     report.judge(READS_WERE_WRITTEN, audit.judge_reads());
-    report.metrics = measure(run, &audit, stalest, &lost_writes, report);
+    report.add_metrics(measure(run, &audit, stalest, &lost_writes, report));
     report.evidence = run.details_if_requested(|| evidence(run, report, stalest));
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(
-    run: &Run<'_>,
-    audit: &Audit<'_>,
-    stalest: Option<(&Access, Nanos)>,
-    lost: &[&Access],
-    report: &Report,
-) -> Measurements {
+fn measure(run: &Run<'_>, audit: &Audit<'_>, stalest: Option<(&Access, Nanos)>, lost: &[&Access], report: &Report) -> MetricSet {
     group!(metrics::METRICS, metrics::measure(run, audit, report));
     /// Longest time for which a read's value had been overwritten, by the database's log; max-staleness bounds it
     seconds!("cache.staleness_max", stalest.map(|(_, staleness)| seconds(staleness)));

@@ -3,6 +3,7 @@
 use super::audit::{Access, Audit};
 use super::{CachingActor, Tier};
 use crate::staleness;
+use quorate::internal::after_last_fault;
 use quorate::liveness::count_unanswered;
 use quorate::measurements::{mean, ratio};
 use quorate::objects::register::Request;
@@ -11,7 +12,7 @@ use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::seconds;
 
 #[metrics(pub(crate) METRICS)]
-pub(crate) fn measure<A: CachingActor>(run: &RunView<'_, A>, audit: &Audit<'_>, report: &Report) -> Measurements {
+pub(crate) fn measure<A: CachingActor>(run: &RunView<'_, A>, audit: &Audit<'_>, report: &Report) -> MetricSet {
     let settings = run.job.setup.settings();
     let is_in_window = |at: Time| {
         settings.window.is_none() || settings.metered_periods.iter().any(|period| (period.from..=period.until).contains(&at))
@@ -45,7 +46,7 @@ pub(crate) fn measure<A: CachingActor>(run: &RunView<'_, A>, audit: &Audit<'_>, 
     /// Writes that the database committed
     count!("cache.database_writes", audit.observer.log.len());
     /// Reads that began after the last fault, and got neither a value nor a refusal
-    count!("cache.unanswered_reads", unanswered_count);
+    count!("cache.unanswered_reads", after_last_fault(unanswered_count, &report.outcome));
     group!(staleness::METRICS, staleness::measure(run.job, &staleness::read_ages(&audit.history), report));
 }
 

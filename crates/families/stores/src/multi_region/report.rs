@@ -57,7 +57,7 @@ fn judge_counters(run: &RunView<'_, Replica>, calls: &[ClientCall<'_>], report: 
         (LINEARIZABLE, Finding::not_judged("replicas see the additions to a counter in different orders")),
         (COUNTED_ONCE, sums.check_final_sums(run, |replica, key| replica.values.sum(key))),
     ]);
-    report.metrics = measure(run, calls, None, &sums.read_ages(calls), report);
+    report.add_metrics(measure(run, calls, None, &sums.read_ages(calls), report));
 }
 
 fn judge_registers(run: &RunView<'_, Replica>, calls: &[ClientCall<'_>], report: &mut Report) {
@@ -82,17 +82,11 @@ fn judge_registers(run: &RunView<'_, Replica>, calls: &[ClientCall<'_>], report:
     ]);
     let lost = calls.iter().filter_map(|read| writes.missed_by(read, Scope::Region)).map(|write| write.value);
     let lost_count = lost.collect::<ChunkSet<u64>>().len();
-    report.metrics = measure(run, calls, Some(lost_count), &staleness::read_ages(&history), report);
+    report.add_metrics(measure(run, calls, Some(lost_count), &staleness::read_ages(&history), report));
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(
-    run: &Run<'_>,
-    calls: &[ClientCall<'_>],
-    lost: Option<usize>,
-    ages: &[Option<Nanos>],
-    report: &Report,
-) -> Measurements {
+fn measure(run: &Run<'_>, calls: &[ClientCall<'_>], lost: Option<usize>, ages: &[Option<Nanos>], report: &Report) -> MetricSet {
     /// Mean latency of the answered writes
     latency!("region.write_latency", latency_sec(calls, true));
     /// Mean latency of the answered reads

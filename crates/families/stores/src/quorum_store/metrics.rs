@@ -38,7 +38,7 @@ const VISIBILITY: [MetricInfo; 3] = duration_metrics!(
 const INFINITE: Nanos = Nanos::MAX;
 
 #[metrics(pub(super) METRICS)]
-pub(super) fn measure(run: &RunView<'_, Node>, keys: &[KeyHistory<'_>], history: &History, report: &Report) -> Measurements {
+pub(super) fn measure(run: &RunView<'_, Node>, keys: &[KeyHistory<'_>], history: &History, report: &Report) -> MetricSet {
     let latencies = |is_meant: fn(Request) -> bool| {
         let operations = run.client_calls.iter().zip(&report.outcome.operations);
         let successes = operations.filter(|((request, _), result)| is_meant(*request) && result.status == OperationStatus::Ok);
@@ -59,7 +59,7 @@ pub(super) fn measure(run: &RunView<'_, Node>, keys: &[KeyHistory<'_>], history:
     /// or later one
     share!("quorum.first_reads_fresh", mean_of(keys.iter().flat_map(freshness_of_first_reads)));
     /// Hints that nodes stored for silent replicas
-    count!("quorum.hints", run.facts.iter().filter(|(_, _, fact)| matches!(fact, Fact::Hinted { .. })).count());
+    fact_count!("quorum.hints", &report.outcome, "hinted");
     /// Ballots of Paxos that lost to a higher one
     count!("quorum.preemptions", run.facts.iter().filter(|(_, _, fact)| matches!(fact, Fact::Preempted { .. })).count());
     group!(&READ_LATENCY, summarise(READ_LATENCY, latencies(Request::is_read)));

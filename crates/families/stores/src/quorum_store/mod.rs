@@ -131,7 +131,7 @@ impl Declaration for Node {
         excuse_lies_and_lost_disks(report, &[NOTHING_FORGOTTEN, QUORUMS_HEARD, GRACE_KEPT]);
         let clocks_differ = promises::clocks_differ(run.job.setup, &report.outcome);
         report.excuse(&[GRACE_KEPT], clocks_differ.then_some("the clocks are not exact"));
-        report.metrics = metrics::measure(run, &keys, &history, report);
+        report.add_metrics(metrics::measure(run, &keys, &history, report));
         report.evidence = run.details_if_requested(|| {
             let Settings { placement, .. } = run.options;
             json!({

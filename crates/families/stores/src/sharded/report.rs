@@ -24,7 +24,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     report.judge(judge::LINEARIZABLE, judge::judge_linearizable(&history));
     report.judge(KEYS_KEPT, judge_final_keys(run, &calls));
 
-    report.metrics = measure(run, &calls, &history, report);
+    report.add_metrics(measure(run, &calls, &history, report));
     by_shard::add_metrics(run, report);
     let ledger = &report.outcome.ledger;
     report.evidence = run.details_if_requested(|| {
@@ -33,7 +33,7 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], history: &History, report: &Report) -> Measurements {
+fn measure(run: &RunView<'_, Node>, calls: &[ClientCall<'_>], history: &History, report: &Report) -> MetricSet {
     let ledger = &report.outcome.ledger;
     let sent = |name: &str| {
         let kind = ledger.kinds().iter().position(|kind| kind.name == name)?;

@@ -44,7 +44,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         (WRITES_KEPT, audit.judge_writes()),
     ]);
     report.judge(READS_WERE_WRITTEN, audit.judge_reads());
-    report.metrics = measure(run, &audit, missed.len(), report);
+    report.add_metrics(measure(run, &audit, missed.len(), report));
     let describe_region = |(index, region): (usize, &Region)| {
         json!({
             "is_master": index == 0 || run.options.spread_masters,
@@ -58,7 +58,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &Run<'_>, audit: &Audit<'_>, missed_count: usize, report: &Report) -> Measurements {
+fn measure(run: &Run<'_>, audit: &Audit<'_>, missed_count: usize, report: &Report) -> MetricSet {
     group!(metrics::METRICS, metrics::measure(run, audit, report));
     /// Reads that returned an older version than their client had written, at any follower
     #[harm]

@@ -42,7 +42,8 @@ impl Declaration for Node {
             Cases::Facts(&["sealed"]),
             &["agreement", "within-supply", "equilibrium", "pareto-efficient", "envy-bounded", "shares-hidden"],
         ),
-        (Cases::Requests, &["termination", "rounds-certified"]),
+        (Cases::Requests, &["termination"]),
+        (Cases::Facts(&["accepted", "composed"]), &["rounds-certified"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = METRICS;

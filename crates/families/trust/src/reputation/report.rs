@@ -124,7 +124,7 @@ impl Declaration for Peer {
         report.judge(RATINGS_AGREE, after_interval(find_disagreement(run, &honest)));
         report.judge(ECLIPSE_ESCAPED, after_interval(eclipsed.map(|(node, _)| format!("all contacts of {node} are attackers"))));
         excuse_broken_assumptions(run, report);
-        report.metrics.extend(metrics::measure(run, &honest, &views));
+        report.add_metrics(metrics::measure(run, &honest, &views, report));
     }
 }
 

@@ -12,7 +12,6 @@ use quorate::measurements::mean_of;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is, is_any};
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
 
 pub(super) const TERMINATION: CheckInfo = CheckInfo::new(
     "termination",
@@ -62,19 +61,21 @@ impl Declaration for Process {
         report.excuse(Self::CHECKS, lost_disk(&report.outcome).or_else(|| byzantine_node(&report.outcome)));
         report.excuse(&[TERMINATION], find_obstacle(run));
 
-        report.metrics.extend(measure(&instances));
+        report.add_metrics(measure(&instances, report));
     }
 }
 
 #[metrics(METRICS)]
-fn measure(instances: &ChunkMap<u32, Progress>) -> Measurements {
+fn measure(instances: &ChunkMap<u32, Progress>, report: &Report) -> MetricSet {
+    let span = |progress: &Progress| (progress.started_at, progress.first_decision.as_ref().map(|decision| decision.at));
+    let waits = Waits::of(&report.outcome, instances.values().map(span));
     let decisions = || instances.values().filter_map(|progress| progress.first_decision.as_ref());
     /// Mean round of the first decision, over the decided instances
-    number!("instances.rounds", mean_of(decisions().map(|decision| decision.round)));
+    number!("instances.rounds", waits.qualify(mean_of(decisions().map(|decision| decision.round))));
     /// The highest round that a process began in any instance
     number!("instances.round_max", instances.values().map(|progress| progress.round).max());
     /// Mean time from the start of an instance to its first decision
-    seconds!("instances.time", mean_of(decisions().map(|decision| seconds(decision.after))));
+    seconds!("instances.time", waits.mean());
     /// Share of the instances that some process decided
     share!("instances.decided", mean_of(instances.values().map(|progress| progress.first_decision.is_some())));
     /// Share of the decided instances whose result is 1
@@ -84,7 +85,7 @@ fn measure(instances: &ChunkMap<u32, Progress>) -> Measurements {
 struct Decision {
     round: u32,
     value: Bit,
-    after: Nanos,
+    at: Time,
 }
 
 struct Progress {
@@ -104,7 +105,7 @@ fn collect_progress(run: &RunView<'_, Process>) -> ChunkMap<u32, Progress> {
         match *fact {
             Fact::BeganRound { round, .. } => (progress.round, progress.round_began_at) = (progress.round.max(round), at),
             Fact::Decided { round, value, .. } => {
-                progress.first_decision.get_or_insert(Decision { round, value, after: at.since(progress.started_at) });
+                progress.first_decision.get_or_insert(Decision { round, value, at });
                 progress.deciders.insert(node);
             }
             Fact::Learned { .. } => _ = progress.deciders.insert(node),

@@ -85,7 +85,7 @@ impl Declaration for Peer {
     }
 
     fn report(run: &RunView<'_, Peer>, report: &mut Report) {
-        report.metrics.extend(measure(run));
+        report.add_metrics(measure(run, report));
         if run.options.rule == Rule::Snowball {
             return report_snowball(run, report);
         }
@@ -95,7 +95,7 @@ impl Declaration for Peer {
 }
 
 #[metrics(METRICS)]
-fn measure(run: &RunView<'_, Peer>) -> Measurements {
+fn measure(run: &RunView<'_, Peer>, report: &Report) -> MetricSet {
     let opinions = || final_preferences(run).map(|(_, preference)| preference.opinion);
     let minority = Opinion::from(2 * opinions().filter(|opinion| *opinion == 1).count() < opinions().count());
     /// Share of the running honest nodes with opinion 1 at the end
@@ -106,10 +106,12 @@ fn measure(run: &RunView<'_, Peer>) -> Measurements {
     /// Polls of all nodes until the last change of opinion, if they agree at the end
     number!("opinion.polls_to_agree", is_unanimous.then_some(run.monitor.poll_count_at_last_change));
     if run.options.rule == Rule::Snowball {
+        let mut waits = Waits::of(&report.outcome, honest_decisions(run).map(|(at, ..)| (Time::ZERO, Some(at))));
+        waits.add_unfinished(final_preferences(run).filter(|(_, preference)| !preference.is_final).map(|_| Time::ZERO));
         /// Share of the running honest nodes that Snowball made decide
         share!("opinion.decided", mean_of(final_preferences(run).map(|(_, preference)| preference.is_final)));
         /// Mean time at which honest nodes decided
-        seconds!("opinion.decision_time", mean_of(honest_decisions(run).map(|(at, ..)| at.seconds())));
+        seconds!("opinion.decision_time", waits.mean());
         /// 1 if honest nodes decided different opinions, and else 0
         #[harm]
         share!("opinion.conflict", find_conflict(run).is_some());

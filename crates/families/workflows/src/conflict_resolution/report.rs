@@ -16,11 +16,11 @@ pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let losses = Losses::of(&replay, run.options.strategy);
     report.judge_first(judge(run, &report.outcome, &replay, &losses));
     report.excuse_all(lost_disk(&report.outcome));
-    report.metrics = measure(run, &replay, &losses);
+    report.metrics = measure(run, report, &replay, &losses);
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Node>, replay: &Replay<'_>, losses: &Losses<'_>) -> Measurements {
+fn measure(run: &RunView<'_, Node>, report: &Report, replay: &Replay<'_>, losses: &Losses<'_>) -> Measurements {
     let edits = || replay.writes.iter().map(|write| write.version).filter(|version| version.origin.is_some());
     let edit_count = edits().count() as u64;
     let concurrent_count = edits().filter(|version| has_rival(run.options, replay, version)).count() as u64;
@@ -44,13 +44,13 @@ fn measure(run: &RunView<'_, Node>, replay: &Replay<'_>, losses: &Losses<'_>) ->
     /// Times that a site received a concurrent version, or rejected an edit of an old copy
     count!("conflict.write_write", count(|fact| matches!(fact, Fact::WriteWriteConflict { .. } | Fact::StaleEdit)));
     /// Retries of edits whose document changed during the work
-    count!("conflict.read_write", count(|fact| matches!(fact, Fact::ReadWriteConflict)));
+    fact_count!("conflict.read_write", &report.outcome, "read-write-conflict");
     /// Edits that were migrated or rejected for their old schema
-    count!("conflict.schema", count(|fact| matches!(fact, Fact::SchemaConflict { .. })));
+    fact_count!("conflict.schema", &report.outcome, "schema-conflict");
     /// Edits of protected keys that were escalated
-    count!("conflict.policy", count(|fact| matches!(fact, Fact::PolicyConflict)));
+    fact_count!("conflict.policy", &report.outcome, "policy-conflict");
     /// Edits that needed a new timestamp
-    count!("conflict.temporal", count(|fact| matches!(fact, Fact::TemporalConflict { .. })));
+    fact_count!("conflict.temporal", &report.outcome, "temporal-conflict");
     /// Requests that live gateways had not answered at the end
     count!("conflict.waiting", run.live().map(|(_, node)| node.transport.request_count()).sum::<usize>());
 }

@@ -4,24 +4,25 @@ use super::checks::{horizon, judge};
 use super::node::Node;
 use super::timeline::Timeline;
 use quorate::judge::lost_disk;
-use quorate::measurements::{mean, ratio};
+use quorate::measurements::ratio;
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
+use quorate_engine::outcome::Outcome;
 
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let timelines = Timeline::all_of(run);
     report.judge_first(judge(run, &report.outcome, &timelines));
     report.excuse_all(lost_disk(&report.outcome));
-    report.metrics = measure(&timelines, run.options.grace, horizon(&report.outcome));
+    report.add_metrics(measure(&timelines, run.options.grace, &report.outcome));
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(timelines: &[Timeline], grace: Nanos, ended: Time) -> Measurements {
+fn measure(timelines: &[Timeline], grace: Nanos, outcome: &Outcome) -> MetricSet {
+    let ended = horizon(outcome);
     let sum = |term: &dyn Fn(&Timeline) -> u64| timelines.iter().map(term).sum::<u64>();
     let is_on_time = |timeline: &Timeline| timeline.done.is_some() && !timeline.is_missed(grace, ended);
     let on_time_count = sum(&|timeline| is_on_time(timeline).into());
     let missed_count = sum(&|timeline| timeline.is_missed(grace, ended).into());
-    let lateness = || timelines.iter().filter_map(|timeline| Some(timeline.done?.since(timeline.due)));
+    let lateness = Waits::of(outcome, timelines.iter().map(|timeline| (timeline.due, timeline.done)));
     /// Obligations that took effect
     count!("obligation.done", sum(&|timeline| timeline.done.is_some().into()));
     /// Obligations that were not done within their grace period
@@ -30,9 +31,9 @@ fn measure(timelines: &[Timeline], grace: Nanos, ended: Time) -> Measurements {
     /// Obligations whose escalation reached the recipient
     count!("obligation.escalated", sum(&|timeline| timeline.is_escalation_received.into()));
     /// Mean time from the due time to the effect
-    seconds!("obligation.lateness", mean(lateness().map(seconds)));
+    seconds!("obligation.lateness", lateness.mean());
     /// The longest time from a due time to its effect
-    seconds!("obligation.lateness_max", lateness().max().map(seconds));
+    seconds!("obligation.lateness_max", lateness.longest());
     /// Share done within the grace period, of the obligations that were done or missed
     share!("obligation.on_time", ratio(on_time_count, on_time_count + missed_count));
     /// Escalations of work that was done in time, but confirmed too late

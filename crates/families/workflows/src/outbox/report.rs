@@ -5,9 +5,9 @@ use super::audit::Audit;
 use super::message::{Event, Write};
 use super::options::DATABASE;
 use crate::service::verdicts::{first_down, unfinished};
-use quorate::measurements::{mean, percentile, ratio, sent_counts_as_json};
+use quorate::internal::loss;
+use quorate::measurements::sent_counts_as_json;
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
 
 const AT_LEAST_ONCE: CheckInfo =
     CheckInfo::new("at-least-once", "the consumers process the event of every committed write, and keep its effect");
@@ -49,7 +49,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         ),
     ];
     report.judge_all(verdicts);
-    report.metrics = measure(run, &audit, report);
+    report.add_metrics(measure(run, &audit, report));
     report.evidence = run.details_if_requested(
         || json!({ "consumer_count": options.consumers().len(), "messages": sent_counts_as_json(&report.outcome.ledger) }),
     );
@@ -80,31 +80,35 @@ fn judge_delivery(run: &Run<'_>, audit: &Audit) -> Finding {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &Run<'_>, audit: &Audit, report: &Report) -> Measurements {
-    let (mut commit_times, mut lags, mut dropped_count) = (ChunkMap::new(), Vec::new(), 0);
+fn measure(run: &Run<'_>, audit: &Audit, report: &Report) -> MetricSet {
+    let (mut commit_times, mut lags) = (ChunkMap::new(), Waits::new(&report.outcome));
     for (time, _, fact) in run.facts {
         match fact {
             Event::Committed(write) => _ = commit_times.insert(write.operation, *time),
-            Event::Processed(write) => lags.extend(commit_times.remove(&write.operation).map(|commit| time.since(commit))),
-            Event::Deduplicated(_) => dropped_count += 1,
-            Event::Replayed | Event::Reset => {}
+            Event::Processed(write) => {
+                commit_times.remove(&write.operation).into_iter().for_each(|commit| lags.add(commit, Some(*time)))
+            }
+            Event::Deduplicated(_) | Event::Replayed | Event::Reset => {}
         }
     }
+    lags.add_unfinished(commit_times.into_values());
+    let undelivered_count = audit.undelivered().count();
+    let events = Units::completed((audit.positions.len() - undelivered_count) as u64).and_undone(undelivered_count as u64);
     let [request_size, ..] = Measure::METRICS[Measure::RequestSize as usize];
     let sent_count = report.outcome.ledger.observations().get(request_size.name).map_or(0, |sizes| sizes.sum() as u64);
     /// Mean time from a commit until its event is first processed
-    seconds!("outbox.lag", mean(lags.iter().copied().map(seconds)));
+    seconds!("outbox.lag", lags.mean());
     /// 99th percentile of the time from a commit until its event is first processed
-    seconds!("outbox.lag_p99", percentile(&lags, 99).map(seconds));
+    seconds!("outbox.lag_p99", lags.percentile(99));
     /// Events sent to consumers, with repeats, per committed event
-    number!("outbox.sends", ratio(sent_count, audit.positions.len() as u64));
+    number!("outbox.sends", events.per_unit(sent_count));
     /// Committed events
     count!("outbox.events", audit.positions.len());
     /// Committed events that their consumer lacks at the end
     #[harm]
-    count!("outbox.undelivered", audit.undelivered().count());
+    count!("outbox.undelivered", loss(undelivered_count, &report.outcome));
     /// Repeated events that consumers dropped
-    count!("outbox.deduplicated", dropped_count);
+    fact_count!("outbox.deduplicated", &report.outcome, "deduplicated");
     /// Repeated events that took effect again
     #[harm]
     count!("outbox.duplicates", audit.duplicates.len());

@@ -42,7 +42,10 @@ impl Declaration for SagaNode {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("it has no leader");
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
-        (Cases::Requests, &["all-or-compensated", "money-conserved", "no-overdraft"]),
+        (
+            Cases::Facts(&["executed", "refused", "overtaken", "ended"]),
+            &["all-or-compensated", "money-conserved", "no-overdraft"],
+        ),
         (Cases::Facts(&["ended"]), &["answers-true"]),
         (Cases::Records, &["steps-in-order", "services-true"]),
         (Cases::Answers, &["read-committed", "read-atomic"]),

@@ -7,9 +7,8 @@ use super::options::Content;
 use super::progress::Phase;
 use quorate::history::history;
 use quorate::judge::{STRICT_SERIALIZABLE, Status, judge_history};
-use quorate::measurements::{mean, ratio, sent_counts_as_json};
+use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
-use quorate_engine::time::seconds;
 
 const ALL_OR_COMPENSATED: CheckInfo = CheckInfo::new(
     "all-or-compensated",
@@ -50,7 +49,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         (NO_OVERDRAFT, of_bank(audit.overdraft.clone().into_finding())),
     ];
     let isolation = judge_isolation(run, report);
-    report.metrics = measure(run, &audit, &isolation, report);
+    report.add_metrics(measure(run, &audit, &isolation, report));
     report.judge_all(verdicts.into_iter().chain(isolation));
     report.evidence = run.details_if_requested(|| {
         json!({
@@ -85,20 +84,23 @@ fn as_number(finding: &Finding) -> Option<f64> {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &Run<'_>, audit: &Audit<'_>, isolation: &[(CheckInfo, Finding); 3], report: &Report) -> Measurements {
+fn measure(run: &Run<'_>, audit: &Audit<'_>, isolation: &[(CheckInfo, Finding); 3], report: &Report) -> MetricSet {
     let ended = || audit.sagas.iter().filter(|saga| saga.end.is_some());
     let ended_count = ended().count() as u64;
     let read_count = audit.changes().filter(|(target, change)| !target.step.is_update() && *change == Change::Executed).count();
-    let durations = run.facts.iter().filter_map(|(time, _, fact)| {
+    let requested_at = |saga: usize| report.outcome.operations[saga].invoked();
+    let ends = run.facts.iter().filter_map(|(time, _, fact)| {
         let Event::Ended { saga, .. } = fact else { return None };
-        Some(seconds(time.since(report.outcome.operations[*saga as usize].invoked()?)))
+        Some((requested_at(*saga as usize)?, Some(*time)))
     });
+    let mut durations = Waits::of(&report.outcome, ends);
+    durations.add_unfinished(audit.unfinished_sagas().filter_map(requested_at));
     /// Share of the ended sagas that completed
     share!("saga.completed", ratio(ended().filter(|saga| saga.end == Some(Phase::Completed)).count() as u64, ended_count));
     /// Undone updates per ended saga
     number!("saga.compensations", ratio(ended().map(|saga| saga.compensation_count).sum(), ended_count));
     /// Mean time from a request until its saga is complete or compensated
-    seconds!("saga.duration", mean(durations));
+    seconds!("saga.duration", durations.mean());
     /// Share of the executed reads that met an update which another saga compensated later
     #[harm]
     share!("saga.dirty_reads", ratio(audit.count_dirty_reads(), read_count as u64));

@@ -17,7 +17,7 @@ pub(super) const SERIAL_COMMITS: CheckInfo = CheckInfo::new(
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     report.judge_first([(SERIAL_COMMITS, serial_commits(run))]);
     report.excuse_all(lost_disk(&report.outcome));
-    report.metrics = measure(run);
+    report.metrics = measure(run, report);
 }
 
 fn serial_commits(run: &RunView<'_, Node>) -> Audited {
@@ -41,8 +41,8 @@ fn serial_commits(run: &RunView<'_, Node>) -> Audited {
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &RunView<'_, Node>) -> Measurements {
-    let (mut finished, mut conflicts, mut right, mut ahead, mut rollbacks, mut wasted_sec) = (0, 0, 0, 0, 0.0, 0.0);
+fn measure(run: &RunView<'_, Node>, report: &Report) -> Measurements {
+    let (mut finished, mut conflicts, mut right, mut ahead, mut wasted_sec) = (0, 0, 0, 0, 0.0);
     for (_, _, fact) in run.facts {
         match *fact {
             Fact::Finished { ran_ahead, had_conflict } => {
@@ -51,10 +51,7 @@ fn measure(run: &RunView<'_, Node>) -> Measurements {
                 right += u64::from(ran_ahead != had_conflict);
                 ahead += u64::from(ran_ahead);
             }
-            Fact::RolledBack { wasted, .. } => {
-                rollbacks += 1.0;
-                wasted_sec += seconds(wasted);
-            }
+            Fact::RolledBack { wasted, .. } => wasted_sec += seconds(wasted),
             Fact::RanAhead { .. } => {}
         }
     }
@@ -65,7 +62,7 @@ fn measure(run: &RunView<'_, Node>) -> Measurements {
     /// Share of the finished transactions that began without a lock
     share!("speculation.ran_ahead", ratio(ahead, finished));
     /// Attempts whose work was discarded
-    count!("speculation.rollbacks", rollbacks);
+    fact_count!("speculation.rollbacks", &report.outcome, "rolled-back");
     /// Time for discarded work and for rollbacks, per finished transaction
     seconds!("speculation.wasted", (finished > 0).then(|| wasted_sec / finished as f64));
     /// Transactions that live workers had not finished at the end

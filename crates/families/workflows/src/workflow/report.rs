@@ -7,7 +7,7 @@ use super::execution::{Execution, State};
 use super::message::Event;
 use super::options::SERVER;
 use crate::service::verdicts::{first_down, unfinished};
-use quorate::measurements::{mean, ratio, sent_counts_as_json};
+use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate_engine::time::{format_duration, seconds};
 
@@ -61,7 +61,7 @@ pub(super) fn report(run: &Run<'_>, report: &mut Report) {
         (WORKFLOWS_CLOSE, judge_liveness(run, &audit, !report.outcome.faults().changes().is_empty())),
     ];
     report.judge_all(verdicts);
-    report.metrics = measure(run, &audit, report);
+    report.add_metrics(measure(run, &audit, report));
     report.evidence = run.details_if_requested(|| {
         json!({
             "worker_count": run.options.workers().len(),
@@ -107,14 +107,18 @@ fn describe_wait(Execution { state, since, activity, attempt_count, .. }: &Execu
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(run: &Run<'_>, audit: &Audit, report: &Report) -> Measurements {
+fn measure(run: &Run<'_>, audit: &Audit, report: &Report) -> MetricSet {
     let count = |status| audit.workflows.values().filter(|workflow| workflow.status == status).count();
-    let durations = run.facts.iter().filter_map(|(time, _, fact)| {
+    let requested_at = |workflow: u32| report.outcome.operations[workflow as usize].invoked();
+    let completions = run.facts.iter().filter_map(|(time, _, fact)| {
         let Event::Closed { workflow, status: Status::Completed } = fact else { return None };
-        Some(seconds(time.since(report.outcome.operations[*workflow as usize].invoked()?)))
+        Some((requested_at(*workflow)?, Some(*time)))
     });
+    let mut durations = Waits::of(&report.outcome, completions);
+    let open = audit.workflows.iter().filter(|(_, workflow)| workflow.status.is_none());
+    durations.add_unfinished(open.filter_map(|(id, _)| requested_at(id.0)));
     /// Mean time from a request until its workflow has completed
-    seconds!("workflow.duration", mean(durations));
+    seconds!("workflow.duration", durations.mean());
     /// Workflows that ran all their steps
     count!("workflow.completed", count(Some(Status::Completed)));
     /// Workflows in which an activity used up its attempts

@@ -84,7 +84,6 @@ impl Declaration for MultiPaxos {
     ];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Records, &["promise-monotone"]),
-        (Cases::Requests, &["agreement", "validity", "one-value-per-ballot", "state-machine-safety"]),
         (Cases::Facts(&["candidate"]), &["ballot-monotone"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];

@@ -83,6 +83,11 @@ impl Monitor<MultiPaxos> for Invariants {
 }
 
 impl Invariants {
+    /// The slots that any server has applied.
+    pub(super) fn applied_count(&self) -> usize {
+        self.digest_by_slot.len()
+    }
+
     fn check_candidate(&mut self, node: NodeId, ballot: Ballot) -> CheckResult {
         let Some(previous) = self.last_campaign_ballots.insert(node, ballot) else { return Ok(()) };
         ensure(BALLOT_MONOTONE, ballot > previous, || {

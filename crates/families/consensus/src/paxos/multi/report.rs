@@ -1,7 +1,11 @@
 //! Builds the report of a Multi-Paxos run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
 
 use super::monitor::Fact;
+use super::monitor::STATE_MACHINE_SAFETY;
 use super::server::MultiPaxos;
+use crate::paxos::monitor::AGREEMENT;
+use crate::paxos::monitor::ONE_VALUE_PER_BALLOT;
+use crate::paxos::monitor::VALIDITY;
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::Measurements;
@@ -20,6 +24,9 @@ pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let election_count = count_facts(|fact| matches!(fact, Fact::Elected(_)));
     let chosen_count = run.live().map(|(_, server)| server.commit_index).max().unwrap_or(0);
+    for check in [AGREEMENT, VALIDITY, ONE_VALUE_PER_BALLOT, STATE_MACHINE_SAFETY] {
+        report.revise(check, |finding| finding.with_cases(run.monitor.applied_count()));
+    }
     report.metrics.extend(measure(run, report, election_count, chosen_count));
     let closed_form = ClosedForm::new("command", 2.0 * f64::from(run.job.setup.nodes - 1), chosen_count);
     report.set_closed_form(closed_form.without(&[

@@ -23,7 +23,7 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
     let ballot_count = count_facts(|fact| matches!(fact, Fact::BallotStarted(_)));
     let preempted_count = count_facts(|fact| matches!(fact, Fact::Preempted(_)));
     let decided_count = run.live().map(|(_, node)| node.chosen_values.len()).max().unwrap_or(0);
-    report.metrics.extend(measure(ballot_count, preempted_count, decided_count, liveness::unanswered_metric(run, report).1));
+    report.metrics.extend(measure(run, report, decided_count));
     report.set_closed_form(closed_form(run, ballot_count, decided_count));
     report.evidence = run.details_if_requested(|| {
         let peer_count = run.job.setup.nodes - 1;
@@ -66,14 +66,14 @@ fn closed_form(run: &RunView<'_, Paxos>, ballot_count: usize, decided_count: usi
 }
 
 #[metrics(pub(super) METRICS)]
-fn measure(ballot_count: usize, preempted_count: usize, decided_count: usize, unanswered_count: f64) -> Measurements {
+fn measure(run: &RunView<'_, Paxos>, report: &Report, decided_count: usize) -> Measurements {
     /// Ballots that proposers started
-    count!("paxos.rounds", ballot_count);
+    fact_count!("paxos.rounds", &report.outcome, "began");
     /// Ballots that were abandoned because of a higher ballot
-    count!("paxos.preempted", preempted_count);
+    fact_count!("paxos.preempted", &report.outcome, "preempted");
     /// Keys whose chosen value is known to a live node
     count!("paxos.decided", decided_count);
-    shared!(UNANSWERED_OPERATIONS, unanswered_count);
+    shared!(UNANSWERED_OPERATIONS, liveness::unanswered_metric(run, report).1);
 }
 
 /// Says so if the workload writes a key more than once.
