@@ -135,7 +135,7 @@ pub const COMMON: &[MetricInfo] = &[
     Metric::seconds("writes.recovery", "Like availability.recovery, for writes only. Also written availability.recovery(writes)"),
     Metric::count("events.total", "Number of message deliveries and timer expirations"),
     Metric::harm(Nature::Count, "updates.lost",
-        "Acknowledged updates that some live replica lacks at the end. An update whose only copies were lost counts if the protocol promises to keep it. For a program's counter: the fewest that explain its value"),
+        "Acknowledged updates that some live replica lacks at the end; successive writes to one key count once. An update whose only copies were lost counts if the protocol promises to keep it. For a program's counter: the fewest that explain its value"),
 ];
 
 /// Metrics of protocols whose replicas report who the leader is.

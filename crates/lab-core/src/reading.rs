@@ -1,5 +1,9 @@
 //! What one run says about a value, beyond its number: why there is none, or what the number leaves out.
 
+use crate::numbers::{count_with_noun, format_count, format_seconds};
+pub(crate) use quorate_engine::internal::Limit;
+use quorate_engine::internal::{Omission, Share, ShareKind};
+use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 
 /// The value of a metric or of a formula in one run. The metric decides which kind it is, and every command treats a kind alike.
@@ -24,42 +28,15 @@ pub(crate) enum Qualifier {
     LowerBound,
     /// The value is the largest of some samples, and so misses peaks between them.
     Estimate,
-    /// Of the waits behind the value, `count` outlasted the run.
-    UnfinishedWaits { count: u64, total: u64 },
+    /// Of the waits behind the value, `count` outlasted the run. With the age of the `oldest`, they are worth a remark however few they are.
+    UnfinishedWaits {
+        count: u64,
+        total: u64,
+        oldest: Option<f64>,
+    },
+    Share(Share),
     /// The run does not show the value in the way that its name suggests.
     Limited(Limit),
-}
-
-/// What a headline measure of one run leaves out, or why it is not exact.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Limit {
-    OmitsCutOff,
-    RarelyIdle,
-    ClientsPaused,
-    TooManyOverwrites,
-}
-
-impl Limit {
-    pub(crate) const ALL: [Limit; 4] = [Limit::OmitsCutOff, Limit::RarelyIdle, Limit::ClientsPaused, Limit::TooManyOverwrites];
-
-    fn name(self) -> &'static str {
-        match self {
-            Limit::OmitsCutOff => "omits-cut-off",
-            Limit::RarelyIdle => "rarely-idle",
-            Limit::ClientsPaused => "clients-paused",
-            Limit::TooManyOverwrites => "too-many-overwrites",
-        }
-    }
-
-    /// Follows a number of runs.
-    pub(crate) fn remark(self) -> &'static str {
-        match self {
-            Limit::OmitsCutOff => "without the traffic of nodes that were down or cut off",
-            Limit::RarelyIdle => "with only an upper bound, because there was nearly always work",
-            Limit::ClientsPaused => "in which clients paused after a fault, so that the service may have been down for longer",
-            Limit::TooManyOverwrites => "with too many overwrites to follow unasked; name spread(since = request) in [measures]",
-        }
-    }
 }
 
 impl Reading {
@@ -90,7 +67,10 @@ impl Qualifier {
             Qualifier::Reading(Reading::NoTime) => json!({ "is": "undefined-time" }),
             Qualifier::LowerBound => json!({ "is": "lower-bound" }),
             Qualifier::Estimate => json!({ "is": "estimate" }),
-            Qualifier::UnfinishedWaits { count, total } => json!({ "is": "partial", "unfinished": count, "waits": total }),
+            Qualifier::UnfinishedWaits { count, total, oldest } => {
+                json!({ "is": "partial", "unfinished": count, "waits": total, "oldest": oldest })
+            }
+            Qualifier::Share(Share { kind, count, total }) => json!({ "is": kind.name(), "count": count, "of": total }),
             Qualifier::Limited(limit) => json!({ "is": limit.name() }),
         }
     }
@@ -103,8 +83,49 @@ impl Qualifier {
             "undefined-time" => Qualifier::Reading(Reading::NoTime),
             "lower-bound" => Qualifier::LowerBound,
             "estimate" => Qualifier::Estimate,
-            "partial" => Qualifier::UnfinishedWaits { count: stored["unfinished"].as_u64()?, total: stored["waits"].as_u64()? },
-            name => Qualifier::Limited(Limit::ALL.into_iter().find(|limit| limit.name() == name)?),
+            "partial" => Qualifier::UnfinishedWaits {
+                count: stored["unfinished"].as_u64()?,
+                total: stored["waits"].as_u64()?,
+                oldest: stored["oldest"].as_f64(),
+            },
+            name => match ShareKind::ALL.into_iter().find(|kind| kind.name() == name) {
+                Some(kind) => Qualifier::Share(Share { kind, count: stored["count"].as_u64()?, total: stored["of"].as_u64()? }),
+                None => Qualifier::Limited(Limit::ALL.into_iter().find(|limit| limit.name() == name)?),
+            },
         })
     }
+
+    /// What the report of one run says below a marked value. `None` if the qualifier is about a missing one.
+    pub(crate) fn remark(self) -> Option<String> {
+        Some(match self {
+            Qualifier::Reading(_) => return None,
+            Qualifier::LowerBound => "only a lower bound, because the run ended first".to_string(),
+            Qualifier::Estimate => "only the largest sample, which may miss a peak".to_string(),
+            Qualifier::UnfinishedWaits { count, total, oldest } => describe_unfinished(count, total, oldest, "the run"),
+            Qualifier::Share(share) => describe_share(share),
+            Qualifier::Limited(limit) => format!("a run {}", limit.remark()),
+        })
+    }
+}
+
+impl From<Omission> for Qualifier {
+    fn from(omission: Omission) -> Qualifier {
+        match omission {
+            Omission::UnfinishedWaits { count, total, oldest } => {
+                Qualifier::UnfinishedWaits { count, total, oldest: Some(seconds(oldest)) }
+            }
+            Omission::Share(share) => Qualifier::Share(share),
+            Omission::Limit(limit) => Qualifier::Limited(limit),
+        }
+    }
+}
+
+pub(crate) fn describe_unfinished(count: u64, total: u64, oldest: Option<f64>, runs: &str) -> String {
+    let age = oldest.map_or_else(String::new, |age| format!(", after up to {}", format_seconds(age)));
+    format!("{} of {} outlasted {runs}{age}", format_count(count), count_with_noun(total, "wait"))
+}
+
+/// Rounds down, so that 100 % means all.
+pub(crate) fn describe_share(Share { kind, count, total }: Share) -> String {
+    format!("{} % {}", u128::from(count) * 100 / u128::from(total.max(1)), kind.remark())
 }

@@ -2,6 +2,7 @@
 
 use super::table::{EventTable, table};
 use crate::run::logged::LoggedRun;
+use quorate_engine::internal::delays_of;
 use quorate_engine::internal::{EventLog, LogEntry};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::workload::Access;
@@ -40,7 +41,7 @@ pub(super) fn table(log: &EventLog, LoggedRun { plan, outcome, trace, .. }: &Log
         end_ns: Integer = end.map(|(_, at)| at),
         attempts: Integer = result.attempts,
         redirects: Integer = result.redirects,
-        delays: Integer = result.completed().map(|_| result.delays),
+        delays: Integer = result.completed().map(|_| delays_of(outcome, id)),
         request: Text = texts.request.clone(),
         response: Text = texts.response.clone(),
     }

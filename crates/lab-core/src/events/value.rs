@@ -79,7 +79,7 @@ impl EventMeasure {
             }
             Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Qualifier::Reading(Reading::Never(None))),
             Ok(_) if self.unit == Unit::Seconds && answer.unfinished_count > 0 => {
-                Some(Qualifier::UnfinishedWaits { count: answer.unfinished_count, total: answer.count() })
+                Some(Qualifier::UnfinishedWaits { count: answer.unfinished_count, total: answer.count(), oldest: None })
             }
             _ => None,
         }

@@ -2,12 +2,28 @@
 
 use super::caveats::runs_among;
 use super::unanswered::{Unanswered, refused_percent};
-use crate::numbers::{count_with_noun, format_count};
-use crate::reading::{Limit, Qualifier, Reading};
+use crate::reading::{Limit, Qualifier, Reading, describe_share, describe_unfinished};
 use crate::statistics::LatencyScope;
+use quorate_engine::internal::{Share, ShareKind};
 
 /// A smaller share of unfinished waits is not reported. The end of a run usually cuts off a few.
 const UNFINISHED_SHARE_MIN: f64 = 0.05;
+
+/// A share over the runs that have it.
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+struct PooledShare {
+    runs: u64,
+    count: u64,
+    total: u64,
+}
+
+impl PooledShare {
+    fn add(&mut self, other: PooledShare) {
+        self.runs += other.runs;
+        self.count += other.count;
+        self.total += other.total;
+    }
+}
 
 /// Each count is one of runs, unless it says otherwise.
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
@@ -29,6 +45,9 @@ pub(crate) struct Coverage {
     limits: [u64; Limit::ALL.len()],
     /// The waits that outlasted their runs, and all waits of those runs.
     waits: [u64; 2],
+    oldest_wait: Option<f64>,
+    /// In the order of [`ShareKind::ALL`].
+    shares: [PooledShare; ShareKind::ALL.len()],
     /// Only for a latency: the operations of all runs that it omits, if they are many.
     pub(crate) unanswered: Option<Unanswered>,
     /// Only for a latency: the percentage of refusals among the answers, if it is large.
@@ -65,8 +84,16 @@ impl Coverage {
             Qualifier::LowerBound => self.lower_bounds += 1,
             Qualifier::Estimate => self.estimates += 1,
             Qualifier::Limited(limit) => self.limits[limit as usize] += 1,
-            Qualifier::UnfinishedWaits { count, total } => self.waits = [self.waits[0] + count, self.waits[1] + total],
+            Qualifier::UnfinishedWaits { count, total, oldest } => self.add_waits([count, total], oldest),
+            Qualifier::Share(Share { kind, count, total }) => {
+                self.shares[kind as usize].add(PooledShare { runs: 1, count, total })
+            }
         }
+    }
+
+    fn add_waits(&mut self, [count, total]: [u64; 2], oldest: Option<f64>) {
+        self.waits = [self.waits[0] + count, self.waits[1] + total];
+        self.oldest_wait = self.oldest_wait.into_iter().chain(oldest).reduce(f64::max);
     }
 
     /// Notes what a latency omits and includes. `total_of` sums a metric over the runs.
@@ -89,7 +116,8 @@ impl Coverage {
         self.lower_bounds += other.lower_bounds;
         self.estimates += other.estimates;
         self.limits.iter_mut().zip(other.limits).for_each(|(count, more)| *count += more);
-        self.waits = [self.waits[0] + other.waits[0], self.waits[1] + other.waits[1]];
+        self.add_waits(other.waits, other.oldest_wait);
+        self.shares.iter_mut().zip(other.shares).for_each(|(share, more)| share.add(more));
     }
 
     pub(crate) fn unfinished(&self) -> u64 {
@@ -125,8 +153,12 @@ impl Coverage {
         let mut remarks: Vec<String> =
             counted.map(|(count, words)| format!("{} {words}", runs_among(count, self.runs))).collect();
         let [unfinished, waits] = self.waits;
-        if unfinished > 0 && unfinished as f64 >= UNFINISHED_SHARE_MIN * waits as f64 {
-            remarks.push(format!("{} of {} outlasted their runs", format_count(unfinished), count_with_noun(waits, "wait")));
+        if unfinished > 0 && (self.oldest_wait.is_some() || unfinished as f64 >= UNFINISHED_SHARE_MIN * waits as f64) {
+            remarks.push(describe_unfinished(unfinished, waits, self.oldest_wait, "their runs"));
+        }
+        for (kind, PooledShare { runs, count, total }) in ShareKind::ALL.into_iter().zip(self.shares) {
+            let scope = if runs < self.runs { format!("in {}, ", runs_among(runs, self.runs)) } else { String::new() };
+            remarks.extend((runs > 0).then(|| scope + &describe_share(Share { kind, count, total })));
         }
         remarks.extend(self.unanswered.map(|unanswered| format!("the latency {unanswered}")));
         remarks

@@ -387,9 +387,13 @@ impl Plan {
 
     /// Returns the protocol's `interval` option for this seed, or one second if the protocol has no such option.
     pub fn round_length(&self, seed: u64) -> Nanos {
+        self.interval(seed).unwrap_or(SECOND)
+    }
+
+    pub(crate) fn interval(&self, seed: u64) -> Option<Nanos> {
         match self.options_of(seed).iter().find(|(name, _)| *name == "interval") {
-            Some((_, Value::Duration(nanos))) => *nanos,
-            _ => SECOND,
+            Some((_, Value::Duration(nanos))) => Some(*nanos),
+            _ => None,
         }
     }
 

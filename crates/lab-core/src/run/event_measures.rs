@@ -1,7 +1,6 @@
 //! Asks the engine for the measures of events among a plan's slices, and reads their values from the outcome.
 
 use super::RunReport;
-use super::measure::end_of;
 use crate::events::{EventMeasure, Missing};
 use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
 use crate::plan::Plan;
@@ -41,7 +40,7 @@ impl<'p> EventMeasures<'p> {
 
     /// What the run knows about its measures of events beyond their numbers.
     pub(super) fn qualifiers(&self, outcome: &Outcome) -> Vec<(Arc<str>, Qualifier)> {
-        let (end, has_updates) = (end_of(self.plan, outcome), !outcome.convergence.updates.is_empty());
+        let (end, has_updates) = (outcome.end(), !outcome.convergence.updates.is_empty());
         let qualify = |measure: &EventMeasure| {
             Some((Arc::from(&*measure.name), measure.qualifier(self.answer(measure, outcome)?, end, has_updates)?))
         };
@@ -55,7 +54,7 @@ impl<'p> EventMeasures<'p> {
     /// `None` if no measure of events has this name.
     pub(super) fn value(&self, name: &str, outcome: &Outcome) -> Option<Result<f64, Missing>> {
         let measure = self.measures.iter().find(|measure| measure.name == name)?;
-        Some(measure.value(self.answer(measure, outcome)?, end_of(self.plan, outcome), !outcome.convergence.updates.is_empty()))
+        Some(measure.value(self.answer(measure, outcome)?, outcome.end(), !outcome.convergence.updates.is_empty()))
     }
 }
 

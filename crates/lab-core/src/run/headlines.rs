@@ -1,11 +1,9 @@
 //! Computes the headline measures of a run from what the engine has collected. `docs/headlines.md` has the definitions.
 
 use super::RunReport;
-use super::measure::end_of;
 use crate::expect::RunResults;
 use crate::metrics::headlines::*;
 use crate::numbers::format_seconds;
-use crate::plan::Plan;
 use crate::reading::{Limit, Qualifier, Reading};
 use crate::statistics::Quantile;
 use quorate_engine::internal::{Amount, EventValues, HasAdditions, Headlines, Outage};
@@ -41,13 +39,19 @@ pub(crate) struct HeadlineRun<'r> {
     pub(crate) data: &'r Headlines,
     pub(crate) end: Time,
     has_updates: bool,
+    is_replicated: bool,
 }
 
 impl<'r> HeadlineRun<'r> {
     /// `None` for a program, whose messages have no known causes.
-    pub(crate) fn of(plan: &Plan, outcome: &'r Outcome) -> Option<HeadlineRun<'r>> {
+    pub(crate) fn of(outcome: &'r Outcome) -> Option<HeadlineRun<'r>> {
         let data = outcome.additions().headlines.as_deref()?;
-        Some(HeadlineRun { data, end: end_of(plan, outcome), has_updates: !outcome.convergence.updates.is_empty() })
+        Some(HeadlineRun {
+            data,
+            end: outcome.end(),
+            has_updates: !outcome.convergence.updates.is_empty(),
+            is_replicated: outcome.convergence.replicated,
+        })
     }
 
     pub(crate) fn value(&self, name: &str) -> HeadlineValue {
@@ -84,7 +88,11 @@ impl<'r> HeadlineRun<'r> {
         let since_last_request = self.end.since(self.data.operations.last_request.unwrap_or(Time::ZERO));
         let is_unfinished = self.data.is_busy_at_end && since_last_request >= self.data.busy_time / NOTABLE_SHARE_DIVISOR;
         let omits_cut_off = (part(self.data.traffic.cut_off) > 0).then_some(Qualifier::Limited(Limit::OmitsCutOff));
-        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off);
+        // Only what replicas report shows that an update is still outstanding after its answer.
+        let timed = part(self.data.traffic.idle) - part(self.data.traffic.heartbeats);
+        let may_omit_later_work = !self.is_replicated && timed * NOTABLE_SHARE_DIVISOR > part(work);
+        let later_work = may_omit_later_work.then_some(Qualifier::Limited(Limit::LaterWork));
+        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off).or(later_work);
         HeadlineValue { number: Some(part(work) as f64 / count as f64), qualifier }
     }
 
@@ -122,7 +130,8 @@ impl<'r> HeadlineRun<'r> {
             return HeadlineValue::default();
         }
         let (value, count, total) = (statistic(self, waits), waits.unfinished_count, waits.count());
-        let unfinished = (count * UNFINISHED_SHARE_DIVISOR >= total).then_some(Qualifier::UnfinishedWaits { count, total });
+        let unfinished =
+            (count * UNFINISHED_SHARE_DIVISOR >= total).then_some(Qualifier::UnfinishedWaits { count, total, oldest: None });
         HeadlineValue { qualifier: value.qualifier.or(unfinished), ..value }
     }
 
@@ -163,10 +172,9 @@ impl<'r> HeadlineRun<'r> {
         }
         let bound = self.longest_possible_outage();
         let has_paused = bound - length_of(worst) > bound / NOTABLE_SHARE_DIVISOR;
-        HeadlineValue {
-            qualifier: has_paused.then_some(Qualifier::Limited(Limit::ClientsPaused)),
-            ..HeadlineValue::of_time(longest)
-        }
+        let is_partly_served = self.data.outages.iter().any(|outage| outage.is_partly_served);
+        let limit = is_partly_served.then_some(Limit::PartlyServed).or(has_paused.then_some(Limit::ClientsPaused));
+        HeadlineValue { qualifier: limit.map(Qualifier::Limited), ..HeadlineValue::of_time(longest) }
     }
 
     /// The longest time from a fault to the success that followed, with the pauses of clients.
@@ -202,7 +210,7 @@ impl RunReport<'_> {
     /// `None` unless this is a headline measure without a value.
     pub(super) fn why_headline_is_missing(&self, name: &str) -> Option<String> {
         of_protocol(self.plan.protocol.0).find(|headline| headline.name == name && self.metric(name).is_none())?;
-        let Some(run) = HeadlineRun::of(self.plan, &self.outcome) else {
+        let Some(run) = HeadlineRun::of(&self.outcome) else {
             return Some(format!("programs have no {name}"));
         };
         let reason = match (run.value(name).qualifier, name) {

@@ -10,9 +10,10 @@ use crate::expect::{MetricRef, MetricSource};
 use crate::metrics;
 use crate::plan::Plan;
 use crate::statistics::{Quantile, Summary, Support};
+use quorate_engine::OpId;
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::internal::{HasAdditions, delays_of};
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
@@ -31,7 +32,7 @@ pub(super) fn metrics(
     let measure =
         |name| common_metric(name, outcome, &inputs).unwrap_or_else(|| protocol_metric(name)).filter(|value| !value.is_nan());
     let released = metrics::COMMON.iter().chain(metrics::leader_metrics(plan.protocol.0)).chain(plan.protocol.metrics);
-    let run = HeadlineRun::of(plan, outcome);
+    let run = HeadlineRun::of(outcome);
     let headline = |name| (name, run.and_then(|run| run.value(name).number));
     let headlines = metrics::headlines::of_protocol(plan.protocol.0).map(|metric| headline(metric.name));
     released.map(|metric| (metric.name, measure(metric.name))).chain(headlines).collect()
@@ -58,13 +59,13 @@ struct SharedInputs<'r> {
 impl<'r> SharedInputs<'r> {
     fn new(plan: &Plan, setup: &'r Setup, outcome: &'r Outcome) -> SharedInputs<'r> {
         let window = WindowedRun::new(plan, setup, outcome);
-        let service_of = |access| ServiceTimeline::new(setup, operations(plan, outcome, access), end_of(plan, outcome));
+        let service_of = |access| ServiceTimeline::new(setup, operations(plan, outcome, access), outcome.end());
         SharedInputs {
             messages: outcome.ledger.between_replicas(),
             account: MessageAccount::of(outcome),
             sides: Sides::totals(plan.nodes, outcome),
             fault_times: fault_times(outcome),
-            all_operations: ServiceTimeline::new(setup, outcome.operations.iter(), end_of(plan, outcome)),
+            all_operations: ServiceTimeline::new(setup, outcome.operations.iter(), outcome.end()),
             reads: service_of(Access::Read),
             writes: service_of(Access::Write),
             window_latencies: window.latencies().map(seconds).collect(),
@@ -141,11 +142,11 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Op
         "disk.records_lost" => count(outcome.disks.records_lost),
         "disk.torn_found" => count(outcome.disks.torn),
         "disk.corrupt_found" => count(outcome.disks.corrupt),
-        "op.latency" => mean_over_answered(outcome, latency_s),
+        "op.latency" => mean_of(answered_operations(outcome).map(latency_s)),
         "op.latency_p50" => latency_quantile(outcome, Quantile::P50),
         "op.latency_p99" => latency_quantile(outcome, Quantile::P99),
         "op.latency_max" => answered_operations(outcome).map(latency_s).reduce(f64::max),
-        "op.delays" => mean_over_answered(outcome, |operation| f64::from(operation.delays)),
+        "op.delays" => mean_of(message_delays(outcome).map(f64::from)),
         "ops.ok" => count(count_with_status(outcome, OperationStatus::Ok)),
         "ops.refused" => count(count_with_status(outcome, OperationStatus::Refused)),
         "ops.unknown" => count(count_with_status(outcome, OperationStatus::Unknown)),
@@ -189,21 +190,15 @@ fn common_metric(name: &str, outcome: &Outcome, inputs: &SharedInputs<'_>) -> Op
     })
 }
 
-/// The end of the time that a run stands for. After the last event, nothing happens until the scenario's duration is over.
-pub(crate) fn end_of(plan: &Plan, outcome: &Outcome) -> Time {
-    if outcome.stopped == quorate_engine::outcome::StopReason::Quiet { Time(plan.duration) } else { outcome.ended }
-}
-
 /// Computes an entry of [`Plan::slices`]. `metrics` holds the other metrics of the run.
 pub(super) fn slice(
-    plan: &Plan,
     outcome: &Outcome,
     metrics: &[(&'static str, Option<f64>)],
     protocol_metrics: &[(&'static str, f64)],
     events: &EventMeasures<'_>,
     slice: &MetricRef,
 ) -> Option<f64> {
-    slice.derive(end_of(plan, outcome).seconds(), || match slice.of {
+    slice.derive(outcome.end().seconds(), || match slice.of {
         MetricSource::Metric(name) => match metrics.iter().find(|(metric, _)| *metric == name) {
             Some((_, value)) => *value,
             None => match events.value(name, outcome) {
@@ -252,7 +247,7 @@ fn fault_times(outcome: &Outcome) -> Vec<Time> {
 
 /// Operations whose client received a response, including refusals.
 pub(crate) fn answered_operations(outcome: &Outcome) -> impl Iterator<Item = &OperationOutcome> {
-    outcome.operations.iter().filter(|operation| matches!(operation.status, OperationStatus::Ok | OperationStatus::Refused))
+    outcome.operations.iter().filter(|operation| is_answered(operation))
 }
 
 /// Summarises the latencies of the answered operations, in seconds.
@@ -285,9 +280,19 @@ fn quantile_of(mut latencies: Vec<f64>, quantile: Quantile) -> Option<f64> {
     Some(*latencies.select_nth_unstable_by(index, f64::total_cmp).1)
 }
 
-fn mean_over_answered(outcome: &Outcome, value: fn(&OperationOutcome) -> f64) -> Option<f64> {
-    let values: Vec<f64> = answered_operations(outcome).map(value).collect();
+fn mean_of(values: impl Iterator<Item = f64>) -> Option<f64> {
+    let values: Vec<f64> = values.collect();
     (!values.is_empty()).then(|| crate::statistics::mean(&values))
+}
+
+/// The message delays of each answered operation.
+pub(crate) fn message_delays(outcome: &Outcome) -> impl Iterator<Item = u16> {
+    let answered = (0..).zip(&outcome.operations).filter(|(_, operation)| is_answered(operation));
+    answered.map(|(id, _)| delays_of(outcome, OpId(id)))
+}
+
+fn is_answered(operation: &OperationOutcome) -> bool {
+    matches!(operation.status, OperationStatus::Ok | OperationStatus::Refused)
 }
 
 /// Returns either the reads or the writes of a run, as selected by `access`.

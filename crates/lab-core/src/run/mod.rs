@@ -27,6 +27,7 @@ mod marks;
 pub(crate) mod measure;
 mod multi_run;
 pub(crate) mod notes;
+mod omissions;
 mod overload;
 pub(crate) mod parts;
 #[allow(missing_docs, reason = "shared only through `internal`")]
@@ -60,6 +61,7 @@ pub use check_tally::CheckSummary;
 pub(crate) use check_tally::summarise_checks;
 pub(crate) use diagnosis::{DiagnosedRuns, Diagnosis, DiagnosisTally};
 pub use marks::MarkTally;
+pub(crate) use measure::message_delays;
 pub(crate) use measure::{answered_operations, is_required, summarise_latencies};
 pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
 pub(crate) use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations, overall_verdict};
@@ -249,7 +251,7 @@ fn measure_run(
     report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
     let mut value_of = |metric: &MetricRef| match metric.check() {
         Some(check) => expected_checks::measure(plan, &job, &mut report, check),
-        None => measure::slice(plan, &report.outcome, &metrics, &report.metrics, &events, metric),
+        None => measure::slice(&report.outcome, &metrics, &report.metrics, &events, metric),
     };
     let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
     for derived in &plan.additions().derived_metrics {
@@ -386,8 +388,8 @@ impl RunReport<'_> {
     pub(crate) fn outage(&self) -> Option<service::Outage> {
         let (setup, outcome) = (self.plan.setup(self.seed), &self.outcome);
         let writes = measure::operations(self.plan, outcome, quorate_engine::workload::Access::Write);
-        let all = service::ServiceTimeline::new(&setup, outcome.operations.iter(), measure::end_of(self.plan, outcome));
-        let writes = service::ServiceTimeline::new(&setup, writes, measure::end_of(self.plan, outcome));
+        let all = service::ServiceTimeline::new(&setup, outcome.operations.iter(), outcome.end());
+        let writes = service::ServiceTimeline::new(&setup, writes, outcome.end());
         let timelines = [("operation", &all), ("write", &writes)];
         let endless = timelines.iter().find_map(|(of, service)| Some((*of, service.final_outage()?, None)));
         let longest =

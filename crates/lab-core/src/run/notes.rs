@@ -5,7 +5,6 @@ use super::event_measures::EventMeasures;
 use super::faults::fault_totals::{FaultResult, ends_another_fault};
 use super::faults::{describe_step, fault_text};
 use super::headlines::HeadlineRun;
-use super::measure::end_of;
 use crate::expect::RunResults;
 use crate::expect::checks::conduct_checks;
 use crate::measure::row::reading_of_open_check;
@@ -133,7 +132,7 @@ impl RunReport<'_> {
         idle().filter_map(describe).collect()
     }
 
-    fn qualifiers(&self) -> Vec<(Arc<str>, Qualifier)> {
+    pub(crate) fn qualifiers(&self) -> Vec<(Arc<str>, Qualifier)> {
         let mut qualifiers = Vec::new();
         for (name, value) in &self.metrics {
             if value.is_none() {
@@ -144,9 +143,14 @@ impl RunReport<'_> {
         // A gap that the run ended in would have grown.
         let gaps = qualifiers.iter().flat_map(|(name, _)| gaps_until(name)).map(|gap| (Arc::from(*gap), Qualifier::LowerBound));
         qualifiers.extend(gaps.collect::<Vec<_>>());
-        if let Some(run) = HeadlineRun::of(self.plan, &self.outcome) {
+        if let Some(run) = HeadlineRun::of(&self.outcome) {
             let qualify = |name: &str| run.value(name).qualifier.map(|qualifier| (Arc::from(name), qualifier));
             qualifiers.extend(headlines::of_protocol(self.plan.protocol.0).filter_map(|metric| qualify(metric.name)));
+        }
+        for (name, omission) in self.omissions() {
+            if qualifiers.iter().all(|(other, _)| **other != *name) {
+                qualifiers.push((Arc::from(name), omission.into()));
+            }
         }
         for (metric, (name, value)) in self.plan.slices.iter().zip(&self.slices) {
             let qualifier = match (metric.check(), value) {
@@ -170,10 +174,7 @@ impl RunReport<'_> {
         let convergence = &self.outcome.convergence;
         let has_diverged = convergence.replicated && convergence.since.is_none();
         let waited_since = |start: Option<Time>| {
-            let end = self
-                .ending()
-                .violated
-                .map_or_else(|| end_of(&self.plan.for_seed(self.seed), &self.outcome), |_| self.ending().at);
+            let end = self.ending().violated.map_or_else(|| self.outcome.end(), |_| self.ending().at);
             end.since(start.unwrap_or(Time::ZERO))
         };
         let has_any = |name: &str| self.metric(name).is_some_and(|count| count > 0.0);

@@ -54,6 +54,9 @@ pub(super) fn find_overload(run: &WindowedRun<'_>) -> Option<OverloadSign> {
     let late_responses = additions.late_responses.iter().filter_map(|(id, at)| Some((operations[id.index()].invoked()?, *at)));
     let response_times = responses.chain(late_responses).map(|(requested, answered)| (answered, answered.since(requested)));
     let ([links, signatures, hosts], services) = (run.loads(), &additions.protocol_load);
+    // Clients that wait for each answer build no backlog. If their answers slow down without a queue, they contend for locks or keys.
+    let has_queue = period.bottleneck().is_some_and(|(queue, _)| queue.busy > 0);
+    let response_times = response_times.filter(|_| has_queue || !period.is_closed_loop());
     // The shorter stretches find an overload that begins late.
     let growth_sign = [1, 2, 4].into_iter().find_map(|divisor| {
         let stretch = period.last_part(divisor);
@@ -89,6 +92,11 @@ struct Stretch<'w> {
 impl<'w> Stretch<'w> {
     fn length(self) -> Nanos {
         self.until.since(self.from)
+    }
+
+    fn is_closed_loop(self) -> bool {
+        let populations = &self.run.setup.populations;
+        !populations.is_empty() && populations.iter().all(|clients| matches!(clients.load_model, LoadModel::Closed { .. }))
     }
 
     fn last_part(self, divisor: u64) -> Stretch<'w> {
@@ -148,8 +156,7 @@ impl<'w> Stretch<'w> {
     /// the order of the requests, as far as they are answered before the run ends. An outage has the opposite trend, because its
     /// first requests wait longest.
     fn burst(self) -> Option<OverloadSign> {
-        let populations = &self.run.setup.populations;
-        if !populations.is_empty() && populations.iter().all(|clients| matches!(clients.load_model, LoadModel::Closed { .. })) {
+        if self.is_closed_loop() {
             return None;
         }
         let operations = &self.run.outcome.operations;

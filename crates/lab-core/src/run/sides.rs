@@ -1,11 +1,12 @@
 //! Computes availability per side of a partition. A node is on the majority side if it can exchange messages with more than half
 //! of the members, itself included, and on the minority side otherwise. A node that is crashed, paused or not a member is down.
-//! Degraded links do not count as partitions.
+//! Links that lose everything count as a partition.
 
 use quorate_engine::Time;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet, OpId};
+use quorate_engine::internal::reachability_changes;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::time::Nanos;
 use std::cell::OnceCell;
@@ -120,12 +121,12 @@ struct Disruption<'a> {
     to: Time,
     connectivity: &'a Connectivity,
     /// The changes of connectivity from the end of the interval on.
-    later_changes: &'a [&'a (Time, Fault)],
+    later_changes: &'a [(Time, Fault)],
     /// The operations that were requested in the interval, with the times of their requests.
     requests: &'a [(Time, OpId)],
     /// See [`Disruption::usual_latency`].
     usual_latency: &'a OnceCell<Option<Nanos>>,
-    all_changes: &'a [&'a (Time, Fault)],
+    all_changes: &'a [(Time, Fault)],
 }
 
 impl Disruption<'_> {
@@ -180,7 +181,7 @@ impl Disruption<'_> {
 }
 
 fn for_each_disruption(nodes: u32, outcome: &Outcome, visit: &mut impl FnMut(&Disruption<'_>)) {
-    let all_changes: Vec<_> = outcome.faults().changes().iter().filter(|(_, fault)| changes_connectivity(fault)).collect();
+    let all_changes = reachability_changes(outcome.faults());
     if all_changes.is_empty() {
         return;
     }
@@ -203,21 +204,6 @@ fn for_each_disruption(nodes: u32, outcome: &Outcome, visit: &mut impl FnMut(&Di
         change.into_iter().for_each(|(_, fault)| connectivity.apply(fault));
         from = to;
     }
-}
-
-/// Whether the fault changes which nodes reach each other.
-fn changes_connectivity(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::Partition(..)
-            | Fault::Heal(_)
-            | Fault::Crash(..)
-            | Fault::Restart(_)
-            | Fault::Pause(_)
-            | Fault::Resume(_)
-            | Fault::Leave(_)
-            | Fault::Join(_)
-    )
 }
 
 /// Which nodes are cut off, crashed, paused or absent at an instant.

@@ -66,6 +66,9 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
         ))
     });
     let unlinked = plan.network.unlinked_warning(plan.nodes).map(|message| warning("network", "topology", message));
+    let times_no_write = !plan.protocol.records && plan.disks.iter().any(|disks| disks.sync.is_some());
+    let unused_disks = times_no_write
+        .then(|| warning("disks", "sync", format!("this has no effect, because {} writes nothing to disk", plan.protocol.name)));
     let idle = idle_options(plan, source, overrides).into_iter().map(|(_, warning)| warning);
     let risky = risky_options(plan, source, overrides);
     let no_draws = plan.draws().filter(|draws| draws.names().next().is_none());
@@ -74,6 +77,7 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
     never_failing
         .chain(no_draws)
         .chain(unlinked)
+        .chain(unused_disks)
         .chain(idle)
         .chain(risky)
         .chain(unused_settings(plan, source, overrides, &[]))

@@ -280,6 +280,6 @@ fn enumerate(mut items: Vec<String>) -> String {
 fn default_y(source: SweepSource<'_>) -> &'static str {
     let is_measured = source.manifest.columns.iter().any(|column| column.name == COST_MESSAGES);
     let has_cost =
-        |plan: &Plan| !plan.entry().capabilities.is_opaque && !(plan.workload.is_empty() && plan.populations.is_empty());
+        |plan: &Plan| !plan.entry().capabilities.is_opaque && (!plan.workload.is_empty() || !plan.populations.is_empty());
     if is_measured && (source.plan_at)(0).is_some_and(|plan| has_cost(&plan)) { COST_MESSAGES } else { MEASURE_DEFAULT }
 }

@@ -20,9 +20,6 @@ use serde_json::{Map, Value, json};
 /// With more footnotes, those of all points are pooled.
 const FOOTNOTES_MAX: usize = 12;
 
-/// The released cost that is most easily misread.
-pub(super) const PER_OPERATION: &str = "messages.per_op";
-
 pub(super) type Column = (Shown, Vec<Estimate>);
 
 /// Each list has an entry for every point, or is empty if the sweep does not tell.
@@ -35,8 +32,6 @@ pub struct PointTable {
     pub(super) order: Vec<usize>,
     /// What to say beside a cost.
     pub(super) unlike_notes: Vec<String>,
-    /// What to say beside [`PER_OPERATION`].
-    pub(super) idle_share: Option<String>,
     /// Whether the user has chosen no measures.
     pub(super) is_default: bool,
     pub(super) verdicts: Vec<PointVerdict>,
@@ -156,7 +151,7 @@ impl PointTable {
             let twin = twin_of(metric).filter(|twin| is_measured(twin) && !(self.is_default && is_shown(twin)));
             notes.extend(twin.map(|twin| twin.describe(metric) + "."));
         }
-        notes.extend(self.idle_share.clone().filter(|_| shown.inputs().contains(&PER_OPERATION)));
+
         if shown.is_cost() {
             notes.extend(self.unlike_notes.iter().cloned());
         }

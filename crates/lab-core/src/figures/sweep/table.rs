@@ -1,7 +1,7 @@
 //! Chooses the columns of a sweep's table, and reads their values at each point.
 
 use super::measure::{Read, SweepMeasure, from_summaries};
-use super::point_table::{Column, PER_OPERATION, PointTable};
+use super::point_table::{Column, PointTable};
 use super::shown::{Shown, comparison};
 use super::source::SweepSource;
 use super::unlike;
@@ -10,7 +10,6 @@ use crate::expect::Expectation;
 use crate::measure::Estimate;
 use crate::metrics::LOAD_OPERATIONS_MIN;
 use crate::metrics::headlines::{COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50};
-use crate::numbers::format_number;
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
 use quorate_engine::collections::CompactSort;
 
@@ -93,8 +92,6 @@ impl SweepTable {
         if measures.iter().all(|(shown, _)| shown.latency_metric().is_none()) {
             unanswered.clear();
         }
-        let has_per_operation = measures.iter().any(|(shown, _)| shown.inputs().contains(&PER_OPERATION));
-        let idle_share = if has_per_operation { self.describe_idle_share(read)? } else { None };
         let (verdicts, unlike_notes) = (verdicts.to_vec(), self.unlike_notes.clone());
         Ok(PointTable {
             manifest,
@@ -107,27 +104,7 @@ impl SweepTable {
             unanswered,
             refused,
             unlike_notes,
-            idle_share,
         })
-    }
-
-    /// Says how much of [`PER_OPERATION`] is not the cost of the operations.
-    fn describe_idle_share<E>(&self, read: Read<'_, E>) -> Result<Option<String>, E> {
-        let [Some(all), Some(cost)] = [PER_OPERATION, COST_MESSAGES].map(|name| SweepMeasure::of_column(&self.manifest, name))
-        else {
-            return Ok(None);
-        };
-        let lists = read(&[&all, &cost])?;
-        let [all, cost] = &lists[..] else { return Ok(None) };
-        let percent = |(all, cost): (&Estimate, &Estimate)| {
-            let share = 1.0 - cost.reading().number()? / all.reading().number().filter(|all| *all > 0.0)?;
-            Some(libm::round(100.0 * share).max(0.0))
-        };
-        let percents = || all.iter().zip(cost).filter_map(percent);
-        let (Some(least), Some(most)) = (percents().reduce(f64::min), percents().reduce(f64::max)) else { return Ok(None) };
-        let range =
-            if least == most { format_number(most) } else { format!("{} to {}", format_number(least), format_number(most)) };
-        Ok((most > 0.0).then(|| format!("Here, {COST_MESSAGES} is {range} % lower.")))
     }
 
     /// Appends the headline columns that say something. Returns the indices of the columns that people get, in their order.

@@ -46,7 +46,8 @@ pub(super) fn notes(source: SweepSource<'_>) -> Vec<String> {
     let stride: u64 =
         protocol_axis.map_or(1, |axis| manifest.axes[axis + 1..].iter().map(|later| later.values.len() as u64).product());
     let points = (0..manifest.points()).step_by(stride as usize).take(POINTS_MAX as usize);
-    let (mut groups, mut protocols): (Vec<(Option<String>, Vec<String>)>, Vec<&str>) = (Vec::new(), Vec::new());
+    let mut groups: Vec<(Option<String>, Vec<String>)> = Vec::new();
+    let mut protocols: Vec<&str> = Vec::new();
     for (point, plan) in points.filter_map(|point| Some((point, (source.plan_at)(point)?))) {
         let place = match protocol_axis {
             Some(axis) => unquoted(manifest.settings(point)[axis].1).to_string(),

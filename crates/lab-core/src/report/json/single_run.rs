@@ -10,7 +10,7 @@ use crate::report::diagnoses::account_json;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::run::sides::{Period, Requests, Side, Sides};
-use crate::run::{Caveat, Diagnosis, RunReport, answered_operations, summarise_latencies};
+use crate::run::{Caveat, Diagnosis, RunReport, summarise_latencies};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::{ScheduledFault, TargetSelector};
@@ -225,7 +225,7 @@ fn coverage_json(update: &UpdateCoverage) -> Value {
 
 fn operations_json(plan: &Plan, outcome: &Outcome) -> Value {
     let sum = |field: fn(&OperationOutcome) -> u64| outcome.operations.iter().map(field).sum::<u64>();
-    let delays_max = answered_operations(outcome).map(|operation| operation.delays).max();
+    let delays_max = crate::run::message_delays(outcome).max();
     let mut entry = into_map(operation_counts_json(&outcome.operations));
     entry.extend(into_map(json!({
         "attempts": sum(|operation| u64::from(operation.attempts)),

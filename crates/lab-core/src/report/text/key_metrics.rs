@@ -1,6 +1,7 @@
 //! Selects the metrics for the short report: metrics referenced by expectations, a few protocol-specific metrics, and the common
 //! metrics that are informative for this run.
 
+use super::footnotes::Marks;
 use super::layout::WIDTH;
 use crate::expect::MetricRef;
 use crate::metrics::headlines::{
@@ -240,9 +241,11 @@ pub(super) fn without_harm(plan: &Plan, metrics: &[KeyMetric]) -> Vec<KeyMetric>
 }
 
 /// Formats the metrics in two columns, filled top to bottom, or in one column if two do not fit.
-pub(super) fn grid(metrics: &[KeyMetric]) -> String {
-    let cells: Vec<(&str, String)> =
-        metrics.iter().map(|metric| (&*metric.name, numbers::format_value(metric.value, metric.unit))).collect();
+pub(super) fn grid(metrics: &[KeyMetric], marks: &Marks) -> String {
+    let cells: Vec<(&str, String)> = metrics
+        .iter()
+        .map(|metric| (&*metric.name, numbers::format_value(metric.value, metric.unit) + marks.of(&metric.name)))
+        .collect();
     let column = |cells: &[(&str, String)]| -> Vec<String> {
         let name_width = cells.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
         let value_width = cells.iter().map(|(_, value)| value.chars().count()).max().unwrap_or(0);
@@ -299,8 +302,8 @@ mod tests {
     fn grid_uses_two_columns_if_they_fit() {
         let metric = |name: &str, value: f64| KeyMetric { name: name.to_string(), unit: Unit::Count, value };
         let narrow = [metric("raft.terms", 66.0), metric("a", 1.5), metric("messages.total", 1_000.0)];
-        assert_eq!(grid(&narrow), "  raft.terms   66    messages.total  1,000\n  a           1.5\n");
+        assert_eq!(grid(&narrow, &Marks::default()), "  raft.terms   66    messages.total  1,000\n  a           1.5\n");
         let wide = [metric(&"x".repeat(50), 1.0), metric(&"y".repeat(30), 2.0)];
-        assert_eq!(grid(&wide).lines().count(), 2);
+        assert_eq!(grid(&wide, &Marks::default()).lines().count(), 2);
     }
 }

@@ -6,6 +6,7 @@ mod cost;
 pub(crate) mod curve;
 mod draws;
 mod faults;
+mod footnotes;
 mod hosted;
 mod key_metrics;
 pub(crate) mod layout;

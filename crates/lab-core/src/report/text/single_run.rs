@@ -1,5 +1,6 @@
 //! Renders the full text report for a single run.
 
+use super::footnotes::Marks;
 use super::key_metrics::is_unused_feature;
 use super::layout::{Style, heading, paragraph};
 use super::{
@@ -9,6 +10,7 @@ use super::{
 use crate::escape::one_line;
 use crate::expect::checks::has_status;
 use crate::expect::{RunResults, VerdictStatus};
+use crate::measure::MARK;
 use crate::metrics::headlines::is_headline;
 use crate::metrics::{self, Unit};
 use crate::numbers::{self, count_with_noun, format_count, format_nanos};
@@ -17,7 +19,7 @@ use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
 use crate::run::is_required;
 use crate::run::sides::Sides;
-use crate::run::{RunReport, answered_operations, status_of_check, summarise_latencies};
+use crate::run::{RunReport, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::internal::HasAdditions;
@@ -187,7 +189,7 @@ impl RunReport<'_> {
         }
         if let Some(latency) = summarise_latencies(&self.outcome) {
             let [mean, p50, p99, max] = [latency.mean, latency.p50, latency.p99, latency.max].map(numbers::format_seconds);
-            let delays = answered_operations(&self.outcome).map(|operation| u64::from(operation.delays)).max().unwrap_or(0);
+            let delays = crate::run::message_delays(&self.outcome).map(u64::from).max().unwrap_or(0);
             let delays = count_with_noun(delays, "message delay");
             let omitted = self.unanswered().map_or_else(String::new, |unanswered| format!("; {unanswered}"));
             section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}; at most {delays}{omitted}"));
@@ -240,8 +242,12 @@ impl RunReport<'_> {
     }
 
     fn metrics(&self) -> Section {
+        let marks = Marks::of_run(self);
         let row = |name: &str, value: Option<f64>, unit: Unit| {
-            vec![name.to_string(), value.map_or_else(|| "-".to_string(), |value| numbers::format_value(value, unit))]
+            vec![
+                name.to_string(),
+                value.map_or_else(|| "-".to_string(), |value| numbers::format_value(value, unit)) + marks.of(name),
+            ]
         };
         // Separate metrics for reads and writes would only repeat the overall metrics unless both kinds of operation occurred.
         let has_reads_and_writes = ["reads.availability", "writes.availability"].iter().all(|kind| self.metric(kind).is_some());
@@ -257,7 +263,9 @@ impl RunReport<'_> {
         // Filtered message counts have long names, so they get a separate table to keep the main table narrow.
         let counts = self.plan.slices.iter().zip(&self.slices);
         let count_rows: Vec<Vec<String>> = counts.map(|(count, (name, value))| row(name, *value, count.unit)).collect();
+        let remarks = marks.explain(rows.iter().chain(&count_rows).map(|row| &*row[0]));
         let mut section = Section { heading: "Metrics", parts: vec![Part::Rows(rows), Part::Rows(count_rows)] };
+        remarks.into_iter().for_each(|remark| section.add_text(format!("{MARK} {remark}")));
         self.unanswered().into_iter().for_each(|unanswered| section.add_text(format!("each latency {unanswered}")));
         self.part_tables().add_to(&mut section);
         section

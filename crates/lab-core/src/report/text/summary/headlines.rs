@@ -51,7 +51,7 @@ fn waited(value: HeadlineValue) -> Option<String> {
 
 impl<'r> HeadlineText<'r> {
     pub(in crate::report::text) fn of(report: &'r RunReport<'r>) -> Option<HeadlineText<'r>> {
-        Some(HeadlineText { report, run: HeadlineRun::of(report.plan, &report.outcome)? })
+        Some(HeadlineText { report, run: HeadlineRun::of(&report.outcome)? })
     }
 
     /// Ends a line with the names of its measures, except those that the protocol has taken for its own metrics.
@@ -75,9 +75,14 @@ impl<'r> HeadlineText<'r> {
         if data.operations.has_updates && read_count > 0 {
             text += &format!("; {} per read", counted(data.traffic.reads.messages as f64 / read_count as f64, "message"));
         }
-        if cost.qualifier == Some(Qualifier::LowerBound) {
-            text += "; the work had not ended";
-        }
+        let noted =
+            self.report.omissions().find(|(name, _)| *name == COST_MESSAGES).map(|(_, omission)| Qualifier::from(omission));
+        text += match cost.qualifier.or(noted) {
+            Some(Qualifier::LowerBound | Qualifier::Limited(Limit::ReadsDiffer)) => "; the work had not ended",
+            Some(Qualifier::Limited(Limit::LaterWork)) => "; work after the answer counts as idle",
+            Some(Qualifier::Limited(Limit::StateMovesOn)) => "; changes without a request count too",
+            _ => "",
+        };
         let omitted = [(data.traffic.cut_off.messages, "message"), (data.traffic.cut_off.syncs, "forced write")];
         let omitted =
             Vec::from_iter(omitted.iter().filter(|(count, _)| *count > 0).map(|(count, noun)| count_with_noun(*count, noun)));
@@ -129,6 +134,9 @@ impl<'r> HeadlineText<'r> {
         if 2 * traffic.unrequested.messages > work.messages && whole_rate != rounded(messages) {
             text += &format!("; {} with the work", format_number(whole_rate));
         }
+        if idle.qualifier == Some(Qualifier::Limited(Limit::OmitsCutOff)) {
+            text += ", among connected nodes";
+        }
         Some(self.fact("Idle", text, &[IDLE_MESSAGES]))
     }
 
@@ -155,7 +163,7 @@ impl<'r> HeadlineText<'r> {
             (None, _, longest) => format!("at most {} from request to last replica", longest?),
         };
         let on_the_way = match longest.qualifier {
-            Some(Qualifier::UnfinishedWaits { count, total }) => format!("; {count} of {total} were still on their way"),
+            Some(Qualifier::UnfinishedWaits { count, total, .. }) => format!("; {count} of {total} were still on their way"),
             _ => String::new(),
         };
         Some(self.fact("Propagation", text + &on_the_way, &[PROPAGATION_MAX]))
@@ -181,6 +189,7 @@ impl<'r> HeadlineText<'r> {
             Some(Qualifier::Limited(Limit::ClientsPaused)) => {
                 format!("; clients paused, so the outage may have lasted {longest_possible}")
             }
+            Some(Qualifier::Limited(Limit::PartlyServed)) => "; some still failed or hung after that".to_string(),
             _ => String::new(),
         };
         of_service.iter_mut().for_each(|text| *text += &remark);

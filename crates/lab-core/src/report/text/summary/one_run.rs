@@ -7,21 +7,22 @@ use super::{
 };
 use crate::expect::checks::{has_status, is_assertion, premature_metric_reason};
 use crate::expect::{RunResults, VerdictStatus};
-use crate::measure::CaveatKind;
+use crate::measure::{CaveatKind, MARK};
 use crate::metrics::headlines::PROPAGATION_MAX;
 use crate::numbers;
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
+use crate::report::text::footnotes::Marks;
 use crate::report::text::key_metrics::{
     CommonMetrics, grid, harm_fact, is_bounded, key_metrics, measures_fact, twin_fact, without_harm,
 };
-use crate::report::text::layout::Style;
+use crate::report::text::layout::{Style, paragraph};
 use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
 use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
 use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::internal::{HasAdditions, Limit, Omission};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::time::{Nanos, Time, seconds};
@@ -31,11 +32,9 @@ use quorate_harness::run::CONVERGES;
 
 /// A chart with fewer points would add nothing to the sentence about convergence.
 const CURVE_POINTS_MIN: usize = 4;
-/// A report that exceeds one screen loses these lines, in this order, and then the metrics that no expectation names.
-const OPTIONAL_LINES: [&str; 2] = ["Idle", "Catch-up"];
 
 impl RunReport<'_> {
-    /// Renders the short report, which fits on one screen.
+    /// Renders the short report, which fits on one screen. If it would not, it loses what matters least.
     pub fn to_summary(&self, style: Style) -> String {
         if let Some(result) = self.as_drawn(|run| run.to_summary(style)) {
             return result;
@@ -43,14 +42,18 @@ impl RunReport<'_> {
         let parts = self.part_tables();
         let mut overview = self.overview_beside(&parts);
         let is_too_long = |overview: &Overview| self.lay_out(overview, &parts, style).lines().count() > lines_max(self.verdict);
-        for label in OPTIONAL_LINES {
-            if is_too_long(&overview) {
-                overview.facts.retain(|(other, _)| *other != label);
+        let drop_lines = |overview: &mut Overview, labels: [&str; 2]| {
+            for label in labels {
+                if is_too_long(overview) {
+                    overview.facts.retain(|(other, _)| *other != label);
+                }
             }
-        }
+        };
+        drop_lines(&mut overview, ["Idle", "Catch-up"]);
         if is_too_long(&overview) {
             overview.metrics.retain(|metric| is_bounded(self.plan, &metric.name));
         }
+        drop_lines(&mut overview, ["Failover", "Propagation"]);
         self.lay_out(&overview, &parts, style)
     }
 
@@ -58,7 +61,10 @@ impl RunReport<'_> {
         let mut text = overview.to_text(style, self.verdict, self.caveat(), &format!("{}, seed {}", self.plan.name, self.seed));
         text += &self.spread_chart();
         let metrics = without_harm(self.plan, &overview.metrics);
-        let metrics = if metrics.is_empty() { String::new() } else { format!("\n{}", grid(&metrics)) };
+        let marks = Marks::of_run(self);
+        let remarks = marks.explain(metrics.iter().map(|metric| &*metric.name));
+        let remarks: String = remarks.iter().map(|remark| paragraph(&format!("  {MARK} "), remark)).collect();
+        let metrics = if metrics.is_empty() { String::new() } else { format!("\n{}{remarks}", grid(&metrics, &marks)) };
         text += &parts.to_text(lines_max(self.verdict).saturating_sub(text.lines().count() + metrics.lines().count()));
         text + &metrics
     }
@@ -125,8 +131,8 @@ impl RunReport<'_> {
         facts.extend(harm_fact(self.plan, parts, |name, unit| {
             let is_premature = premature_metric_reason(name, self).is_some() || is_still_spreading && name == "updates.lost";
             let value = self.metric(name).filter(|value| *value > 0.0 && !is_premature)?;
-            let may_be_cut_off = name == "updates.lost" && self.outcome.faults().obstacle().is_some();
-            let remark = if may_be_cut_off { " (or only held up by a fault that lasts until the end)" } else { "" };
+            let is_held_back = self.omissions().any(|omission| omission == (name, Omission::Limit(Limit::HeldBack)));
+            let remark = if is_held_back { " (or only held up by a fault that lasts until the end)" } else { "" };
             Some(numbers::format_value(value, unit) + remark)
         }));
         // Without any answer, the checks that held are probably not those that the user has in mind. A program has no others.
