@@ -95,6 +95,10 @@ class Declaration:
             else "define on_message(self, ctx, sender, message)"
         )
         self.kinds = Kinds(messages, remedy)
+        heartbeats = self.listed("heartbeat_kinds", type)
+        for kind in heartbeats:
+            if kind not in messages:
+                raise Invalid(f"heartbeat_kinds names {kind.__name__}, which is no message of the class; {remedy}")
         self.description = {
             "name": dashed(actor.__name__),
             "summary": first_line(actor) or f"the class {actor.__name__}",
@@ -103,6 +107,7 @@ class Declaration:
             "options": [describe_option(name, option) for name, option in self.options.items()],
             "mistakes": [{"name": dashed(name), **vars(mistake)} for name, mistake in self.mistakes.items()],
             "messages": distinct([kind_name(kind) for kind in messages], "kinds of message"),
+            "heartbeats": [kind_name(kind) for kind in heartbeats],
             "aimed_message_count": len(own_messages or messages),
             "facts": [{"name": dashed(name), "story": fact.story, "leadership": fact.leadership} for name, fact in facts.items()],
             "metrics": [{"name": f"own.{name.lower()}", **vars(metric)} for name, metric in metrics.items()],
@@ -132,7 +137,8 @@ class Declaration:
     def listed(self, setting: str, kind: type) -> list[Any]:
         items = self.members[setting]
         if not isinstance(items, list | tuple) or not all(isinstance(item, kind) for item in items):
-            raise Invalid(f"{setting} must be a list or a tuple of {'texts' if kind is str else 'functions'}, not {items!r}")
+            wanted = {str: "texts", type: "classes"}.get(kind, "functions")
+            raise Invalid(f"{setting} must be a list or a tuple of {wanted}, not {items!r}")
         return list(items)
 
     def reject_slips(self) -> None:

@@ -35,6 +35,8 @@ class Actor:
     eventually: ClassVar[Sequence[Property]] = ()
     #: The faults that the nemesis's preset must leave out: "crashes", "loss", "duplicates", "delays" and "clock-jumps".
     not_tolerated: ClassVar[Sequence[str]] = ()
+    #: The types of the messages that nodes send with and without work. They count as idle traffic, and not as the cost of updates.
+    heartbeat_kinds: ClassVar[Sequence[type]] = ()
     #: The real seconds after which a handler that has not returned ends the run.
     handler_limit: ClassVar[float] = 5.0
     #: The attributes that measures can read and `[initial]` can set. A method `on_initial(ctx)` is called after they are set.
@@ -151,7 +153,7 @@ class Fact:
 
 
 class Metric:
-    """A quantity that nodes measure with `ctx.observe`. Reports have its mean as own.NAME, and own.NAME_p99, _max and others."""
+    """A quantity that nodes observe or wait for. Reports have its mean as own.NAME, and own.NAME_p99, _max and others."""
 
     def __init__(self, help: str, *, unit: Literal["", "s", "bytes"] = "") -> None:
         if unit not in ("", "s", "bytes"):

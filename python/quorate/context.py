@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 # The codes of effects, as in effects.rs.
 SEND, BROADCAST, MULTICAST, REPLY, REFUSE, REDIRECT, SET_TIMER, CANCEL_TIMER, APPEND, SYNC, HALT, FACT, OBSERVE = range(13)
 STATE, APPLIED, CHOSE, ASK_CHOICE, ASK_FRACTION, ASK_CLOCKS, BECAME, VIOLATED, RAISED, REFUSED, ANSWER, EVENTUALLY = range(13, 25)
-HOLDS, RESEND, CHANGED, LEFT_OUT, ASK_INPUTS, ASK_TERMINAL = range(25, 31)
+HOLDS, RESEND, CHANGED, LEFT_OUT, ASK_INPUTS, ASK_TERMINAL, START_WAIT, FINISH_WAIT, CANCEL_WAIT = range(25, 34)
 
 # The inputs of an event are words: the restarts, the two clocks, and the next draws.
 WALL_CLOCK, MONOTONIC_CLOCK, FIRST_DRAW = 8, 16, 24
@@ -242,6 +242,23 @@ class Context:
         if not 0 <= value < 1e290:
             raise ValueError(f"an observed value must be finite and at least 0, not {value}")
         self._effects.append((OBSERVE, self._declaration.metrics[metric], float(value)))
+
+    def start_wait(self, metric: Metric, key: Any) -> None:
+        """Starts to time something, unless a wait with an equal key is under way. Reports say if waits outlast the run."""
+        self._wait(START_WAIT, metric, key)
+
+    def finish_wait(self, metric: Metric, key: Any) -> None:
+        """Ends the wait that any node has started with an equal key, and observes its length. Does nothing without one."""
+        self._wait(FINISH_WAIT, metric, key)
+
+    def cancel_wait(self, metric: Metric, key: Any) -> None:
+        """Forgets a wait whose event is no longer due, such as that of a refused job."""
+        self._wait(CANCEL_WAIT, metric, key)
+
+    def _wait(self, code: int, metric: Metric, key: Any) -> None:
+        if metric not in self._declaration.metrics or metric.unit != "s":
+            raise TypeError('a wait needs a Metric in seconds from the body of the class, such as lag = Metric("the lag", unit="s")')
+        self._effects.append((code, self._declaration.metrics[metric], key if type(key) is str else encode_timer(key)))
 
     def halt(self) -> None:
         """Stops the node as a crash does. What the handler asks for after this is discarded."""

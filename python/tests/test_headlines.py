@@ -1,10 +1,11 @@
-"""Tests that classes get the headline measures of the built-in protocols."""
+"""Tests that classes get the headline measures, waits and units of the built-in protocols."""
 
 import unittest
+from dataclasses import dataclass
 from typing import Any
 
 import quorate
-from quorate import Actor, Broadcast, Context, Read
+from quorate import Actor, Broadcast, Context, Metric, Read
 
 
 class PushPull(Actor):
@@ -66,6 +67,44 @@ class AnswersFirst(Actor):
         return self.delivered
 
 
+@dataclass
+class Ping:
+    pass
+
+
+@dataclass
+class Copy:
+    id: int
+
+
+class Backup(Actor):
+    """Sends each message to node 1, and pings that node all the time."""
+
+    offers = "broadcast"
+    guarantees = ()
+    heartbeat_kinds = (Ping,)
+    lag = Metric("the time until node 1 has a message", unit="s")
+
+    def on_start(self, ctx: Context) -> None:
+        ctx.set_timer("ping", 0.004)
+
+    def on_timer(self, ctx: Context, timer: str) -> None:
+        if ctx.node == 0:
+            ctx.send(1, Ping())
+            ctx.set_timer("ping", 0.004)
+
+    def on_request(self, ctx: Context, request: Broadcast) -> None:
+        ctx.start_wait(self.lag, request.id)
+        ctx.start_wait(self.lag, ("needless", request.id))
+        ctx.cancel_wait(self.lag, ("needless", request.id))
+        ctx.send(1, Copy(request.id))
+
+    def on_message(self, ctx: Context, sender: int, message: Ping | Copy) -> None:
+        if isinstance(message, Copy):
+            ctx.finish_wait(self.lag, message.id)
+            ctx.finish_wait(self.lag, message.id)
+
+
 def scenario(**keys: Any) -> dict[str, Any]:
     return {"schema": 2, "name": "test", "duration": "20s", "nodes": 5, "network": {"latency": "10ms"}, **keys}
 
@@ -73,7 +112,7 @@ def scenario(**keys: Any) -> dict[str, Any]:
 class Headlines(unittest.TestCase):
     def test_a_class_has_the_values_of_the_same_built_in_protocol(self) -> None:
         test = scenario(
-            workload={"updates": {"at": "2300ms", "from": 0, "count": 5, "every": "2700ms"}},
+            workload={"updates": {"at": "2350ms", "from": 0, "count": 5, "every": "2700ms"}},
             faults=[{"at": "4500ms", "until": "9500ms", "partition": {"isolate": [4]}}],
         )
         own = quorate.run(test, protocol=PushPull)["metrics"]
@@ -86,3 +125,15 @@ class Headlines(unittest.TestCase):
         metrics = quorate.run(scenario(workload={"updates": {"at": "1s", "from": 1}}), protocol=AnswersFirst)["metrics"]
         self.assertEqual((metrics["cost.messages"], metrics["idle.messages"]), (12, 0))
         self.assertAlmostEqual(metrics["propagation.max"], 0.13)
+
+    def test_a_wait_says_if_it_outlasts_the_run(self) -> None:
+        updates = {"at": "100ms", "from": 0, "count": 4, "every": "100ms"}
+        test = scenario(duration="1s", workload={"updates": updates}, faults=[{"at": "250ms", "crash": 1}])
+        report = quorate.run(test, protocol=Backup)
+        self.assertEqual([report["metrics"][f"own.lag{suffix}"] for suffix in ("", "_max", "_count")], [0.01, 0.7, 2])
+        self.assertEqual(report["qualifiers"]["own.lag"], {"is": "partial", "unfinished": 2, "waits": 4, "oldest": 0.7})
+
+    def test_heartbeats_are_no_work(self) -> None:
+        report = quorate.run(scenario(duration="1s", workload={"updates": {"at": "100ms", "from": 0}}), protocol=Backup)
+        self.assertEqual(report["ledger"]["account"]["purposes"]["updates"]["messages"], 1)
+        self.assertAlmostEqual(report["metrics"]["idle.messages"], 250 / 5, delta=0.5)

@@ -4,7 +4,7 @@ use crate::objects::Offer;
 use quorate_check::checks::CHECKS;
 use quorate_engine::nemesis::{FaultClass, FaultModel};
 use quorate_engine::time::{Nanos, SECOND};
-use quorate_engine::{FactKind, MessageKind};
+use quorate_engine::{FactKind, MessageKind, MessagePurpose};
 use quorate_harness::hosted::{FOLDER, PYTHON, PYTHON_CONDUCT, intern};
 use quorate_harness::internal::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::options::{Choice, Default, Field, FieldKind};
@@ -23,6 +23,7 @@ pub(crate) struct Description {
     options: Vec<DeclaredOption>,
     mistakes: Vec<Mistake>,
     messages: Vec<String>,
+    heartbeats: Vec<String>,
     /// The number of the first kinds of message at which the nemesis aims. The class may never send the others.
     pub(crate) aimed_message_count: usize,
     pub(crate) facts: Vec<DeclaredFact>,
@@ -175,7 +176,8 @@ impl Description {
     }
 
     pub(crate) fn kinds(&'static self) -> Vec<MessageKind> {
-        self.messages.iter().map(|name| MessageKind::protocol(name)).collect()
+        let role = |name| if self.heartbeats.contains(name) { MessagePurpose::Heartbeat } else { MessagePurpose::Protocol };
+        self.messages.iter().map(|name| MessageKind { name, role: role(name) }).collect()
     }
 
     pub(crate) fn fact_kinds(&'static self) -> Vec<FactKind> {

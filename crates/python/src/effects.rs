@@ -9,6 +9,13 @@ use crate::value::Value;
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, OpId};
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum WaitStep {
+    Start,
+    Finish,
+    Cancel,
+}
+
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Effect {
     Out(Outgoing),
@@ -21,6 +28,8 @@ pub(crate) enum Effect {
     /// The index of the fact, its fields, and its term.
     Fact(usize, Content, u64),
     Observe(usize, f64),
+    /// The index of the metric, and the key of the wait.
+    Wait(WaitStep, usize, Payload),
     /// The replicated state is new. `None` if the node keeps none.
     State(Option<Compared>),
     /// The replicated state is a set, which has gained the first of these sets and lost the second.
@@ -136,6 +145,9 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (28, [gap]) => Effect::LeftOut(gap.as_text()?),
         (29, []) => Effect::Ask(Question::Inputs),
         (30, []) => Effect::Ask(Question::Terminal),
+        (31, [metric, key]) => Effect::Wait(WaitStep::Start, index(metric)?, timer(key)?),
+        (32, [metric, key]) => Effect::Wait(WaitStep::Finish, index(metric)?, timer(key)?),
+        (33, [metric, key]) => Effect::Wait(WaitStep::Cancel, index(metric)?, timer(key)?),
         _ => return None,
     })
 }

@@ -2,12 +2,14 @@
 
 use crate::abort::Abort;
 use crate::description::Change;
+use crate::effects::WaitStep;
 use crate::effects::{Effect, Question};
 use crate::facts::{Invariants, NodeFact};
 use crate::log::Log;
 use crate::message::{Content, NodeMessage};
 use crate::objects::{Request, Response};
 use crate::session::{Command, Notice, Shared};
+use crate::timers::Payload;
 use crate::timers::{SLOTS, Slot, Timers};
 use crate::value::{Collection, Value};
 use quorate_engine::convergence::UpdateGuarantee;
@@ -192,6 +194,14 @@ impl Node {
             Effect::Observe(index, value) => {
                 let metric = &class.observed[index][0];
                 ctx.observe(MetricName(metric.name), if metric.unit == "s" { value * SECOND as f64 } else { value });
+            }
+            Effect::Wait(step, index, Payload { key, .. }) => {
+                let metric = MetricName(class.observed[index][0].name);
+                match step {
+                    WaitStep::Start => ctx.start_wait(metric, key),
+                    WaitStep::Finish => ctx.finish_wait(metric, key),
+                    WaitStep::Cancel => ctx.cancel_wait(metric, key),
+                }
             }
             Effect::State(Some(state)) => self.publish(ctx, session.agreement.borrow_mut().replace(ctx.node(), state)),
             Effect::Changed(gained, lost) => self.publish(ctx, session.agreement.borrow_mut().change(ctx.node(), &gained, &lost)),
