@@ -141,6 +141,11 @@ PARTS = [
         ['scripts/check-measures "$QUORATE" --scenarios 2000'],
     ),
     Part(
+        "laws",
+        "Applies all laws of metrics to all protocols.",
+        ['scripts/check-laws "$QUORATE"'],
+    ),
+    Part(
         "determinism",
         "Compares the output of the scenarios in two environments, and on one thread and two.",
         ['scripts/check-determinism "$QUORATE"'],

@@ -5,7 +5,6 @@ use serde_json::Value;
 
 const FIVE_NODES: &str = "schema = 2\nname = 'ten'\nprotocol = 'raft'\nnodes = 5\nduration = '40s'\nnetwork.latency = '10ms'\n";
 const TEN_UPDATES: &str = "workload.updates = { at = '2s', from = 0, count = 10, every = '3s' }\n";
-const TEN_LOCKS: &str = "workload.clients = { count = 1, operations = 10, mix = { locks = 1 }, think = '1s' }\n";
 const COSTS: [&str; 3] = ["cost.messages", "cost.bytes", "cost.syncs"];
 
 fn five_nodes(keys: &str) -> TestFolder {
@@ -39,7 +38,7 @@ fn the_cost_is_near_the_closed_form() {
     }
     assert_contains(&text(&folder, ""), &["Cost 8 messages", "the closed form is 8", "Idle", "Propagation"]);
     let released = text(&folder, "--seeds 2 --columns messages.per_op");
-    assert_contains(&released, &["messages.per_op includes idle traffic", "cost.messages is 99 % lower"]);
+    assert_contains(&released, &["messages.per_op includes idle traffic", "% of the traffic was idle"]);
 }
 
 /// Checks that the purposes add up to the totals, and that the cost does not depend on the time after the work.
@@ -64,18 +63,14 @@ fn the_cost_does_not_depend_on_the_duration() {
     let protocols = listed_protocols().iter().filter(|protocol| families.iter().any(|family| protocol["family"] == *family));
     let names = protocols.map(|protocol| protocol["name"].as_str().unwrap());
     for protocol in select(names, |name| ["gossip", "two-phase-commit", "raft"].contains(name)) {
-        let takes_locks = ["lamport-mutex", "ricart-agrawala", "suzuki-kasami", "maekawa"].contains(&protocol);
-        let workload = if takes_locks { TEN_LOCKS } else { TEN_UPDATES };
-        let plain = check_cost(&five_nodes(workload), protocol);
+        let plain = check_cost(&five_nodes(TEN_UPDATES), protocol);
         // Reads shift the timers of PBFT, which then really sends fewer needless retries.
         let cost = metric(&plain, "cost.messages") - metric(&plain, "messages.needless") / 10.0;
-        check_cost(&five_nodes(&format!("{workload}faults = [{{ at = '8015ms', partition.isolate = [4] }}]")), protocol);
+        check_cost(&five_nodes(&format!("{TEN_UPDATES}faults = [{{ at = '8015ms', partition.isolate = [4] }}]")), protocol);
         let with_reads =
-            five_nodes(&format!("{workload}workload.reads = {{ at = '3500ms', count = 9, every = '3s', from = 0 }}"));
-        if !takes_locks {
-            let with_reads = report(&with_reads, &format!("--set protocol={protocol}"));
-            assert!(metric(&with_reads, "cost.messages") >= cost, "{protocol}: {}", with_reads["metrics"]);
-        }
+            five_nodes(&format!("{TEN_UPDATES}workload.reads = {{ at = '3500ms', count = 9, every = '3s', from = 0 }}"));
+        let with_reads = report(&with_reads, &format!("--set protocol={protocol}"));
+        assert!(metric(&with_reads, "cost.messages") >= cost, "{protocol}: {}", with_reads["metrics"]);
     }
 }
 
@@ -196,6 +191,17 @@ fn a_pause_of_the_clients_is_no_outage() {
 }
 
 #[test]
+fn a_failover_says_if_some_operations_went_on_failing() {
+    let folder = five_nodes(
+        "faults = [{ at = '1s', crash = [3, 4] }]\nworkload.contacts = [0, 1, 2]\n\
+         workload.clients = [{ count = 3, every = '20ms', keys = 50, until = '3s', timeout = '300ms' }]",
+    );
+    let flags = "--set protocol=quorum-store --set duration=4s";
+    assert_eq!(report(&folder, flags)["qualifiers"]["failover.time"]["is"], "partly-served");
+    assert_contains(&text(&folder, flags), &["some still failed or hung after that"]);
+}
+
+#[test]
 fn a_starter_fits_one_screen_and_runs_with_another_protocol() {
     let folder = TestFolder::new();
     for protocol in select(listed_protocols(), |protocol| protocol["name"] == "raft") {
@@ -203,7 +209,7 @@ fn a_starter_fits_one_screen_and_runs_with_another_protocol() {
         assert!(protocol["name"] == "program" || (10..=40).contains(&starter.lines().count()), "{starter}");
     }
     folder.write("s.toml", run(&words("new mine --protocol raft")).success());
-    assert_contains(&folder.read("s.toml"), &["cost.messages <=", "failover.leader <="]);
+    assert_contains(&folder.read("s.toml"), &["cost.messages <=", "propagation.max <="]);
     assert!(!folder.read("s.toml").contains("failover.time"), "its clients pause");
     assert_contains(&text(&folder, "--seeds 2 --vary protocol=raft,multi-paxos"), &["HELD", "multi-paxos"]);
 }

@@ -28,6 +28,7 @@ mod idle_options;
 mod included;
 mod installed;
 mod judging;
+mod laws;
 mod limits;
 mod lists;
 mod load;
