@@ -470,6 +470,12 @@ pub trait Fact: Clone + Eq + Hash + Debug + 'static {
         Datum::debug_text(self)
     }
 
+    /// For a node whose state is seen only from outside: the index of a part of that state, and a number for the part's value.
+    #[doc(hidden)]
+    fn observed_state(&self) -> Option<(usize, usize)> {
+        None
+    }
+
     /// Whether the run cannot go on after this fact.
     #[doc(hidden)]
     fn ends_run(&self) -> bool {

@@ -17,7 +17,7 @@ pub use crate::events::{
     EventQueries, EventSource, EventStatus, EventValues, MeasuredWait, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query,
     Selection, WaitEnd, event_queries, set_event_queries,
 };
-pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, TrafficSplit};
+pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, OutsideView, TrafficSplit};
 pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
 pub use crate::network::inbound::InboundQueue;
 pub use crate::omissions::{Limit, Omission, Share, ShareKind};

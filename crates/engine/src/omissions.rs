@@ -15,6 +15,8 @@ pub enum Omission {
     },
     Share(Share),
     Limit(Limit),
+    /// The value comes from occasional looks, and may be too high by this much.
+    UpperBound(Nanos),
 }
 
 impl Omission {
@@ -97,10 +99,12 @@ pub enum Limit {
     StateMovesOn,
     CutOffLeader,
     OneLeader,
+    UnknownCauses,
+    OverlappedUpdates,
 }
 
 impl Limit {
-    pub const ALL: [Limit; 19] = {
+    pub const ALL: [Limit; 21] = {
         use Limit::*;
         [
             OmitsCutOff,
@@ -122,6 +126,8 @@ impl Limit {
             StateMovesOn,
             CutOffLeader,
             OneLeader,
+            UnknownCauses,
+            OverlappedUpdates,
         ]
     };
 
@@ -162,6 +168,13 @@ impl Limit {
             }
             Limit::CutOffLeader => ("cut-off-leader", "in which a leader that was cut off counts as running"),
             Limit::OneLeader => ("one-leader", "with several leaders, of which only one counts"),
+            Limit::UnknownCauses => (
+                "unknown-causes",
+                "with only an estimate: all that a program sends counts for an update until probes show it everywhere",
+            ),
+            Limit::OverlappedUpdates => {
+                ("overlapped-updates", "timed by probes, and only for the updates that no later one overlapped")
+            }
         }
     }
 }

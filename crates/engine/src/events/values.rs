@@ -52,7 +52,7 @@ impl EventValues {
         self.min = Some(self.min.map_or(value, |min| min.min(value)));
     }
 
-    pub(crate) fn add_wait(&mut self, start: Time, end: Option<Time>) {
+    pub fn add_wait(&mut self, start: Time, end: Option<Time>) {
         if let Some(end) = end {
             return self.add(end.since(start));
         }

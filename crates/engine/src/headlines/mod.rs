@@ -8,6 +8,7 @@ mod connectivity;
 mod debts;
 mod late_updates;
 mod leader;
+mod observed;
 mod outages;
 mod traffic;
 
@@ -27,6 +28,7 @@ use debts::{Debt, Debts};
 use late_updates::{IdleTotals, LateUpdates};
 pub use leader::LeaderLoss;
 use leader::LeaderWatch;
+use observed::ObservedStates;
 pub use outages::Outage;
 pub(crate) use traffic::TrafficMeter;
 pub use traffic::{Amount, TrafficSplit};
@@ -47,6 +49,20 @@ pub struct Headlines {
     /// Both are `None` if following the updates became too expensive.
     pub propagation: Option<EventValues>,
     pub catch_up: Option<EventValues>,
+    /// `None` if the replicas report their own states.
+    pub outside_view: Option<OutsideView>,
+}
+
+/// How closely a run has watched nodes that report nothing themselves.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OutsideView {
+    /// The time between two looks at a node's state; `None` if there are none.
+    pub probe_interval: Option<Nanos>,
+    /// The same for whether a node leads.
+    pub leader_interval: Nanos,
+    /// Whether the times of propagation lack many updates, because later ones hid their arrival.
+    pub omits_overlapped: bool,
+    pub sees_forced_writes: bool,
 }
 
 /// Any operation other than a read counts as an update.
@@ -75,6 +91,8 @@ pub(crate) struct HeadlineMeter {
     late_updates: LateUpdates,
     debts: Debts,
     has_lagging_replica: bool,
+    observed: ObservedStates,
+    has_observed_lag: bool,
     /// Indexed by operation.
     notes: Vec<OperationNote>,
     tally: OperationTally,
@@ -102,6 +120,8 @@ impl HeadlineMeter {
             late_updates: LateUpdates::default(),
             debts: Debts::default(),
             has_lagging_replica: false,
+            observed: ObservedStates::default(),
+            has_observed_lag: false,
             notes: Vec::new(),
             tally: OperationTally::default(),
             fault_times: Vec::new(),
@@ -182,10 +202,25 @@ impl HeadlineMeter {
             return;
         }
         self.tally.successful_updates += 1;
+        if !self.observed.is_empty() {
+            self.observed.acknowledge_update(outcome.to);
+            self.update_observed_lag(now);
+        }
         if convergence.is_replicated() && !convergence.has_update(operation) {
             let totals = self.idle_totals(now);
             self.late_updates.acknowledge(operation, totals);
         }
+    }
+
+    #[inline(never)]
+    pub(crate) fn observe_state(&mut self, now: Time, node: NodeId, part: usize, value: usize) {
+        self.observed.observe(node, part, value);
+        self.update_observed_lag(now);
+    }
+
+    fn update_observed_lag(&mut self, now: Time) {
+        self.has_observed_lag = self.observed.has_lag(|node| self.traffic.is_connected(node));
+        self.update_outstanding(now);
     }
 
     /// Notes that a replica has reported an update of this operation.
@@ -204,6 +239,7 @@ impl HeadlineMeter {
 
     pub(crate) fn crash(&mut self, now: Time, node: NodeId, convergence: &mut Convergence) {
         self.leader.forget(node);
+        self.observed.forget(node);
         self.pause(now, node, convergence);
     }
 
@@ -252,7 +288,7 @@ impl HeadlineMeter {
             }
         }
         self.has_lagging_replica = convergence.has_lagging_replica();
-        self.update_outstanding(now);
+        self.update_observed_lag(now);
         self.leader.update_after_fault(now, &self.connectivity);
     }
 
@@ -265,7 +301,7 @@ impl HeadlineMeter {
     }
 
     fn update_outstanding(&mut self, now: Time) {
-        let outstanding = if self.has_lagging_replica || self.debts.has_update() {
+        let outstanding = if self.has_lagging_replica || self.has_observed_lag || self.debts.has_update() {
             Work::PENDING_UPDATE
         } else if self.debts.has_read() {
             Work::PENDING_READ
@@ -317,6 +353,7 @@ impl HeadlineMeter {
             leader_losses: self.leader.losses,
             propagation,
             catch_up,
+            outside_view: None,
         }
     }
 }

@@ -62,7 +62,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 }
             }
             SyncRequested { node, chain, .. } => meter.traffic.count_sync(chain.work(), node),
-            Fact(node, fact) => fact.leadership().into_iter().for_each(|change| meter.change_leadership(now, node, change)),
+            Fact(node, fact) => {
+                fact.leadership().into_iter().for_each(|change| meter.change_leadership(now, node, change));
+                fact.observed_state().into_iter().for_each(|(part, value)| meter.observe_state(now, node, part, value));
+            }
             FaultApplied { changed: Some(fault), ended } => {
                 meter.apply_fault(now, fault, ended, self.absent.len() as u32, convergence);
                 if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) {
