@@ -14,6 +14,13 @@ pub const COMMAND: &str = "command";
 pub const FOLDER: &str = "folder";
 pub const WORKLOAD: &str = "workload";
 pub const REAL_TIME: &str = "real-time";
+#[doc(hidden)]
+pub const PROBE: &str = "probe";
+#[doc(hidden)]
+pub const PROBE_EVERY: &str = "probe-every";
+/// The metric that counts the messages which probes have caused.
+#[doc(hidden)]
+pub const PROBE_MESSAGES: &str = "probes.messages";
 /// The option that makes a table of `[protocol]` a protocol in Python, and names its file and class.
 #[doc(hidden)]
 pub const PYTHON: &str = "python";

@@ -37,6 +37,7 @@ pub mod internal;
 pub mod invariants;
 pub mod journal;
 pub mod judge;
+pub mod library;
 pub mod links;
 pub mod liveness;
 pub mod lost_disk;

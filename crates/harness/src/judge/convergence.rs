@@ -27,6 +27,15 @@ pub(crate) struct FinalStates<'a> {
 /// run must have converged too.
 pub(crate) fn check_convergence(final_states: &FinalStates<'_>, outcome: &Outcome) -> Finding {
     let convergence = &outcome.convergence;
+    if final_states.replicas.is_empty() && convergence.live > 0 {
+        // The actor has no `replica_digest`.
+        return match convergence.replicated {
+            true => check_published_convergence(convergence),
+            false => {
+                Finding::undecided("no replica has reported its state; call ctx.report_digest at the start and after each change")
+            }
+        };
+    }
     let must_keep_all_updates = final_states.guarantee == UpdateGuarantee::All;
     // Replicas need not hold a superseded update, unless some replica overwrote it with an older one (`lost`).
     let required =
