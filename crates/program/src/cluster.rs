@@ -70,6 +70,8 @@ struct Site {
 }
 
 pub(crate) struct State {
+    /// Whether `network.packets` gives all messages their headers.
+    pub(crate) has_scenario_headers: bool,
     /// For each node, its process while it is up.
     pub(crate) lives: Vec<Option<Life>>,
     /// What each node's last crash lost, until its restart tells so.
@@ -128,6 +130,7 @@ impl Shared {
             ),
             variables: RefCell::default(),
             state: RefCell::new(State {
+                has_scenario_headers: setup.network.links.iter().any(|link| link.packets.is_some()),
                 lives: (0..setup.nodes).map(|_| None).collect(),
                 losses: ChunkMap::new(),
                 lost_change_count: 0,

@@ -26,6 +26,10 @@ pub(crate) struct Packet {
     pub(crate) route: Route,
     /// For a packet of TCP or UDP, which has neither `source` nor `body`.
     pub(crate) contents: Option<Rc<quorate_host::Packet>>,
+    /// The size of such a packet's own headers; 0 if the scenario's replace them.
+    pub(crate) header_bytes: usize,
+    /// Whether a probe has led to the message.
+    pub(crate) follows_probe: bool,
 }
 
 /// The engine has no node for a service. The asking node sends both the request and the response to itself, with a delay.
@@ -76,10 +80,7 @@ impl Wire for Packet {
         let Some(packet) = &self.contents else { return sink.bytes(self.body.as_bytes()) };
         let ports = u64::from(packet.source.port()) << 48 | u64::from(packet.destination.port()) << 32;
         let positions = packet.sequence.rotate_left(8) ^ packet.acknowledged.rotate_left(24) ^ packet.limit.rotate_left(40);
-        sink.add_size_and_digest(
-            (packet.kind.header_size() + packet.payload.len()) as u64,
-            ports ^ positions ^ packet.kind as u64,
-        );
+        sink.add_size_and_digest((self.header_bytes + packet.payload.len()) as u64, ports ^ positions ^ packet.kind as u64);
     }
 }
 
@@ -218,6 +219,10 @@ impl Fact for NodeFact {
             NodeFact::Resigned => Some(Leadership::Ends),
             _ => None,
         }
+    }
+
+    fn observed_state(&self) -> Option<(usize, usize)> {
+        if let NodeFact::Probed(sample) = self { Some((sample.probe, sample.state)) } else { None }
     }
 
     fn story(&self) -> Option<&'static str> {

@@ -5,6 +5,7 @@ pub(crate) mod crashes;
 mod devices;
 mod integration;
 mod messages;
+mod probe_reaction;
 mod records;
 pub(crate) mod start_up;
 mod steps;
@@ -23,6 +24,7 @@ use crate::options::invalid;
 use crate::output::{Output, Stream};
 use crate::services::Service;
 use crate::workloads::{Request, Response};
+use probe_reaction::ProbeReaction;
 use quorate_engine::actor::TimerRole;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
@@ -80,9 +82,14 @@ pub(crate) struct Life {
     lacking: Vec<Lacking>,
     /// The last line that looked like a reply, but named no request of its client.
     stray_reply: Option<String>,
+    probe_reaction: ProbeReaction,
 }
 
 impl Life {
+    fn note_probe(&mut self) {
+        self.probe_reaction.note_probe(self.slice.is_none() && !self.has_work);
+    }
+
     fn is_ready(&self) -> bool {
         self.process.is_some() && self.awaited.is_none() && self.commands.is_done()
     }
@@ -425,6 +432,7 @@ impl Handler<'_, '_> {
 
     fn finish_slice(&mut self, mut slice: Slice) -> Result<(), Stop> {
         let (shared, name) = (self.shared, self.shared.name(self.ctx.node()));
+        self.life.probe_reaction.begin_output(&slice);
         self.life.output.start_slice(self.now, slice.backlog);
         let errors = self.life.output.add(Stream::Errors, &slice.errors);
         let messages = self.life.output.add(Stream::Messages, &slice.output);
@@ -447,6 +455,7 @@ impl Handler<'_, '_> {
             self.emit(&line)?;
         }
         self.emit_events(&mut slice);
+        self.life.probe_reaction.end_slice(&slice.next);
         let tests = self.life.process.as_mut().map(|process| process.take_test_slices()).unwrap_or_default();
         for test in tests {
             if test.id < steps::FIRST_ID { self.follow_test(test) } else { self.follow_command(&test) }?;

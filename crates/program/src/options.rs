@@ -13,7 +13,7 @@ use quorate_check::history::Model;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
-use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME, WORKLOAD};
+use quorate_harness::hosted::{COMMAND, FOLDER, PROBE, PROBE_EVERY, REAL_TIME, WORKLOAD};
 use quorate_harness::internal::improve_default;
 use quorate_harness::internal::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off};
@@ -81,7 +81,8 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("settle", 0, 10 * SECOND,
         "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault. Nodes have as long to converge."),
     duration("lease-ttl", MILLISECOND, 2 * SECOND, "The time for which clients of `lease` ask to renew a lease."),
-    duration("probe-every", MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that an operation's `converges` names."),
+    Field::flag(PROBE, false, "Whether quorate reads each node's set or counter at fixed intervals, for the check `converges` and the times of propagation."),
+    duration(PROBE_EVERY, MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that `probe`, or an operation's `converges`, names."),
     Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
     Field::integer("first-node-number", 0, 1, 0, "The number in the name of the first node. Without --node-count, Maelstrom begins with n1."),
     duration(START_SPREAD, 0, 0,
@@ -160,13 +161,13 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     rules.require("topology", is(WORKLOAD, "broadcast"));
     rules.require("consistency-models", is_any(WORKLOAD, &["txn-list-append", "txn-rw-register"]));
     rules.require("max-writes-per-key", is_any(WORKLOAD, &["lin-kv", "txn-list-append", "txn-rw-register", "kafka"]));
-    let has_probes = custom("an operation with converges", |scope| {
+    let has_probes = custom("probe, or an operation with converges", |scope| {
         Options::of_job(scope.job).ok().is_none_or(|options| !options.operations.probes.is_empty())
     });
     let has_final_reads = is_any(WORKLOAD, &["broadcast", "g-set", "g-counter", "pn-counter", "kafka", "queue", "watch"]);
     rules.require("settle", has_final_reads.or(has_probes.clone()));
     rules.require("lease-ttl", is(WORKLOAD, "lease"));
-    rules.require("probe-every", has_probes);
+    rules.require(PROBE_EVERY, has_probes);
     rules.require(
         "first-node-number",
         custom("nodes without node-names", |scope| scope.job.options.words("node-names").is_empty()),
@@ -284,7 +285,7 @@ impl Options {
             workload: values.choice(WORKLOAD),
             checks: OwnCheck::all_of_job(job, &operations)?,
             operations,
-            probe_interval: values.duration("probe-every"),
+            probe_interval: values.duration(PROBE_EVERY),
             environment: values.words(ENVIRONMENT),
             topology: values.choice("topology"),
             isolation_checks: isolation_checks(&values.words("consistency-models"))?,

@@ -8,7 +8,7 @@ use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WEL
 use crate::foresight::Foresight;
 use crate::integration::{Test, await_triggered_faults, judge_tests};
 use crate::journal::Journal;
-use crate::judge::{self, format_time, separate_sessions, unjudged_checks};
+use crate::judge::{self, Observation, format_time, separate_sessions, unjudged_checks};
 use crate::node::{Life, Node, tell_of_made_up_answers};
 use crate::operator::FaultCommands;
 use crate::options::{FIELDS, Options, declare_rules, invalid};
@@ -249,9 +249,9 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
         is_faultless: shared.is_faultless,
     };
     let readiness = if outcome.violations.is_empty() { run.judge_readiness(shared) } else { Verdict::Ok };
-    let (checks, mut metrics, convergence) = match outcome.violations.is_empty() {
-        true => (run.checks(&readiness), run.metrics(state.clients.message_count), run.convergence()),
-        false => (unjudged_checks(options.workload), Vec::new(), None),
+    let (checks, mut metrics) = match outcome.violations.is_empty() {
+        true => (run.checks(&readiness), run.metrics(state.clients.message_count)),
+        false => (unjudged_checks(options.workload), Vec::new()),
     };
     metrics.extend(state.faults.metrics());
     // No model of histories has leases or watches.
@@ -259,12 +259,7 @@ fn report(job: &Job<'_>, shared: &Rc<Shared>, run: Run<Node>) -> Result<Report, 
     let drained_history = (has_history && options.workload == "queue").then(|| run.history_with_drains().clone());
     let diagnosis = state.diagnosis.clone().unwrap_or_default();
     let own::Judgement { findings, convergence: probed, evidence } = own::judge(job, shared, &run, &facts)?;
-    let convergence = if options.operations.probes.is_empty() { convergence } else { probed };
-    outcome.convergence.replicated = false;
-    outcome.messages_to_convergence = None;
-    if let Some(convergence) = convergence {
-        outcome.convergence = convergence;
-    }
+    Observation::of(&run, probed, &facts).add_to(&mut outcome);
     // The first violation has ended the run.
     let violation = outcome.violations.first().cloned();
     outcome.ended = violation.as_ref().map_or(outcome.ended, |violation| violation.at + 1);

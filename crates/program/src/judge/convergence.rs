@@ -2,7 +2,7 @@
 //! the time by which each live node had returned the final state, and returned no other afterwards.
 
 use super::Run;
-use quorate_check::history::{Answer, Call, Model};
+use quorate_check::history::{Answer, Call, Model, Operation};
 use quorate_engine::OpId;
 use quorate_engine::Time;
 use quorate_engine::convergence::ConvergenceOutcome;
@@ -35,6 +35,16 @@ impl Run<'_> {
         Some(ConvergenceOutcome { missing, ..self.convergence_since(since, Some(last_update), finals.len(), states.len()) })
     }
 
+    /// The time after which the reads show no difference from the final state. The nodes may have agreed from then on.
+    pub(crate) fn last_known_difference(&self) -> Option<Time> {
+        let reads = || self.history.operations.iter().filter(|operation| operation.call == Call::Read);
+        let is_at_live_node = |read: &&Operation| self.is_up[self.outcome.responder(OpId(read.id as u32)).index()];
+        let answered = || reads().filter(|read| read.answer().is_some()).filter(is_at_live_node);
+        let last = answered().max_by_key(|read| self.outcome_of(read).invoked())?;
+        let differing = answered().filter(|read| read.answer() != last.answer());
+        differing.filter_map(|read| self.outcome_of(read).invoked()).max().max(self.last_update())
+    }
+
     /// `since` is `None` if the live nodes have not agreed.
     pub(crate) fn convergence_since(
         &self,
@@ -44,14 +54,14 @@ impl Run<'_> {
         states: usize,
     ) -> ConvergenceOutcome {
         let after = |start: Time| since.map(|since| since.0.saturating_sub(start.0));
-        let time = after(last_update.unwrap_or(Time::ZERO));
+
         ConvergenceOutcome {
             replicated: true,
             since,
             last_update,
-            time,
+            time: after(last_update.unwrap_or(Time::ZERO)),
             after_heal: self.outcome.convergence.last_heal.and_then(after),
-            rounds: time.map(|time| time.div_ceil(self.setup.round)),
+            rounds: None,
             live: live as u32,
             states: states as u32,
             missing: 0,

@@ -7,6 +7,7 @@ mod evidence;
 mod final_reads;
 mod leases;
 mod locks;
+mod observation;
 mod queue;
 mod stability;
 mod watches;
@@ -16,6 +17,7 @@ use crate::options::Options;
 use crate::own::{CONVERGES, OWN};
 use crate::workloads::{Request, Response, Tally};
 pub(crate) use evidence::format_time;
+pub(crate) use observation::Observation;
 use quorate_check::Verdict;
 use quorate_check::budget::Budget;
 use quorate_check::checks::{Check as HistoryCheck, Judgement, find_check};
@@ -25,6 +27,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
+use quorate_harness::hosted::PROBE_MESSAGES;
 use quorate_harness::judge::{Cases, CasesOfChecks, Finding, IntoFinding, Status};
 use quorate_harness::registry::{CheckInfo, MetricInfo, concat_arrays};
 use std::cell::OnceCell;
@@ -64,7 +67,10 @@ const SERVER_MESSAGES: MetricInfo = MetricInfo::count(
 const ALL_MESSAGES: MetricInfo =
     MetricInfo::count("per_op.all_messages", "The same with the messages of clients: Maelstrom's msgs-per-op of all");
 
-pub(crate) const METRICS: [MetricInfo; 12] = concat_arrays(EARLIER_METRICS, [durability::UNREAD_CRASHES]);
+const PROBE_TRAFFIC: MetricInfo =
+    MetricInfo::count(PROBE_MESSAGES, "Messages that nodes sent because of probes. They count in the other metrics too");
+
+pub(crate) const METRICS: [MetricInfo; 13] = concat_arrays(EARLIER_METRICS, [durability::UNREAD_CRASHES, PROBE_TRAFFIC]);
 const EARLIER_METRICS: [MetricInfo; 11] = concat_arrays(METRICS_OF_MAELSTROM, FURTHER_METRICS);
 const FURTHER_METRICS: [MetricInfo; 5] = concat_arrays(crate::operator::METRICS, queue::METRICS);
 const METRICS_OF_MAELSTROM: [MetricInfo; 6] = concat_arrays([SERVER_MESSAGES, ALL_MESSAGES], stability::METRICS);
@@ -171,7 +177,12 @@ impl Run<'_> {
             .chain(if has_lost_values { Vec::new() } else { stability::metrics(self.history) })
             .chain(self.queue_metrics())
             .chain(self.durability_metric())
+            .chain(self.has_probes().then_some((PROBE_MESSAGES, self.state.probing.message_count as f64)))
             .collect()
+    }
+
+    pub(crate) fn has_probes(&self) -> bool {
+        !self.options.operations.probes.is_empty()
     }
 
     fn outcome_of(&self, operation: &Operation) -> &OperationOutcome {

@@ -64,7 +64,7 @@ pub(super) fn packets_while_down(state: &mut State, node: NodeId, arrived: Optio
         }
         Some(_) => Vec::new(),
     };
-    packets.into_iter().map(|packet| super::devices::to_message(&mut state.kinds, packet)).collect()
+    packets.into_iter().map(|packet| super::devices::to_message(state, packet)).collect()
 }
 
 impl Handler<'_, '_> {

@@ -1,7 +1,7 @@
 //! Connects a machine to the engine: its packets are messages, and its forced writes are those of the node's disk.
 
 use super::Handler;
-use crate::cluster::{Kinds, Shared};
+use crate::cluster::{Shared, State};
 use crate::events::{NodeFact, Packet, Route};
 use crate::logging::print_note_once;
 use crate::roles::node_at;
@@ -22,8 +22,8 @@ impl Handler<'_, '_> {
     /// Acts on the parts of a slice that are not output.
     pub(super) fn emit_events(&mut self, slice: &mut Slice) {
         for packet in slice.packets.drain(..) {
-            let (to, message) = to_message(&mut self.state.kinds, packet);
-            self.ctx.send(to, message);
+            let (to, message) = to_message(self.state, packet);
+            self.send(to, message);
         }
         self.take_outside_paths();
         slice.notes.drain(..).for_each(|words| self.ctx.fact(NodeFact::Noted(words)));
@@ -57,9 +57,18 @@ impl Handler<'_, '_> {
 }
 
 /// The recipient of a packet, and the packet as a message of the engine.
-pub(super) fn to_message(kinds: &mut Kinds, packet: quorate_host::Packet) -> (NodeId, Packet) {
-    let (to, kind) = (node_at(*packet.destination.ip()), kinds.index_of(Some(packet.kind.name())));
-    (to, Packet { kind, source: Rc::default(), body: Rc::default(), route: Route::ToPeer, contents: Some(Rc::new(packet)) })
+pub(super) fn to_message(state: &mut State, packet: quorate_host::Packet) -> (NodeId, Packet) {
+    let to = node_at(*packet.destination.ip());
+    let message = Packet {
+        kind: state.kinds.index_of(Some(packet.kind.name())),
+        source: Rc::default(),
+        body: Rc::default(),
+        route: Route::ToPeer,
+        header_bytes: if state.has_scenario_headers { 0 } else { packet.kind.header_size() },
+        follows_probe: false,
+        contents: Some(Rc::new(packet)),
+    };
+    (to, message)
 }
 
 /// In words that follow the node's name.

@@ -9,7 +9,7 @@ use crate::logging::{Logging, log};
 use crate::services::Service;
 use crate::topology;
 use crate::workloads::{Reply, Request, Response, check_message_id, check_reply};
-use quorate_engine::{Nanos, OpId};
+use quorate_engine::{Nanos, NodeId, OpId};
 use serde_json::{Value, json};
 use std::rc::Rc;
 
@@ -41,6 +41,7 @@ impl Handler<'_, '_> {
     }
 
     pub(super) fn receive_request(&mut self, operation: OpId, request: Request) {
+        self.life.probe_reaction.note_other_input();
         let (client, body) = (request.client, request.body.clone());
         let message_id = self.state.clients.register(operation, request, self.ctx.node());
         self.life.held.push(Input::from_client(client, body, message_id));
@@ -53,6 +54,9 @@ impl Handler<'_, '_> {
             return;
         }
         let (options, client) = (&self.shared.options, self.probe_client());
+        if !options.operations.probes.is_empty() {
+            self.life.note_probe();
+        }
         for (index, probe) in options.operations.probes.iter().enumerate() {
             let message_id = self.state.probing.ask(index);
             self.write(&Input::from_client(client, probe.body.clone(), message_id));
@@ -66,6 +70,10 @@ impl Handler<'_, '_> {
     }
 
     pub(super) fn receive(&mut self, packet: Packet) -> Result<(), Stop> {
+        match packet.follows_probe {
+            true => self.life.note_probe(),
+            false => self.life.probe_reaction.note_other_input(),
+        }
         if let Some(contents) = packet.contents {
             self.receive_from_network(contents);
             return Ok(());
@@ -129,9 +137,19 @@ impl Handler<'_, '_> {
             body: served.body.into(),
             route: Route::FromService(service, self.outside_delay(Some(service), true)),
             contents: None,
+            header_bytes: 0,
+            follows_probe: request.follows_probe,
         };
+        self.state.probing.message_count += u64::from(request.follows_probe);
         self.ctx.send(to, packet);
         Ok(())
+    }
+
+    /// Sends a message that the process has written.
+    pub(super) fn send(&mut self, to: NodeId, message: Packet) {
+        let follows_probe = self.life.probe_reaction.is_under_way();
+        self.state.probing.message_count += u64::from(follows_probe);
+        self.ctx.send(to, Packet { follows_probe, ..message });
     }
 
     /// Draws the delay of a message to or from a service, or to the node itself. If links keep their order, so does this one.
@@ -158,7 +176,8 @@ impl Handler<'_, '_> {
             Address::Node(to) => (to, Route::ToPeer),
         };
         let kind = self.state.kinds.index_of(field_value(&envelope.fields, "type").as_str());
-        self.ctx.send(to, Packet { kind, source: envelope.source.into(), body: envelope.body.into(), route, contents: None });
+        let (source, body) = (envelope.source.into(), envelope.body.into());
+        self.send(to, Packet { kind, source, body, route, contents: None, header_bytes: 0, follows_probe: false });
         self.state.journal.iter_mut().for_each(|journal| journal.has_messages = true);
         if matches!(route, Route::ToService(..)) {
             self.ctx.fact(NodeFact::AskedService);
@@ -175,7 +194,7 @@ impl Handler<'_, '_> {
         let in_reply_to = field_value(&envelope.fields, "in_reply_to").as_u64();
         let probes = &self.shared.options.operations.probes;
         if !probes.is_empty() && client == self.probe_client() {
-            let facts = self.state.probing.read_reply(probes, self.ctx.node(), in_reply_to, envelope);
+            let facts = self.state.probing.read_reply(probes, (self.ctx.true_time(), self.ctx.node()), in_reply_to, envelope);
             facts.into_iter().for_each(|fact| self.ctx.fact(fact));
             return Ok(());
         }

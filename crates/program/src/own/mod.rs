@@ -6,6 +6,7 @@ mod convergence;
 mod expression;
 mod history;
 mod operations;
+mod propagation;
 
 use crate::abort::Abort;
 use crate::cluster::Shared;

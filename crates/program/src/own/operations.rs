@@ -5,7 +5,7 @@ use crate::options::{FIELDS, invalid};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::random::{Purpose, RandomStreams, StreamKey};
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
-use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
+use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, PROBE, WORKLOAD};
 use quorate_harness::internal::{Source, Template};
 use quorate_harness::options::{OptionError, OptionValue};
 use quorate_harness::registry::Job;
@@ -35,6 +35,28 @@ struct Operation {
 pub(crate) struct Probe {
     pub(crate) body: Value,
     pub(super) state: Expression,
+    /// Whether the state is the set of the values that the workload's updates add.
+    pub(super) lists_elements: bool,
+}
+
+impl Probe {
+    /// The read of a built-in workload whose state one request returns.
+    fn of_workload(workload: &str) -> Result<Probe, OptionError> {
+        let (state, lists_elements) = match workload {
+            "broadcast" => ("sorted(set(messages))", true),
+            "g-set" => ("sorted(set(value))", true),
+            "g-counter" | "pn-counter" => ("value", false),
+            _ => {
+                let remedy = "remove probe, and add converges = \"FIELD\" to the table of an operation that reads the state";
+                return Err(invalid(
+                    PROBE,
+                    format!("no request of the workload {workload} returns a node's whole state; {remedy}"),
+                ));
+            }
+        };
+        let state = Expression::parse(state, None).expect("the expression is valid");
+        Ok(Probe { body: serde_json::json!({ "type": "read" }), state, lists_elements })
+    }
 }
 
 #[derive(Clone)]
@@ -80,6 +102,9 @@ impl Operations {
         let listed = quorate_harness::internal::request_bodies(job.options).to_vec();
         let listed_elements = listed.iter().filter_map(|body| body["message"].as_u64().or(body["element"].as_u64())).collect();
         let mut operations = Operations { workload, declared: Vec::new(), listed, listed_elements, probes: Vec::new() };
+        if job.options.flag(PROBE) {
+            operations.probes.push(Probe::of_workload(workload)?);
+        }
         for name in job.options.table_names(OPERATION) {
             operations.declare(job, name)?;
         }
@@ -119,7 +144,7 @@ impl Operations {
             let bodies = body.all(PROBES_MAX).ok_or_else(|| {
                 error("converges", format!("the body stands for over {PROBES_MAX} requests; name an operation with fewer"))
             })?;
-            self.probes.extend(bodies.into_iter().map(|body| Probe { body, state: state.clone() }));
+            self.probes.extend(bodies.into_iter().map(|body| Probe { body, state: state.clone(), lists_elements: false }));
         }
         self.declared.push(Operation { name, kind, body, weight, is_read: values.flag("read-only") || !converges.is_empty() });
         Ok(())
