@@ -17,6 +17,7 @@ mod event_tables;
 mod experiments;
 mod explore;
 mod fail_fast;
+mod gates;
 mod generated_crate;
 mod golden;
 mod guided;

@@ -3,6 +3,7 @@
 //! intervals hold jointly at [`LEVEL`]; without it, comparing fifty unchanged metrics would often report a regression.
 
 pub(crate) mod doubt;
+pub(crate) mod gate;
 pub(crate) mod measured_runs;
 mod paired_test;
 pub(crate) mod relative;

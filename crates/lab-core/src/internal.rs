@@ -35,6 +35,7 @@ use crate::run::{RunFailure, RunReport, StoppingTest};
 pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
 pub use crate::shrink::concise::concise_toml;
 pub use crate::steering::{Steered, steer};
+pub use crate::suggest::did_you_mean;
 pub use crate::table::counted::{CountedMessages, MeasuredPart};
 pub use crate::table::measured::{CellEstimate, MeasuredTable};
 use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, TableReport};

@@ -26,6 +26,8 @@ pub(crate) enum Qualifier {
     Reading(Reading),
     /// The end of the run cut off what the value measures.
     LowerBound,
+    /// The value comes from reads or probes, and may be too high by this many seconds.
+    UpperBound(f64),
     /// The value is the largest of some samples, and so misses peaks between them.
     Estimate,
     /// Of the waits behind the value, `count` outlasted the run. With the age of the `oldest`, they are worth a remark however few they are.
@@ -66,6 +68,7 @@ impl Qualifier {
             Qualifier::Reading(Reading::Undefined) => json!({ "is": "undefined" }),
             Qualifier::Reading(Reading::NoTime) => json!({ "is": "undefined-time" }),
             Qualifier::LowerBound => json!({ "is": "lower-bound" }),
+            Qualifier::UpperBound(resolution) => json!({ "is": "upper-bound", "resolution": resolution }),
             Qualifier::Estimate => json!({ "is": "estimate" }),
             Qualifier::UnfinishedWaits { count, total, oldest } => {
                 json!({ "is": "partial", "unfinished": count, "waits": total, "oldest": oldest })
@@ -82,6 +85,7 @@ impl Qualifier {
             "undefined" => Qualifier::Reading(Reading::Undefined),
             "undefined-time" => Qualifier::Reading(Reading::NoTime),
             "lower-bound" => Qualifier::LowerBound,
+            "upper-bound" => Qualifier::UpperBound(stored["resolution"].as_f64()?),
             "estimate" => Qualifier::Estimate,
             "partial" => Qualifier::UnfinishedWaits {
                 count: stored["unfinished"].as_u64()?,
@@ -100,6 +104,7 @@ impl Qualifier {
         Some(match self {
             Qualifier::Reading(_) => return None,
             Qualifier::LowerBound => "only a lower bound, because the run ended first".to_string(),
+            Qualifier::UpperBound(resolution) => describe_upper_bound(resolution),
             Qualifier::Estimate => "only the largest sample, which may miss a peak".to_string(),
             Qualifier::UnfinishedWaits { count, total, oldest } => describe_unfinished(count, total, oldest, "the run"),
             Qualifier::Share(share) => describe_share(share),
@@ -116,6 +121,7 @@ impl From<Omission> for Qualifier {
             }
             Omission::Share(share) => Qualifier::Share(share),
             Omission::Limit(limit) => Qualifier::Limited(limit),
+            Omission::UpperBound(resolution) => Qualifier::UpperBound(seconds(resolution)),
         }
     }
 }
@@ -128,4 +134,8 @@ pub(crate) fn describe_unfinished(count: u64, total: u64, oldest: Option<f64>, r
 /// Rounds down, so that 100 % means all.
 pub(crate) fn describe_share(Share { kind, count, total }: Share) -> String {
     format!("{} % {}", u128::from(count) * 100 / u128::from(total.max(1)), kind.remark())
+}
+
+pub(crate) fn describe_upper_bound(resolution: f64) -> String {
+    format!("only an upper bound from reads or probes, up to {} too high", format_seconds(resolution))
 }

@@ -18,6 +18,7 @@ mod operator;
 mod own;
 mod pictures;
 mod portable;
+mod probes;
 mod servers;
 
 use assertions::{
@@ -132,6 +133,7 @@ fn main() {
     ];
     let listed =
         own::TESTS.into_iter().chain(disks::TESTS).chain(coordination::TESTS).chain(failures::TESTS).chain(portable::TESTS);
+    let listed = listed.chain(probes::TESTS);
     let trials = trials.into_iter().chain(listed.map(|(name, test)| trial(name, test))).collect();
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }

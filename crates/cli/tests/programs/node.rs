@@ -14,6 +14,7 @@ pub(crate) fn run(arguments: &[&str]) {
         ["store", place] => serve_from(&init, place),
         ["gossip", retries] => gossip(&init, *retries == "retries"),
         ["threads", locking] => count_in_threads(&init, *locking == "locked"),
+        ["probed", settings @ ..] => crate::probes::run(&init, settings),
         ["quirk", how] => crate::maelstrom::quirky_node(&init, how),
         ["misbehave", how] => misbehave(&init, how),
         other => panic!("there is no node {other:?}"),

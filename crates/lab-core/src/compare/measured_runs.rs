@@ -6,6 +6,7 @@ use crate::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
 use crate::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
 use crate::metrics::{self, Direction, Unit};
 use crate::plan::Plan;
+use crate::reading::{Limit, Qualifier, Reading};
 use crate::run::run_set::{NO_IO, RunSet};
 use crate::statistics::Interval;
 use crate::sweep::Evidence;
@@ -53,6 +54,10 @@ impl MeasuredRuns {
         self.runs.push(RunRow { seed, slices, notes: notes.clone(), ..RunRow::default() });
     }
 
+    pub fn is_time(&self) -> bool {
+        self.measure.unit == Unit::Seconds
+    }
+
     pub fn needs_latencies(&self) -> bool {
         matches!(self.measure.aggregate, Aggregate::Pooled(..))
     }
@@ -89,6 +94,30 @@ impl MeasuredRuns {
 
     pub(super) fn value(&self, index: usize) -> Option<f64> {
         self.measure.released_in(&self.runs[index], Released::Omitted)
+    }
+
+    /// The reading of a plain metric. An earlier release did not store why a value is missing.
+    pub(super) fn reading(&self, index: usize) -> Reading {
+        let run = &self.runs[index];
+        match self.measure.formula.metric() {
+            Some(metric) if !run.notes.are_unknown => run.reading(metric),
+            _ => self.value(index).map_or(Reading::Undefined, Reading::Number),
+        }
+    }
+
+    /// Whether the run had so little idle time that its idle rate is that of all its periodic traffic.
+    pub(super) fn is_rarely_idle(&self, index: usize) -> bool {
+        let qualifier = self.measure.formula.metric().and_then(|metric| self.runs[index].notes.qualifier(&metric.name));
+        qualifier == Some(Qualifier::Limited(Limit::RarelyIdle))
+    }
+
+    /// The mean of the times by which the runs' values may be too high.
+    pub(super) fn mean_resolution(&self) -> f64 {
+        let resolution_of = |run: &RunRow| match run.notes.qualifier(&self.measure.formula.metric()?.name)? {
+            Qualifier::UpperBound(resolution) => Some(resolution),
+            _ => None,
+        };
+        self.runs.iter().filter_map(resolution_of).sum::<f64>() / self.runs.len().max(1) as f64
     }
 
     /// Compares the pairs of runs with these indices, before and after a change.

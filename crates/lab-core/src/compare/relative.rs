@@ -4,42 +4,39 @@ use super::measured_runs::MeasuredRuns;
 use super::paired_test::{Decision, are_equal, contrast_of};
 use super::sides::Sides;
 use super::verdict::{Change, ComparisonVerdict, WorstPair};
-use crate::expect::{Aggregate, BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule, Statistic, VerdictStatus};
-use crate::metrics::{self, Direction, LOAD_OPERATIONS_MIN, Unit};
-use crate::numbers::format_number;
-use crate::statistics::paired::{Contrast, Side};
-use crate::statistics::{Interval, share_interval};
+use crate::expect::{Aggregate, Comparator, RelativeBound, Rule, Statistic, VerdictStatus};
+use crate::metrics::{Direction, Unit};
+use crate::numbers::format_value;
+use crate::reading::Reading;
+use crate::statistics::paired::{Contrast, Side, column};
+use crate::statistics::{Interval, Moments, share_interval};
 
 /// The runs of one seed: its number, and its indices among the runs before and after.
 pub type Pair = (u64, [usize; 2]);
 
-/// What a check against a base compares if the scenario does not say. `mean_of` gives the means of a metric before and after.
-pub fn headline_bounds(margin: f64, mean_of: &dyn Fn(&str) -> [Option<f64>; 2]) -> Vec<RelativeBound> {
-    // Clients that wait for their answers ask more of a faster system, so its totals are higher.
-    let metrics: &[&str] = match mean_of("ops.ok")[0].is_some_and(|ok| ok >= LOAD_OPERATIONS_MIN) {
-        true => &["convergence.time", "op.latency", "op.latency_p99", "ops.ok", "messages.per_op", "bytes.per_op"],
-        false => &["convergence.time", "op.latency", "messages.total", "bytes.total", "disk.forced_writes"],
-    };
-    let bound_on = |metric: &&str| {
-        let (comparator, factor) = match metrics::direction(metric) {
-            Direction::HigherIsBetter => (Comparator::AtLeast, (1.0 - margin).max(f64::EPSILON)),
-            _ => (Comparator::AtMost, 1.0 + margin),
-        };
-        RelativeBound {
-            name: metric.to_string(),
-            text: format!("{metric} {comparator} {} * {BASE}", format_number(factor)),
-            measure: metric.to_string(),
-            reference_case: None,
-            reference_measure: metric.to_string(),
-            rule: Rule { comparator, factor, offset: 0.0, level: DEFAULT_LEVEL },
-        }
-    };
-    metrics.iter().filter(|metric| !matches!(mean_of(metric), [None, _] | [Some(0.0), Some(0.0)])).map(bound_on).collect()
+/// The gate ignores a rise of one part in so many of the standard deviation between seeds. So about a thousand seeds decide any
+/// comparison without a change, however much its runs vary.
+const DEVIATION_DIVISOR: f64 = 5.0;
+
+/// What a comparison tolerates, and how it guards against chance, beyond what its text says.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Terms {
+    /// A mean may rise by this much, even if that exceeds the bound's factor.
+    pub(super) resolution: f64,
+    pub(super) gate: Option<GateTerms>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct GateTerms {
+    /// In seconds. No wait is longer.
+    pub(super) duration: f64,
+    /// A failure needs this confidence, because any one of many comparisons fails the gate.
+    pub(super) level_of_failure: f64,
 }
 
 impl RelativeBound {
     /// The sides are the reference and the subject. `are_identical` says that each pair is the same run twice.
-    pub fn judge(&self, sides: [&MeasuredRuns; 2], pairs: &[Pair], are_identical: bool) -> ComparisonVerdict {
+    pub fn judge(&self, sides: [&MeasuredRuns; 2], pairs: &[Pair], are_identical: bool, terms: Terms) -> ComparisonVerdict {
         let [before, after] = sides;
         if before.measure.dimension != after.measure.dimension || before.measure.period() != after.measure.period() {
             return self.undecided(format!("{} and {} have different units", self.measure, self.reference_measure));
@@ -50,7 +47,8 @@ impl RelativeBound {
         }
         let per_hour = after.measure.aggregate == Aggregate::EventRate;
         let rule = Rule { offset: self.rule.offset * if per_hour { 3_600.0 } else { 1.0 }, ..self.rule };
-        let sample = Sample::of(sides, pairs);
+        let sample =
+            terms.gate.map_or_else(|| Sample::of(sides, pairs), |gate| Sample::of_waits_so_far(sides, pairs, gate.duration));
         let mut result = ComparisonVerdict::new(self);
         (result.unit, result.pairs) = (after.measure.unit, pairs.len() as u64);
         result.period = after.measure.period().map_or("", |_| if per_hour { "/h" } else { "/s" });
@@ -60,8 +58,33 @@ impl RelativeBound {
             let ratio = contrast.ratio_interval().filter(|_| rule.offset == 0.0 || rule.factor != 1.0);
             result.change = Some(ratio.map_or_else(|| Change::Difference(contrast.interval(1.0)), Change::Ratio));
         }
+        let of_runs = terms.gate.map_or(0.0, |_| before.mean_resolution().max(sample.deviation_before() / DEVIATION_DIVISOR));
+        let resolution = terms.resolution.max(of_runs);
+        let floor = rule.tolerating(resolution);
+        if let Some(decision) =
+            floor.filter(|_| result.verdict != VerdictStatus::Held).and_then(|floor| sample.decide(&floor, are_identical))
+        {
+            let within = format!("within the resolution of {}{}", format_value(resolution, result.unit), result.period);
+            match (result.verdict, decision.verdict) {
+                (_, VerdictStatus::Held) => result.excuse(within),
+                (VerdictStatus::Failed, VerdictStatus::Undecided) => {
+                    (result.verdict, result.seeds_needed) = (VerdictStatus::Undecided, decision.pairs_needed);
+                    result.remarks.push(format!("beyond the margin, but perhaps {within}"));
+                }
+                _ => result.seeds_needed = result.seeds_needed.into_iter().chain(decision.pairs_needed).min(),
+            }
+        }
         let estimates = MeasuredRuns::sides(sides, pairs.iter().map(|(_, indices)| *indices));
-        if !sample.weigh_missing_values(&rule, &mut result) {
+        if let Some(gate) = terms.gate {
+            let is_clear = |rule: Rule| sample.clearly_misses(&Rule { level: gate.level_of_failure, ..rule });
+            if result.verdict == VerdictStatus::Failed && !(is_clear(rule) && floor.is_none_or(is_clear)) {
+                result.verdict = VerdictStatus::Undecided;
+                result
+                    .remarks
+                    .push("beyond the margin, but one of so many comparisons may be by chance; more seeds decide".to_string());
+            }
+            sample.weigh_unfinished(gate.level_of_failure, &mut result);
+        } else if !sample.weigh_missing_values(&rule, &mut result) {
             withhold_win(&rule, &estimates, &mut result);
         }
         result.estimates = Some(estimates);
@@ -72,6 +95,15 @@ impl RelativeBound {
     /// The verdict if the runs cannot be compared.
     pub fn undecided(&self, reason: String) -> ComparisonVerdict {
         ComparisonVerdict { remarks: vec![reason], ..ComparisonVerdict::new(self) }
+    }
+}
+
+impl Rule {
+    /// The rule that tolerates a rise by `resolution`. `None` unless this one is a plain margin for getting worse.
+    fn tolerating(&self, resolution: f64) -> Option<Rule> {
+        let is_margin =
+            matches!(self.comparator, Comparator::AtMost | Comparator::Less) && self.factor >= 1.0 && self.offset == 0.0;
+        (is_margin && resolution > 0.0).then_some(Rule { factor: 1.0, offset: resolution, ..*self })
     }
 }
 
@@ -107,6 +139,56 @@ impl<'r> Sample<'r> {
             }
         }
         sample
+    }
+
+    /// A wait that outlasted its run counts with the time that it had lasted, and as missing. Leaves out the pairs in which a run had
+    /// nothing to measure, neither finished, or the two measure their idle rates in different ways.
+    fn of_waits_so_far(sides: [&'r MeasuredRuns; 2], all: &[Pair], duration: f64) -> Sample<'r> {
+        let mut sample = Sample { is_censored: true, ..Sample::of(sides, &[]) };
+        let time_of = |reading: Reading| match reading {
+            Reading::Never(waited) => Some(waited.unwrap_or(duration)),
+            _ => reading.number(),
+        };
+        for pair in all {
+            let readings = [0, 1].map(|side| sides[side].reading(pair.1[side]));
+            let [Some(before), Some(after)] = readings.map(time_of) else { continue };
+            let are_alike = sides[0].is_rarely_idle(pair.1[0]) == sides[1].is_rarely_idle(pair.1[1]);
+            if are_alike && !readings.iter().all(|reading| reading.is_never()) {
+                (0..2).for_each(|side| sample.missing[side] += u64::from(readings[side].is_never()));
+                sample.pairs.push(*pair);
+                sample.values.push([before, after]);
+            }
+        }
+        sample
+    }
+
+    fn deviation_before(&self) -> f64 {
+        if self.values.len() < 2 {
+            return 0.0;
+        }
+        libm::sqrt(Moments::of(&column(&self.values, 0)).sum_of_squares / (self.values.len() - 1) as f64)
+    }
+
+    /// Whether the whole interval of the means misses the rule.
+    fn clearly_misses(&self, rule: &Rule) -> bool {
+        let Interval { low, high } = contrast_of(Statistic::Mean, &self.values, rule.level).interval(rule.factor);
+        [low, high].iter().all(|end| !rule.comparator.holds(*end, rule.offset))
+    }
+
+    /// The time that an unfinished wait had lasted may be short, so a sign test asks whether there are more of them.
+    fn weigh_unfinished(&self, level: f64, result: &mut ComparisonVerdict) {
+        let [before, after] = self.missing;
+        if before + after > 0 {
+            result
+                .remarks
+                .push(format!("unfinished on one side only: {before} runs before, {after} after; they count until their end"));
+        }
+        if after > before && share_interval(after, before + after, level).low > 0.5 {
+            (result.verdict, result.seeds_needed) = (VerdictStatus::Failed, None);
+        }
+        if self.values.is_empty() {
+            result.remarks.push("no seed has a value on both sides".to_string());
+        }
     }
 
     fn decide(&self, rule: &Rule, are_identical: bool) -> Option<Decision> {
@@ -180,8 +262,9 @@ impl<'r> Sample<'r> {
             Unit::Count | Unit::Ratio => format!("{}", libm::round(bound * 1e6) / 1e6),
         };
         let measure = &after.measure;
+        let literal = if measure.period().is_some() { format!("{literal} / 1s") } else { literal };
         let is_value_of_run =
-            measure.period().is_none() && !measure.formula.is_condition && measure.aggregate != Aggregate::Combined;
+            !measure.formula.is_condition && !matches!(measure.aggregate, Aggregate::Combined | Aggregate::EventRate);
         Some(WorstPair {
             seed,
             bound: is_value_of_run.then(|| format!("{} {} {literal}", measure.formula.text, rule.comparator)),

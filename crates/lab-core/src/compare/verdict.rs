@@ -51,6 +51,30 @@ impl ComparisonVerdict {
         ComparisonVerdict { bound, verdict, point, remarks, worst, pairs, values, estimates, change, unit, period, seeds_needed }
     }
 
+    /// Lets the comparison hold, for a reason that its text does not give.
+    pub(super) fn excuse(&mut self, reason: String) {
+        if self.verdict != VerdictStatus::Held {
+            (self.verdict, self.seeds_needed, self.worst) = (VerdictStatus::Held, None, None);
+            self.remarks.push(reason);
+        }
+    }
+
+    /// Withdraws the verdict, because the two sides do not measure the same.
+    pub fn leave_open(&mut self) {
+        (self.verdict, self.seeds_needed, self.worst) = (VerdictStatus::Undecided, None, None);
+    }
+
+    /// Whether more seeds may decide the comparison.
+    pub fn wants_seeds(&self) -> bool {
+        self.verdict == VerdictStatus::Undecided && self.values.is_some()
+    }
+
+    /// Such as `failover.time (1.3s -> 2.9s)`.
+    pub fn describe_change(&self) -> String {
+        let values = self.cells().map_or_else(String::new, |[before, after, _]| format!(" ({before} -> {after})"));
+        format!("{}{values}", self.bound.measure)
+    }
+
     fn reference(&self) -> &str {
         self.bound.reference_case.as_deref().unwrap_or(BASE)
     }
@@ -144,6 +168,10 @@ impl ComparisonVerdict {
     /// One row for each comparison, with those of one name together.
     pub fn tabulate(all: &[ComparisonVerdict]) -> Grid {
         let mut grid = Grid::new(["comparison", "at", "before", "after", "change", "verdict"]);
+        let shared_level = all.first().map(|first| first.bound.rule.level).filter(|level| {
+            all.iter().all(|one| one.bound.rule.level == *level) && all.iter().any(|one| one.bound.name != all[0].bound.name)
+        });
+        let mut marked: Vec<(String, Vec<String>)> = Vec::new();
         let mut firsts: Vec<&RelativeBound> = Vec::new();
         for one in all {
             if firsts.iter().all(|first| first.name != one.bound.name) {
@@ -158,14 +186,20 @@ impl ComparisonVerdict {
                 grid.add_note(format!("{name}: {text}"));
             }
             if rule.level != DEFAULT_LEVEL {
-                grid.add_note(format!("The intervals of {name} are at {} %.", format_number(rule.level * 100.0)));
+                let subject = if shared_level.is_some() { String::new() } else { format!(" of {name}") };
+                grid.add_note(format!("The intervals{subject} are at {} %.", format_number(rule.level * 100.0)));
             }
             if !one.remarks.is_empty() {
                 grid.add_note(format!("{}: {}", format!("{name} {point}").trim_end(), one.remarks.join("; ")));
             }
             if let Some(sides) = &one.estimates {
-                let place = format!("{name} {point}");
-                sides.remarks().iter().for_each(|remark| grid.add_note(format!("{remark} ({})", place.trim_end())));
+                let place = format!("{name} {point}").trim_end().to_string();
+                for remark in sides.remarks() {
+                    match marked.iter_mut().find(|(known, _)| *known == remark) {
+                        Some((_, places)) => places.push(place.clone()),
+                        None => marked.push((remark, vec![place.clone()])),
+                    }
+                }
                 sides
                     .caveats()
                     .iter()
@@ -174,6 +208,7 @@ impl ComparisonVerdict {
             let needed = one.describe_need().map_or(String::new(), |need| format!(": {need}"));
             grid.add_row([label.clone(), point, before, after, change, format!("{}{needed}", one.verdict.name())]);
         }
+        marked.iter().for_each(|(remark, places)| grid.add_note(format!("{remark} ({})", places.join(", "))));
         grid.without_empty_columns()
     }
 }

@@ -1,7 +1,9 @@
 //! What the command needs for experiments and comparisons.
 
 pub use crate::compare::doubt::Doubt;
-pub use crate::compare::relative::{Pair, headline_bounds};
+pub use crate::compare::gate::{GATE_ERROR_RATE, Looks, Lookup, Presence, bounds_on_headlines, bounds_on_totals};
+pub use crate::compare::gate::{coarse_probes, excuse_artefacts_of_program, unmeasured_convergence};
+pub use crate::compare::relative::{Pair, Terms};
 pub use crate::compare::sides::Sides;
 pub use crate::compare::verdict::ComparisonVerdict;
 pub use crate::expect::relative::RelativeBound;

@@ -16,9 +16,10 @@ pub(crate) enum CaveatKind {
     StoppedAtConvergence,
     UnknownEffects,
     UnknownEnd,
+    ProbeTraffic,
 }
 
-const NAMES: [(CaveatKind, &str); 7] = [
+const NAMES: [(CaveatKind, &str); 8] = [
     (CaveatKind::EndedEarly, "ended-early"),
     (CaveatKind::FaultWithoutEffect, "fault-without-effect"),
     (CaveatKind::TriggerWithoutEffect, "trigger-without-effect"),
@@ -26,6 +27,7 @@ const NAMES: [(CaveatKind, &str); 7] = [
     (CaveatKind::StoppedAtConvergence, "stopped-at-convergence"),
     (CaveatKind::UnknownEffects, "unknown-effects"),
     (CaveatKind::UnknownEnd, "unknown-end"),
+    (CaveatKind::ProbeTraffic, "probe-traffic"),
 ];
 
 impl CaveatKind {
@@ -49,6 +51,7 @@ impl CaveatKind {
             CaveatKind::FaultWithoutEffect => "a planned fault had no effect",
             CaveatKind::TriggerWithoutEffect => "a planned fault had no effect, because its trigger never fired",
             CaveatKind::StepWithoutEffect => "a step had no effect",
+            CaveatKind::ProbeTraffic => "probes made the nodes send messages, which count as traffic and may have spread updates",
             CaveatKind::StoppedAtConvergence => {
                 "convergence ended the run before its duration; write time.simulated for the length of a run"
             }

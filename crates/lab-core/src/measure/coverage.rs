@@ -2,7 +2,7 @@
 
 use super::caveats::runs_among;
 use super::unanswered::{Unanswered, refused_percent};
-use crate::reading::{Limit, Qualifier, Reading, describe_share, describe_unfinished};
+use crate::reading::{Limit, Qualifier, Reading, describe_share, describe_unfinished, describe_upper_bound};
 use crate::statistics::LatencyScope;
 use quorate_engine::internal::{Share, ShareKind};
 
@@ -41,6 +41,8 @@ pub(crate) struct Coverage {
     pub(crate) undefined: u64,
     lower_bounds: u64,
     estimates: u64,
+    /// The most by which a value that is an upper bound may be too high, in seconds.
+    resolution: f64,
     /// In the order of [`Limit::ALL`].
     limits: [u64; Limit::ALL.len()],
     /// The waits that outlasted their runs, and all waits of those runs.
@@ -82,6 +84,7 @@ impl Coverage {
         match qualifier {
             Qualifier::Reading(_) => {}
             Qualifier::LowerBound => self.lower_bounds += 1,
+            Qualifier::UpperBound(resolution) => self.resolution = self.resolution.max(resolution),
             Qualifier::Estimate => self.estimates += 1,
             Qualifier::Limited(limit) => self.limits[limit as usize] += 1,
             Qualifier::UnfinishedWaits { count, total, oldest } => self.add_waits([count, total], oldest),
@@ -115,6 +118,7 @@ impl Coverage {
         self.undefined += other.undefined;
         self.lower_bounds += other.lower_bounds;
         self.estimates += other.estimates;
+        self.resolution = self.resolution.max(other.resolution);
         self.limits.iter_mut().zip(other.limits).for_each(|(count, more)| *count += more);
         self.add_waits(other.waits, other.oldest_wait);
         self.shares.iter_mut().zip(other.shares).for_each(|(share, more)| share.add(more));
@@ -152,6 +156,7 @@ impl Coverage {
         let counted = counted.into_iter().chain(limits).filter(|(count, _)| *count > 0);
         let mut remarks: Vec<String> =
             counted.map(|(count, words)| format!("{} {words}", runs_among(count, self.runs))).collect();
+        remarks.extend((self.resolution > 0.0).then(|| describe_upper_bound(self.resolution)));
         let [unfinished, waits] = self.waits;
         if unfinished > 0 && (self.oldest_wait.is_some() || unfinished as f64 >= UNFINISHED_SHARE_MIN * waits as f64) {
             remarks.push(describe_unfinished(unfinished, waits, self.oldest_wait, "their runs"));

@@ -26,4 +26,15 @@ pub(crate) struct Additions {
     pub(crate) schema: Schema,
     /// The entries of `[inputs]`. They describe one file, so a plan is written without them.
     pub(crate) inputs: Vec<(String, String)>,
+    pub(crate) gate: Gate,
+    /// Whether `[ci]` omits `seeds`, so that the gate may use its own budget.
+    pub(crate) has_default_seeds: bool,
+}
+
+/// What `check --against` compares.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) enum Gate {
+    #[default]
+    Totals,
+    Headlines,
 }

@@ -19,7 +19,7 @@ mod traces;
 mod unlinked;
 mod window;
 
-pub(crate) use additions::Additions;
+pub(crate) use additions::{Additions, Gate};
 pub(crate) use branches::branch_off;
 pub(crate) use data_files::{ColumnUsage, DataContent, DataFile, DataFiles, Direction, DurationRange, Reading};
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
@@ -52,6 +52,7 @@ use quorate_engine::setup::{
 use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
+use quorate_harness::hosted::PROBE;
 use quorate_harness::options::{Field, OptionValue, Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
@@ -222,11 +223,11 @@ impl Plan {
         !self.request_bodies().is_empty() && self.populations.iter().all(is_listed)
     }
 
-    /// Whether an operation of the program names a state that must converge.
+    /// Whether the program is asked for a state that must converge.
     pub(crate) fn has_probes(&self) -> bool {
         let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
         self.entry().capabilities.options_define_test
-            && self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state)
+            && (self.options.flag(PROBE) || self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state))
     }
 
     /// The checks whose `client` is an integration test of real servers.

@@ -17,7 +17,7 @@ use crate::text::explore::bounds_of;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
 use crate::text::schema::improved::{IMPROVED_KEYS, hide_old_defaults};
-use crate::text::schema::scenario::{ALERT, CI, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
+use crate::text::schema::scenario::{ALERT, CI, CI_GATE, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
 use crate::text::schema::{declared::Declared, section::Section, workload::WORKLOAD};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::float_to_rational;
@@ -156,13 +156,22 @@ impl Plan {
             .with_some("explore", settings.search_bounds.map(|_| EXPLORE.write(&bounds_of(settings))))
             .with_entries("measures", self.additions().measures.iter().map(|measure| (&measure.name, json!(measure.text))))
             .with("expect", expect)
-            .with("ci", CI.write(&self.ci))
+            .with("ci", ci_json(self))
             .with_section(&TOP_LEVEL, self)
             .with_section(&TOP_LEVEL.settings(), settings)
             .into();
         hide_old_defaults(&mut scenario, IMPROVED_KEYS, schema);
         scenario
     }
+}
+
+fn ci_json(plan: &Plan) -> Value {
+    let mut table = CI.write(&plan.ci);
+    if plan.additions().has_default_seeds && plan.ci.seeds == crate::plan::CI_SEEDS {
+        table.shift_remove("seeds");
+    }
+    table.extend(CI_GATE.write(Some(&plan.additions().gate)).map(|gate| (CI_GATE.key.name.to_string(), gate)));
+    table.into()
 }
 
 /// Serializes a parameter as a number if TOML and JSON can represent it exactly, otherwise as an equivalent string.

@@ -30,12 +30,9 @@ impl<'p> EventMeasures<'p> {
     }
 
     pub(super) fn ask(&self, setup: &mut Setup) {
-        let measures_headlines = !self.plan.entry().capabilities.is_opaque;
-        if measures_headlines || !self.queries.is_empty() {
-            let planned_accesses = self.plan.workload.iter().map(|operation| operation.ask.access()).collect();
-            let queries = EventQueries { queries: self.queries.clone(), planned_accesses, measures_headlines };
-            set_event_queries(setup.settings_mut(), queries);
-        }
+        let planned_accesses = self.plan.workload.iter().map(|operation| operation.ask.access()).collect();
+        let queries = EventQueries { queries: self.queries.clone(), planned_accesses, measures_headlines: true };
+        set_event_queries(setup.settings_mut(), queries);
     }
 
     /// What the run knows about its measures of events beyond their numbers.

@@ -29,6 +29,12 @@ impl HeadlineValue {
         HeadlineValue { number: nanos.map(seconds), qualifier: None }
     }
 
+    /// Marks a time that was found by looks at this interval.
+    fn seen_every(self, interval: Option<Nanos>) -> HeadlineValue {
+        let bound = interval.filter(|_| self.number > Some(0.0)).map(|interval| Qualifier::UpperBound(seconds(interval)));
+        HeadlineValue { qualifier: self.qualifier.or(bound), ..self }
+    }
+
     fn never(waited: Option<Nanos>) -> HeadlineValue {
         HeadlineValue { number: None, qualifier: Some(Qualifier::Reading(Reading::Never(waited.map(seconds)))) }
     }
@@ -43,14 +49,14 @@ pub(crate) struct HeadlineRun<'r> {
 }
 
 impl<'r> HeadlineRun<'r> {
-    /// `None` for a program, whose messages have no known causes.
     pub(crate) fn of(outcome: &'r Outcome) -> Option<HeadlineRun<'r>> {
         let data = outcome.additions().headlines.as_deref()?;
+        let is_probed = data.outside_view.map(|view| view.probe_interval.is_some());
         Some(HeadlineRun {
             data,
             end: outcome.end(),
-            has_updates: !outcome.convergence.updates.is_empty(),
-            is_replicated: outcome.convergence.replicated,
+            has_updates: is_probed.unwrap_or(!outcome.convergence.updates.is_empty()),
+            is_replicated: is_probed.unwrap_or(outcome.convergence.replicated),
         })
     }
 
@@ -58,6 +64,7 @@ impl<'r> HeadlineRun<'r> {
         match name {
             COST_MESSAGES => self.cost(|amount| amount.messages),
             COST_BYTES => self.cost(|amount| amount.bytes),
+            COST_SYNCS if !self.sees_forced_writes() => HeadlineValue::default(),
             COST_SYNCS => self.cost(|amount| amount.syncs),
             IDLE_MESSAGES => self.idle_rate(|amount| amount.messages),
             IDLE_BYTES => self.idle_rate(|amount| amount.bytes),
@@ -65,9 +72,17 @@ impl<'r> HeadlineRun<'r> {
             PROPAGATION_MAX => self.of_waits(self.data.propagation.as_ref(), Self::longest_propagation),
             CATCHUP_TIME => self.of_waits(self.data.catch_up.as_ref(), Self::longest_wait),
             FAILOVER_TIME => self.failover_time(),
-            FAILOVER_LEADER => self.failover_leader(),
+            FAILOVER_LEADER => self.failover_leader().seen_every(self.data.outside_view.map(|view| view.leader_interval)),
             _ => unreachable!("{name} is no headline measure"),
         }
+    }
+
+    fn sees_forced_writes(&self) -> bool {
+        self.data.outside_view.is_none_or(|view| view.sees_forced_writes)
+    }
+
+    pub(crate) fn probe_interval(&self) -> Option<Nanos> {
+        self.data.outside_view?.probe_interval
     }
 
     /// The work that the cost covers, and the number of operations among which it is shared.
@@ -92,7 +107,10 @@ impl<'r> HeadlineRun<'r> {
         let timed = part(self.data.traffic.idle) - part(self.data.traffic.heartbeats);
         let may_omit_later_work = !self.is_replicated && timed * NOTABLE_SHARE_DIVISOR > part(work);
         let later_work = may_omit_later_work.then_some(Qualifier::Limited(Limit::LaterWork));
-        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off).or(later_work);
+        let is_estimate = self.data.outside_view.is_some()
+            && (part(self.data.traffic.unrequested) + timed) * NOTABLE_SHARE_DIVISOR > part(work);
+        let estimate = is_estimate.then_some(Qualifier::Limited(Limit::UnknownCauses));
+        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off).or(later_work).or(estimate);
         HeadlineValue { number: Some(part(work) as f64 / count as f64), qualifier }
     }
 
@@ -118,7 +136,8 @@ impl<'r> HeadlineRun<'r> {
         }
         let while_idle = others as f64 * SECOND as f64 / *idle_node_time as f64;
         let omits_cut_off = part(traffic.cut_off) * NOTABLE_SHARE_DIVISOR > part(traffic.idle);
-        let qualifier = omits_cut_off.then_some(Qualifier::Limited(Limit::OmitsCutOff));
+        let estimate = (self.probe_interval().is_some() && others > 0).then_some(Limit::UnknownCauses);
+        let qualifier = omits_cut_off.then_some(Limit::OmitsCutOff).or(estimate).map(Qualifier::Limited);
         HeadlineValue { number: Some(self.rate(heartbeats) + while_idle.min(others_max)), qualifier }
     }
 
@@ -132,7 +151,9 @@ impl<'r> HeadlineRun<'r> {
         let (value, count, total) = (statistic(self, waits), waits.unfinished_count, waits.count());
         let unfinished =
             (count * UNFINISHED_SHARE_DIVISOR >= total).then_some(Qualifier::UnfinishedWaits { count, total, oldest: None });
-        HeadlineValue { qualifier: value.qualifier.or(unfinished), ..value }
+        let omits_overlapped = self.data.outside_view.is_some_and(|view| view.omits_overlapped);
+        let overlapped = omits_overlapped.then_some(Qualifier::Limited(Limit::OverlappedUpdates));
+        HeadlineValue { qualifier: value.qualifier.or(unfinished).or(overlapped), ..value }.seen_every(self.probe_interval())
     }
 
     fn oldest_unfinished(&self, waits: &EventValues) -> Option<Nanos> {
@@ -210,20 +231,22 @@ impl RunReport<'_> {
     /// `None` unless this is a headline measure without a value.
     pub(super) fn why_headline_is_missing(&self, name: &str) -> Option<String> {
         of_protocol(self.plan.protocol.0).find(|headline| headline.name == name && self.metric(name).is_none())?;
-        let Some(run) = HeadlineRun::of(&self.outcome) else {
-            return Some(format!("programs have no {name}"));
-        };
+        let run = HeadlineRun::of(&self.outcome)?;
         let reason = match (run.value(name).qualifier, name) {
             (Some(Qualifier::Reading(Reading::Never(Some(waited)))), _) => {
                 return Some(format!("{name} exceeds {}, and the run ended first", format_seconds(waited)));
             }
             (Some(Qualifier::Reading(_)), _) => "most updates had not reached all replicas when the run ended",
             (Some(Qualifier::Limited(limit)), _) => return Some(format!("this is a run {}", limit.remark())),
+            (_, COST_SYNCS) if !run.sees_forced_writes() => "a program's forced writes are seen only with machines = true",
             (_, COST_MESSAGES | COST_BYTES | COST_SYNCS) if run.data.operations.has_updates => "no update succeeded",
             (_, COST_MESSAGES | COST_BYTES | COST_SYNCS) => "no operation succeeded",
             (_, IDLE_MESSAGES | IDLE_BYTES) => "no node ran",
             (_, FAILOVER_TIME) => "no operation at a connected node followed a fault",
             (_, FAILOVER_LEADER) => "no fault removed a leader",
+            _ if run.data.outside_view.is_some() && !run.has_updates => {
+                "only probes show a program's state; set probe = true, or add converges to an operation"
+            }
             (_, CATCHUP_TIME) if run.has_updates => "no fault was repaired",
             _ => "the replicas reported no acknowledged update",
         };

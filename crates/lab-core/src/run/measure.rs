@@ -72,7 +72,10 @@ impl<'r> SharedInputs<'r> {
             is_overloaded: window.overload().is_some(),
             measures_updates: match plan.entry().capabilities.hides_updates {
                 true => outcome.convergence.updates.iter().all(|update| !update.acknowledged || update.holders > 0),
-                false => !plan.entry().capabilities.is_opaque || outcome.convergence.replicated && !plan.has_probes(),
+                false => {
+                    !plan.entry().capabilities.is_opaque
+                        || outcome.convergence.replicated && (!plan.has_probes() || outcome.convergence.missing > 0)
+                }
             },
             window,
         }

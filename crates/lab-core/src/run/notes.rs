@@ -18,6 +18,7 @@ use quorate_engine::fault::ScheduledFault;
 use quorate_engine::internal::{HasAdditions, NamedStep};
 use quorate_engine::outcome::{FaultRecord, Outcome, StopReason};
 use quorate_engine::time::{Time, seconds};
+use quorate_harness::hosted::PROBE_MESSAGES;
 use quorate_harness::judge::finding_of;
 use quorate_harness::registry::Check;
 use std::sync::Arc;
@@ -99,6 +100,9 @@ impl RunReport<'_> {
         let steps = NamedStep::all(self.plan.settings()).iter().zip(&self.outcome.additions().step_effects);
         let idle_steps = steps.filter(|(_, effect)| effect.count == 0).map(|(step, effect)| describe_step(step, effect));
         caveats.extend(listing(CaveatKind::StepWithoutEffect, idle_steps.collect()));
+        let probe_messages = self.metric(PROBE_MESSAGES).filter(|count| *count > 0.0 && self.plan.has_probes());
+        let probe_traffic = probe_messages.map(|count| format!("{PROBE_MESSAGES} is {}", format_count(count as u64)));
+        caveats.extend(probe_traffic.map(|detail| RunCaveat { kind: CaveatKind::ProbeTraffic, detail }));
         caveats
             .extend((self.outcome.stopped == StopReason::Converged).then(|| RunCaveat::plain(CaveatKind::StoppedAtConvergence)));
         caveats
@@ -181,7 +185,7 @@ impl RunReport<'_> {
         match metric {
             "convergence.time" if has_diverged => Some(Some(seconds(waited_since(convergence.last_update)))),
             "convergence.after_heal" if has_diverged => convergence.last_heal.map(|heal| Some(seconds(waited_since(Some(heal))))),
-            "convergence.rounds" if has_diverged => {
+            "convergence.rounds" if has_diverged && !self.plan.entry().capabilities.is_opaque => {
                 let round_length = self.plan.for_seed(self.seed).round_length(self.seed);
                 Some(waited_since(convergence.last_update).checked_div(round_length).map(|rounds| rounds as f64))
             }

@@ -103,11 +103,17 @@ fn extreme_of_means(plan: &Plan, expectation: &Expectation) -> Option<String> {
         .then(|| format!("{name} is the mean of a run; to bound single values, write {name}_max or {name}_p99"))
 }
 
+pub(crate) const LATE_READS: &str =
+    "one late read cannot measure a program's convergence; set probe = true in [protocol.program]";
+
 /// Warns of a bound on the rounds of a class without any, or on the convergence of a program whose nodes are not read repeatedly.
 fn unmeasured_convergence(plan: &Plan, expectation: &Expectation) -> Option<String> {
     let counts_rounds = expectation.claim.inputs().iter().any(|metric| *metric.name == *"convergence.rounds");
     if counts_rounds && plan.checksum_of_class().is_some() && plan.options.get("interval").is_none() {
         return Some("the class has no rounds; give it an option interval = duration(…), or bound convergence.time".to_string());
+    }
+    if counts_rounds && plan.entry().capabilities.is_opaque {
+        return Some("a program's rounds are unknown; bound convergence.time".to_string());
     }
     let is_convergence = expectation.claim.inputs().iter().any(|metric| metric.name.starts_with("convergence."));
     let is_own = plan.entry().capabilities.options_define_test
@@ -115,9 +121,5 @@ fn unmeasured_convergence(plan: &Plan, expectation: &Expectation) -> Option<Stri
     if is_own && is_convergence && !plan.has_probes() {
         return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
     }
-    (plan.entry().capabilities.is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| {
-        "a program's convergence is seen only by reads; let [workload.reads] start with the last update, and repeat: count = 101, \
-         every = \"100ms\""
-            .to_string()
-    })
+    (plan.entry().capabilities.is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| LATE_READS.to_string())
 }

@@ -16,7 +16,7 @@ use super::monitoring::parse_monitoring;
 use super::nodes::Cluster;
 use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
-use super::schema::scenario::{CI, TOP_LEVEL, WINDOW};
+use super::schema::scenario::{CI, CI_GATE, TOP_LEVEL, WINDOW};
 use super::spanned_value::{SpannedValue, ValueContext};
 use super::steps::parse_step;
 use super::window::check_window;
@@ -25,7 +25,7 @@ use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, pr
 use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Additions, Ci, Plan, ProtocolRef, engine_network};
+use crate::plan::{Additions, Ci, Gate, Plan, ProtocolRef, engine_network};
 use quorate_engine::internal::{Bottlenecks, Initial, NamedStep, Writes};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
@@ -49,6 +49,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     duration.iter().for_each(|duration| parameters.add_top_level("duration", *duration, Dimension::Time));
     nodes.flatten().iter().for_each(|nodes| parameters.add_top_level("nodes", *nodes, Dimension::Plain));
     let ci = CI.read_all(&root.table_or_empty("ci"), Ci { seeds: 0, skip: false }, problems);
+    let gate = problems.record(CI_GATE.read(&root.table_or_empty("ci"))).unwrap_or_default();
     let parse_inputs = |table: &SpannedValue<'_>| {
         table.entries().map(|(name, hash)| Ok((name.to_string(), hash.text_as_typed()?.to_string()))).collect()
     };
@@ -173,6 +174,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let mut plan = TOP_LEVEL.read_all(root, plan, problems);
     plan.additions_mut().schema = schema;
     plan.additions_mut().inputs = inputs;
+    plan.additions_mut().gate = gate;
+    plan.additions_mut().has_default_seeds = gate == Gate::Headlines && root.table_or_empty("ci").get("seeds").is_none();
     plan.additions_mut().shared_bandwidths = shared_bandwidths;
     plan.additions_mut().data_files = crate::plan::DataFiles(root.context.data_files.take().into());
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;

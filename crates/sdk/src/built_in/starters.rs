@@ -13,6 +13,22 @@ const STARTERS: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/servers.r
 /// Those of `quorate new --library`, from `examples/libraries`.
 pub(crate) const LIBRARIES: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/libraries.rs"));
 
+macro_rules! crate_files {
+    ($library:literal: $($path:literal),+) => {
+        ($library, &[$(($path, include_str!(concat!("../../template/crates/", $library, "/", $path)))),+])
+    };
+}
+
+/// The starters of `quorate new --library` that are crates.
+pub(crate) const CRATES: &[(&str, Files)] = &[
+    crate_files!("chitchat": "Cargo.toml.in", "scenario.toml.in", "src/main.rs"),
+    crate_files!("foca": "Cargo.toml.in", "scenario.toml.in", "src/lib.rs", "src/adapter.rs", "src/main.rs"),
+];
+
+pub(crate) fn libraries() -> impl Iterator<Item = &'static str> {
+    CRATES.iter().chain(LIBRARIES).map(|(library, _)| *library)
+}
+
 pub(crate) fn servers() -> impl Iterator<Item = &'static str> {
     STARTERS.iter().map(|(server, _)| *server)
 }

@@ -1,17 +1,15 @@
 //! The base of `check --against`: a stored result, or a scenario that runs with the same seeds and varied keys.
 
-use super::Experiment;
+use super::{Experiment, with_seeds};
 use crate::built_in::library;
+use crate::flags::CheckFlags;
 use crate::loading::Loader;
-use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::sweeps::request::{SweepRequest, key_of};
 use crate::sweeps::stored_result::StoredResult;
 use crate::sweeps::{plan_sweep, run_whole, varied_set_args};
 use crate::terminal::CliError;
-use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::stands_for;
-use quorate_lab::internal::{CASE, named_measures, relative_bounds};
-use quorate_lab::report::cases::Case;
+use quorate_lab::internal::{CASE, Looks, named_measures, relative_bounds};
 use quorate_lab::sweep::{Manifest, Sweep};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -25,6 +23,8 @@ const SEEDS_MIN: u64 = 6;
 pub(super) struct Base {
     pub(super) path: PathBuf,
     pub(super) margin: Option<f64>,
+    /// `None` unless the scenario has the gate on headlines.
+    pub(super) looks: Option<Looks>,
     /// The varied settings of each point.
     pub(super) points: Vec<Vec<String>>,
     source: Source,
@@ -63,7 +63,7 @@ impl Experiment {
         loader: &Loader,
         mut request: SweepRequest,
         path: &Path,
-        margin: Option<f64>,
+        flags: &CheckFlags,
     ) -> Result<Experiment, CliError> {
         let stored = StoredResult::is_at(path).then(|| StoredResult::open(loader, path)).transpose()?;
         request.seeds_min = SEEDS_MIN;
@@ -90,7 +90,9 @@ impl Experiment {
             Source::Stored(StoredResult::Sweep(results)) => points_of(&results.manifest),
             Source::Scenario(_, sweep) => points_of(&sweep.manifest),
         };
-        let base = Base { path: path.to_path_buf(), margin, points, source };
+        let looks = Looks::of_plan(&experiment.sweep.plans()[0], experiment.request.seeds);
+        let looks = looks.map(|looks| if flags.all { Looks::once(looks.limit()) } else { looks });
+        let base = Base { path: path.to_path_buf(), margin: flags.margin, looks, points, source };
         Ok(Experiment { base: Some(base), ..experiment })
     }
 
@@ -138,11 +140,20 @@ impl Experiment {
 }
 
 impl Base {
-    pub(super) fn runs(&self, loader: &Loader, threads: Option<u16>) -> Result<Cow<'_, StoredResult>, CliError> {
+    /// The number of seeds of a stored result; `None` for a scenario.
+    pub(super) fn stored_seeds(&self) -> Option<u64> {
+        match &self.source {
+            Source::Stored(stored) => Some(stored.seeds().1),
+            Source::Scenario(..) => None,
+        }
+    }
+
+    /// A scenario runs with this many seeds.
+    pub(super) fn runs(&self, loader: &Loader, threads: Option<u16>, seeds: u64) -> Result<Cow<'_, StoredResult>, CliError> {
         Ok(match &self.source {
             Source::Stored(stored) => Cow::Borrowed(stored),
             Source::Scenario(request, sweep) => {
-                Cow::Owned(StoredResult::Sweep(Box::new(run_whole(loader, request, sweep.clone(), threads, None)?)))
+                Cow::Owned(StoredResult::Sweep(Box::new(run_whole(loader, request, with_seeds(sweep, seeds)?, threads, None)?)))
             }
         })
     }
@@ -150,20 +161,5 @@ impl Base {
     /// The point whose settings are all among `sets`.
     pub(super) fn counterpart(&self, sets: &[String]) -> Option<String> {
         self.points.iter().find(|point| point.iter().all(|set| sets.contains(set))).map(|point| point.join(" "))
-    }
-}
-
-/// Fails even if an expectation tolerates some violations.
-pub(super) fn case_of_new_violations(paired: &PairedRuns<'_>) -> Case {
-    let (violations, count) = (paired.new_violations(), paired.pairs.len());
-    let describe =
-        |NewViolation { check, seeds }: &NewViolation| format!("{check} in {} of {count} runs, and in none before", seeds.len());
-    let observed = violations.iter().map(describe).collect::<Vec<_>>().join("; ");
-    Case {
-        text: "no check newly fails".to_string(),
-        expectation: None,
-        standing: if violations.is_empty() { VerdictStatus::Held } else { VerdictStatus::Failed },
-        observed: if violations.is_empty() { "none".to_string() } else { observed },
-        seed: violations.first().map(|violation| violation.seeds[0]),
     }
 }

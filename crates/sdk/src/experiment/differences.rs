@@ -9,13 +9,37 @@ const IGNORED_KEYS: [&str; 8] = ["name", "summary", "teaches", "seed", "expect",
 const LISTED_KEYS_MAX: usize = 5;
 const VALUE_CHARS_MAX: usize = 24;
 
-pub(super) fn describe_difference(paired: &PairedRuns<'_>) -> String {
+/// Runs that differ in one of these keys do not measure the same.
+const KEYS_OF_EXPERIMENT: [&str; 7] = ["duration", "until", "workload", "window", "faults", "nemesis", "steps"];
+
+/// A key whose value differs from that of the base.
+pub(super) struct Change {
+    path: String,
+    before: String,
+    after: String,
+}
+
+/// `None` if the settings of the base cannot be loaded.
+pub(super) fn changes(paired: &PairedRuns<'_>) -> Option<Vec<Change>> {
+    let [Some(before), Some(after)] = paired.plans() else { return None };
+    let mut changes = Vec::new();
+    collect_changes("", &before.to_json(), &after.to_json(), &mut changes);
+    Some(changes)
+}
+
+/// The sections among the changes that decide what the runs measure.
+pub(super) fn changed_experiment(changes: &[Change]) -> Vec<&'static str> {
+    let is_changed = |key: &&str| changes.iter().any(|change| change.path.split(['.', '[']).next() == Some(key));
+    KEYS_OF_EXPERIMENT.into_iter().filter(is_changed).collect()
+}
+
+pub(super) fn describe_difference(changes: Option<&[Change]>, paired: &PairedRuns<'_>) -> String {
     if paired.are_identical() {
         return "Every run is identical to that of the base.".to_string();
     }
-    let [Some(before), Some(after)] = paired.plans() else { return "The settings of the base cannot be loaded.".to_string() };
-    let mut changes = Vec::new();
-    collect_changes("", &before.to_json(), &after.to_json(), &mut changes);
+    let Some(changes) = changes else { return "The settings of the base cannot be loaded.".to_string() };
+    let mut changes: Vec<String> =
+        changes.iter().map(|Change { path, before, after }| format!("{path} {before} -> {after}")).collect();
     if changes.len() > LISTED_KEYS_MAX {
         let rest = format!("and {} more", changes.len() - LISTED_KEYS_MAX);
         changes.splice(LISTED_KEYS_MAX.., [rest]);
@@ -26,7 +50,7 @@ pub(super) fn describe_difference(paired: &PairedRuns<'_>) -> String {
     }
 }
 
-fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Vec<String>) {
+fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Vec<Change>) {
     let brief = |value: &Value| {
         let text =
             value.as_str().map_or_else(|| if value.is_null() { "unset".to_string() } else { value.to_string() }, str::to_string);
@@ -43,6 +67,6 @@ fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Vec<
         (Value::Array(old), Value::Array(new)) if old.len() == new.len() => {
             (0..old.len()).for_each(|index| collect_changes(&format!("{path}[{index}]"), &old[index], &new[index], changes));
         }
-        _ => changes.push(format!("{path} {} -> {}", brief(before), brief(after))),
+        _ => changes.push(Change { path: path.to_string(), before: brief(before), after: brief(after) }),
     }
 }

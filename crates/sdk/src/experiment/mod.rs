@@ -1,13 +1,15 @@
 //! An *experiment* is a sweep with a verdict: `run` and `check` over cases or varied keys, or against a base. Each point is checked
 //! like a file, and has its comparisons as further test cases.
 
+mod against;
 mod base;
 mod differences;
+mod shared_code;
 pub(crate) mod subjects;
 
 use crate::loading::{Loader, ScenarioInput};
 use crate::resources::spill;
-use crate::running::verdicts::overview::Overview;
+use crate::running::verdicts::overview::{GateExtent, Overview};
 use crate::running::verdicts::{CheckedFile, judge_runs};
 use crate::sweeps::comparisons::{PairedRuns, compare_cases};
 use crate::sweeps::measures::tabulate;
@@ -17,13 +19,17 @@ use crate::sweeps::request::SweepRequest;
 use crate::sweeps::stored_result::StoredResult;
 use crate::sweeps::{plan_sweep, run_whole, summary, varied_set_args};
 use crate::terminal::{CliError, PathText};
+use against::{Comparison, Findings};
 use base::Base;
-use quorate_lab::expect::StoppingRule;
-use quorate_lab::internal::{ComparisonVerdict, headline_bounds, relative_bounds, stored_runs};
+use quorate_lab::expect::{StoppingRule, VerdictStatus};
+use quorate_lab::internal::{ComparisonVerdict, Looks, stored_runs};
 use quorate_lab::internal::{PlanRuns, RunSummary};
-use quorate_lab::sweep::Sweep;
+use quorate_lab::plan::Plan;
+use quorate_lab::sweep::{Manifest, Sweep};
 use std::path::Path;
 use std::sync::Arc;
+
+type Points<'p> = Vec<(CheckedFile, RunSummary<'p>)>;
 
 pub(crate) struct Experiment {
     request: SweepRequest,
@@ -39,59 +45,142 @@ impl Experiment {
         Ok(Experiment { request, sweep: Arc::new(sweep), base: None })
     }
 
-    /// Runs all seeds at all points. `out` keeps them as the folder of a sweep.
-    pub(crate) fn run(
+    /// Runs all seeds at all points, or as many as the gate needs. `out` keeps them as the folder of a sweep.
+    pub(crate) fn run(&self, loader: &Loader, threads: Option<u16>, out: Option<&Path>) -> Result<Points<'_>, CliError> {
+        let mut seeds = self.first_look();
+        loop {
+            let results = run_whole(loader, &self.request, with_seeds(&self.sweep, seeds)?, threads, out)?;
+            let base = self.base.as_ref().map(|base| base.runs(loader, threads, seeds)).transpose()?;
+            let (points, next_look) = self.judge(loader, &results, base.as_deref(), out.is_some())?;
+            match next_look.map(|next| self.within_stored_seeds(next)).filter(|next| *next > seeds) {
+                Some(next) => seeds = next,
+                None => return Ok(points),
+            }
+        }
+    }
+
+    fn looks(&self) -> Option<&Looks> {
+        self.base.as_ref()?.looks.as_ref()
+    }
+
+    fn first_look(&self) -> u64 {
+        let Some(looks) = self.looks() else { return self.sweep.manifest.seeds };
+        self.within_stored_seeds(looks.seeds[0]).max(looks.seeds[0].min(self.own_seeds()))
+    }
+
+    fn within_stored_seeds(&self, seeds: u64) -> u64 {
+        self.base.as_ref().and_then(Base::stored_seeds).map_or(seeds, |stored| stored.min(seeds))
+    }
+
+    /// The gate's further seeds do not count for the scenario's own expectations, which would fail by chance with so many.
+    fn own_seeds(&self) -> u64 {
+        match self.looks() {
+            Some(_) => self.request.seeds.unwrap_or(self.sweep.plans()[0].ci.seeds.into()),
+            None => self.sweep.manifest.seeds,
+        }
+    }
+
+    /// Also returns the seeds of the gate's next look, if it needs one.
+    fn judge(
         &self,
         loader: &Loader,
-        threads: Option<u16>,
-        out: Option<&Path>,
-    ) -> Result<Vec<(CheckedFile, RunSummary<'_>)>, CliError> {
-        let results = run_whole(loader, &self.request, self.sweep.clone(), threads, out)?;
-        let base = self.base.as_ref().map(|base| base.runs(loader, threads)).transpose()?;
-        let mut verdicts =
-            if out.is_some() { merge_results(results.clone()) } else { summarise_points(results.clone()) }?.verdicts;
+        results: &Results,
+        before: Option<&StoredResult>,
+        is_kept: bool,
+    ) -> Result<(Points<'_>, Option<u64>), CliError> {
+        let (seeds, own_seeds) = (results.manifest.seeds, self.own_seeds());
+        let rule = if seeds < own_seeds { StoppingRule::Sequential { budget: own_seeds } } else { StoppingRule::FixedSample };
+        let after = StoredResult::Sweep(Box::new(results.clone()));
+        let mut verdicts = if is_kept { merge_results(results.clone()) } else { summarise_points(results.clone()) }?.verdicts;
         let (mut checked, mut comparisons) = (Vec::new(), Vec::new());
+        let mut wants_seeds = false;
         for verdict in &mut verdicts {
             let settings = varied_set_args(&results.manifest, verdict.point);
             let sets = [&self.request.set[..], &settings].concat();
             let scenario = ScenarioInput::new(loader, &self.request.file, &sets).with_texts(&self.request.texts);
-            let runs = self.read_runs(&results, verdict.point)?;
-            let report = runs.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
+            let runs = self.read_runs(results, verdict.point, seeds)?;
+            let first_runs = (own_seeds < seeds).then(|| self.read_runs(results, verdict.point, own_seeds)).transpose()?;
+            let report = first_runs.as_ref().unwrap_or(&runs).summarise(rule).map_err(spill::error)?;
             let mut point = judge_runs(scenario, &report, &runs, report.seeds)?;
             point.settings = settings;
-            let mut own = compare_cases(&results, verdict.point)?;
-            if let Some((base, before)) = self.base.as_ref().zip(base.as_ref()) {
-                let against_base = compare_with_base(base, before, &results, &mut point, &report, scenario, &runs)?;
-                against_base.iter().for_each(|comparison| comparison.add_to(verdict));
-                own.extend(against_base);
-            }
-            for comparison in &own {
+            let mut own = compare_cases(results, verdict.point)?;
+            let sides = before.map(|before| [before, &after]);
+            let found = sides
+                .map(|sides| self.compare_with_base(sides, &mut point, scenario, report.plan))
+                .transpose()?
+                .unwrap_or_default();
+            let is_open = point.verdict == VerdictStatus::Undecided && seeds < own_seeds;
+            found.comparisons.iter().for_each(|comparison| comparison.add_to(verdict));
+            own.extend(found.comparisons);
+            wants_seeds |= !found.is_futile && (is_open || own.iter().any(ComparisonVerdict::wants_seeds));
+            found.cases.into_iter().try_for_each(|case| point.add_case(scenario, &runs, case, None, seeds))?;
+            // A gate that stops early leaves comparisons open, which is no finding.
+            let has_failed = own.iter().any(|comparison| comparison.verdict == VerdictStatus::Failed);
+            let omits_open = self.looks().is_some() && (has_failed || found.is_futile);
+            let is_open_default =
+                |it: &ComparisonVerdict| it.verdict == VerdictStatus::Undecided && it.bound.name == it.bound.measure;
+            for comparison in own.iter().filter(|comparison| !omits_open || !is_open_default(comparison)) {
                 let bound = comparison.worst.as_ref().and_then(|worst| worst.bound.as_deref());
-                point.add_case(scenario, &runs, comparison.to_case(), bound)?;
+                point.add_case(scenario, &runs, comparison.to_case(), bound, seeds)?;
             }
             point.note_unjudged_comparisons(report.plan);
             verdict.verdict = point.verdict;
             comparisons.extend(own);
             checked.push((point, report));
         }
+        let has_failed = checked.iter().any(|(point, _)| point.verdict == VerdictStatus::Failed);
+        let later_looks = self.looks().filter(|_| wants_seeds && !has_failed).into_iter().flat_map(|looks| &looks.seeds);
+        let next_look = later_looks.copied().find(|look| *look > seeds);
         let overview = Arc::new(Overview {
             file: self.request.file.to_text(),
             base: self.base.as_ref().map(|base| base.path.to_text()),
-            extent: self.describe_extent(),
-            table: tabulate(&results, &self.request.columns, &verdicts)?,
+            extent: self.describe_extent(seeds),
+            table: tabulate(results, &self.request.columns, &verdicts)?,
             shows_table: comparisons.is_empty() || !self.request.vary.is_empty() || !self.request.columns.is_empty(),
             comparisons,
+            gate: self.looks().map(|looks| GateExtent { seeds, seed_limit: looks.limit() }),
+            base_seeds_wanted: Some(next_look.unwrap_or(seeds)).filter(|wanted| self.within_stored_seeds(*wanted) < *wanted),
         });
         checked.iter_mut().for_each(|(point, _)| point.overview = Some(overview.clone()));
-        Ok(checked)
+        Ok((checked, next_look))
     }
 
-    fn read_runs(&self, results: &Results, point: u64) -> Result<PlanRuns<'_>, CliError> {
+    /// Moves the notes of the findings to the point.
+    fn compare_with_base(
+        &self,
+        [before, after]: [&StoredResult; 2],
+        point: &mut CheckedFile,
+        scenario: ScenarioInput<'_>,
+        plan: &Plan,
+    ) -> Result<Findings, CliError> {
+        let base = self.base.as_ref().expect("only a base has runs before");
+        let Some(counterpart) = base.counterpart(scenario.sets) else {
+            point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")));
+            return Ok(Findings::default());
+        };
+        let paired = PairedRuns::new(scenario.loader, [(before, counterpart), (after, point.settings.join(" "))])?;
+        let count = paired.pairs.len();
+        if let unpaired @ 1.. = paired.rows[1].len() - count {
+            point
+                .remarks
+                .push(format!("not compared: {unpaired} seeds, since the base has only {count}; store it with more --seeds"));
+        }
+        let mut found = Comparison { base, file: &self.request.file, plan, paired, looks: self.looks() }.judge()?;
+        found.comparisons.iter_mut().for_each(|comparison| comparison.point.clone_from(&point.settings));
+        point.difference = Some(std::mem::take(&mut found.difference));
+        point.remarks.append(&mut found.remarks);
+        point.warnings.append(&mut found.warnings);
+        Ok(found)
+    }
+
+    /// Reads the runs of the first seeds of a point.
+    fn read_runs(&self, results: &Results, point: u64, seeds: u64) -> Result<PlanRuns<'_>, CliError> {
+        let sweep = results.fresh_sweep().expect("the experiment has just run");
         let mut runs = spill::accumulator(&self.sweep.plans()[point as usize]);
         let (mut reader, rows) = (results.reader((0..results.manifest.columns.len()).collect()), results.manifest.rows_of(point));
         reader.seek(rows.start);
-        while let Some(block) = reader.next(rows.end)? {
-            let stored = reader.evidence()?.and_then(|evidence| stored_runs(&self.sweep, &block, evidence));
+        while let Some(block) = reader.next(rows.start + seeds)? {
+            let stored = reader.evidence()?.and_then(|evidence| stored_runs(sweep, &block, evidence));
             let stored =
                 stored.ok_or_else(|| CliError::System("the stored runs lack the verdicts of their checks".to_string()))?;
             stored.iter().try_for_each(|run| runs.add_run(run)).map_err(spill::error)?;
@@ -99,50 +188,21 @@ impl Experiment {
         Ok(runs)
     }
 
-    fn describe_extent(&self) -> String {
+    fn describe_extent(&self, seeds: u64) -> String {
         let (manifest, first) = (&self.sweep.manifest, self.sweep.manifest.first_seed);
         let points = if manifest.points() > 1 { format!("{} points, ", manifest.points()) } else { String::new() };
-        let seeds = if manifest.seeds > 1 {
-            format!("seeds {first} to {}", first + (manifest.seeds - 1))
-        } else {
-            format!("seed {first}")
-        };
+        let seeds = if seeds > 1 { format!("seeds {first} to {}", first + (seeds - 1)) } else { format!("seed {first}") };
         let is_listed = !self.request.set.is_empty() && self.base.is_none();
         let settings = if is_listed { format!(", with {}", self.request.set.join(" ")) } else { String::new() };
         points + &seeds + &settings
     }
 }
 
-/// Also adds a test case for the checks that newly fail.
-fn compare_with_base(
-    base: &Base,
-    before: &StoredResult,
-    results: &Results,
-    point: &mut CheckedFile,
-    report: &RunSummary<'_>,
-    scenario: ScenarioInput<'_>,
-    runs: &PlanRuns<'_>,
-) -> Result<Vec<ComparisonVerdict>, CliError> {
-    let Some(counterpart) = base.counterpart(scenario.sets) else {
-        point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")));
-        return Ok(Vec::new());
-    };
-    let after = StoredResult::Sweep(Box::new(results.clone()));
-    let paired = PairedRuns::new(scenario.loader, [(before, counterpart), (&after, point.settings.join(" "))])?;
-    let count = paired.pairs.len() as u64;
-    if count < report.seeds {
-        let note =
-            format!("not compared: {} seeds, since the base has only {count}; store it with more --seeds", report.seeds - count);
-        point.remarks.push(note);
+/// The same sweep with another number of seeds.
+fn with_seeds(sweep: &Arc<Sweep>, seeds: u64) -> Result<Arc<Sweep>, CliError> {
+    let Manifest { file, set, axes, first_seed, .. } = &sweep.manifest;
+    if seeds == sweep.manifest.seeds {
+        return Ok(sweep.clone());
     }
-    point.difference = Some(differences::describe_difference(&paired));
-    point.add_case(scenario, runs, base::case_of_new_violations(&paired), None)?;
-    let mut bounds: Vec<_> =
-        relative_bounds(report.plan).iter().filter(|bound| bound.reference_case.is_none()).cloned().collect();
-    if bounds.is_empty() || base.margin.is_some() {
-        bounds.extend(headline_bounds(base.margin.unwrap_or(base::DEFAULT_MARGIN), &|metric| paired.means(metric)));
-    }
-    let mut verdicts = bounds.iter().map(|bound| paired.judge(bound)).collect::<Result<Vec<_>, _>>()?;
-    verdicts.iter_mut().for_each(|verdict| verdict.point.clone_from(&point.settings));
-    Ok(verdicts)
+    Sweep::new(file, set, axes.clone(), sweep.plans().to_vec(), seeds, *first_seed).map(Arc::new).map_err(CliError::Input)
 }

@@ -11,7 +11,7 @@ use quorate_lab::internal::RunSummary;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::check_with_protocol;
 use quorate_lab::text::is_table;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub(crate) enum Subject {
     Scenario(PathBuf, Box<Plan>),
@@ -48,6 +48,7 @@ impl Subject {
 pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<Subject>, CliError> {
     let mut subjects = Vec::new();
     let mut error_text = String::new();
+    let mut has_any_base = false;
     for path in &flags.paths {
         let is_folder = path.is_dir();
         for file in scenario_files(path).map_err(|error| CliError::io("read", path, &error))? {
@@ -55,40 +56,52 @@ pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<S
             if is_folder && is_table(&SourceTexts::read(&file)?.source()) {
                 continue;
             }
-            match load_subject(loader, flags, path, file, is_folder) {
-                Ok(subject) => subjects.extend(subject),
+            let base = match &flags.against {
+                Some(against) if base::is_collection(against) => base::find_in(against, path, &file),
+                against => against.clone(),
+            };
+            let has_base = base.is_some();
+            match load_subject(loader, flags, base, file, is_folder) {
+                Ok(subject) => {
+                    has_any_base |= has_base && subject.is_some();
+                    subjects.extend(subject);
+                }
                 Err(error @ CliError::System(_)) => return Err(error),
                 Err(error) => error_text += &error.text(),
             }
         }
     }
-    match &flags.against {
-        _ if !error_text.is_empty() => Err(CliError::Rendered(error_text)),
-        _ if subjects.is_empty() => {
-            Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string()))
-        }
-        Some(against) if !subjects.iter().any(Subject::has_base) => Err(CliError::Input(format!(
-            "--against {}: the folder is no result, and has no scenario or result with the path and the points of a checked file; store one with \
-             quorate run FILE --seeds N --out DIR",
-            against.to_text()
-        ))),
-        _ => Ok(subjects),
+    if !error_text.is_empty() {
+        return Err(CliError::Rendered(error_text));
     }
+    if subjects.is_empty() {
+        return Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string()));
+    }
+    if let Some(against) = flags.against.as_ref().filter(|_| !subjects.iter().any(Subject::has_base)) {
+        let problem = format!(
+            "--against {}: nothing is compared, because the folder has no scenario or result with the path and the points of a checked \
+             file; store one with quorate run FILE --seeds N --out DIR",
+            against.to_text()
+        );
+        // A new file has no base, but a base with other points is a mistake.
+        if has_any_base {
+            return Err(CliError::Input(problem));
+        }
+        print_to_stderr(&format!("warning: {problem}\n"));
+    }
+    Ok(subjects)
 }
 
 /// Returns `None` for a scenario that is skipped.
 fn load_subject(
     loader: &Loader,
     flags: &CheckFlags,
-    argument: &Path,
+    base: Option<PathBuf>,
     file: PathBuf,
     may_skip: bool,
 ) -> Result<Option<Subject>, CliError> {
     let request = SweepRequest::read(&file, &flags.set, &flags.vary, &flags.columns)?.with_seeds(None, flags.seeds);
-    let base = match &flags.against {
-        Some(against) if base::is_collection(against) => base::find_in(against, argument, &file),
-        against => against.clone(),
-    };
+
     let needs_table = !flags.columns.is_empty() || matches!(flags.format, TableFormat::Csv | TableFormat::Latex);
     if base.is_none() && request.vary.is_empty() && !needs_table {
         let plan = load_plan(ScenarioInput::new(loader, &file, &flags.set).with_texts(&request.texts))?;
@@ -99,7 +112,7 @@ fn load_subject(
         return Ok(None);
     }
     let mut experiment = match base {
-        Some(base) => Experiment::plan_against(loader, request, &base, flags.margin)?,
+        Some(base) => Experiment::plan_against(loader, request, &base, flags)?,
         None => Experiment::plan(loader, request)?,
     };
     if let Some((reason, against)) = experiment.mismatch_of_grids().zip(flags.against.as_ref()) {

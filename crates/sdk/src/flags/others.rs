@@ -76,8 +76,8 @@ pub(crate) struct NewFlags {
     /// Create a test of this server instead: a folder NAME with a scenario, a client in Python and the server's configuration. Also takes an entry of the museum (see quorate list servers).
     #[arg(long, value_parser = server_names(), conflicts_with_all = ["protocol", "crate", "language", "protocol_in", "exercise", "out"])]
     pub(crate) server: Option<String>,
-    /// Create a test of this library instead, to adapt to your own: pycrdt runs inside a class, and pysyncobj opens its own sockets.
-    #[arg(long, value_parser = PossibleValuesParser::new(starters::LIBRARIES.iter().map(|(name, _)| *name)), conflicts_with_all = ["protocol", "crate", "language", "protocol_in", "exercise", "server", "out"])]
+    /// Create a test of this library instead, to adapt to your own: foca (Rust) and pycrdt (Python) leave the network to you; chitchat (Rust) and pysyncobj (Python) open their own sockets.
+    #[arg(long, value_parser = PossibleValuesParser::new(starters::libraries()), conflicts_with_all = ["protocol", "crate", "language", "protocol_in", "exercise", "server", "out"])]
     pub(crate) library: Option<String>,
     /// New file to write to. Existing files are not overwritten. Default: standard output.
     #[arg(short, long, value_name = "FILE", value_hint = ValueHint::FilePath)]

@@ -90,7 +90,7 @@ pub(crate) struct CheckFlags {
     /// Scenario files, names of built-in scenarios, or folders. In folders, scenarios that set skip in [ci] are ignored.
     #[arg(value_name = "FILE", required = true, value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
     pub(crate) paths: Vec<PathBuf>,
-    /// Maximum number of seeds for each file. Default: the number in its [ci] table.
+    /// Maximum number of seeds for each file. Default: the number in its [ci] table, or the budget of its gate.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
     /// Run all seeds instead of stopping once every expectation is decided.
@@ -113,7 +113,7 @@ pub(crate) struct CheckFlags {
     /// applies to a base scenario, and --set does not.
     #[arg(long, value_name = "BASE", value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
     pub(crate) against: Option<PathBuf>,
-    /// By how much the main costs and times may exceed those of the base. Default: 10%, unless an expectation refers to the base.
+    /// By how much the main costs and times may exceed those of the base. Default: 10%.
     #[arg(long, value_name = "PART", value_parser = unambiguous_margin, requires = "against")]
     pub(crate) margin: Option<f64>,
     /// Also write the verdicts to this file, as JUnit XML.

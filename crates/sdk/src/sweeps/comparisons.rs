@@ -7,7 +7,7 @@ use super::varied_set_args;
 use crate::loading::Loader;
 use crate::terminal::{CliError, warn_once};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_lab::internal::{CASE, ComparisonVerdict, MeasuredRuns, Pair, RelativeBound, relative_bounds};
+use quorate_lab::internal::{CASE, ComparisonVerdict, MeasuredRuns, Pair, Presence, RelativeBound, Terms, relative_bounds};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::PointVerdict;
 use std::cell::OnceCell;
@@ -50,10 +50,13 @@ impl<'a> PairedRuns<'a> {
         self.pairs.iter().map(|(_, indices)| indices[side]).collect()
     }
 
-    pub(crate) fn means(&self, metric: &str) -> [Option<f64>; 2] {
+    /// `None` for a side that has not stored the metric.
+    pub(crate) fn presence(&self, metric: &str) -> [Option<Presence>; 2] {
         self.sides.each_ref().map(|(result, point)| {
-            let values: Vec<f64> = result.column(point, metric).ok()?.into_iter().flatten().collect();
-            (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values))
+            let column = result.column(point, metric).ok()?;
+            let values: Vec<f64> = column.iter().flatten().copied().collect();
+            let mean = (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values));
+            Some(Presence { share_of_runs: values.len() as f64 / column.len() as f64, mean })
         })
     }
 
@@ -79,14 +82,18 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// A measure that one side lacks leaves the comparison undecided.
-    pub(crate) fn judge(&self, bound: &RelativeBound) -> Result<ComparisonVerdict, CliError> {
+    pub(crate) fn judge(
+        &self,
+        bound: &RelativeBound,
+        terms_of: impl FnOnce(&MeasuredRuns) -> Terms,
+    ) -> Result<ComparisonVerdict, CliError> {
         let (before, after) = match (self.measure(0, &bound.reference_measure), self.measure(1, &bound.measure)?) {
             (Err(CliError::Input(reason)), _) => {
                 return Ok(bound.undecided(format!("no value before: {}", reason.lines().next().unwrap_or_default())));
             }
             (before, after) => (before?, after),
         };
-        let mut verdict = bound.judge([&before, &after], &self.pairs, self.are_identical());
+        let mut verdict = bound.judge([&before, &after], &self.pairs, self.are_identical(), terms_of(&after));
         for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| after.omits_unanswered()) {
             let (result, point) = &self.sides[side];
             verdict
@@ -115,7 +122,7 @@ pub(crate) fn compare_cases(results: &Results, point: u64) -> Result<Vec<Compari
         let in_reference = |set: &String| if key_of(set) == CASE { format!("{CASE}={case}") } else { set.clone() };
         let reference: Vec<String> = settings.iter().map(in_reference).collect();
         let runs = PairedRuns::new(&results.loader, [(&stored, reference.join(" ")), (&stored, settings.join(" "))])?;
-        let mut verdict = runs.judge(bound)?;
+        let mut verdict = runs.judge(bound, |_| Terms::default())?;
         verdict.point.clone_from(&settings);
         verdicts.push(verdict);
     }

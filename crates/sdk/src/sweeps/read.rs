@@ -89,6 +89,11 @@ impl Results {
         )))
     }
 
+    /// `None` unless this command has just run the sweep.
+    pub(crate) fn fresh_sweep(&self) -> Option<&Sweep> {
+        self.fresh.as_ref().map(|(sweep, _)| &**sweep)
+    }
+
     /// The scenario at a point, if it can still be read.
     pub(crate) fn plan(&self, point: u64) -> Option<Plan> {
         match &self.fresh {

@@ -48,8 +48,11 @@ impl SweepTable {
         let lists = columns.iter().map(|text| source.parse_list("--columns", text));
         let chosen = lists.collect::<Result<Vec<_>, String>>()?.concat();
         let probes = source.probes(chosen.iter());
-        let unlike_notes =
+        let mut unlike_notes =
             if chosen.is_empty() || chosen.iter().any(Shown::is_cost) { unlike::notes(source) } else { Vec::new() };
+        if chosen.iter().any(|shown| shown.label().contains("bytes")) {
+            unlike_notes.extend(unlike::note_on_bytes(source));
+        }
         Ok(SweepTable {
             manifest: source.manifest.clone(),
             chosen,

@@ -5,6 +5,7 @@ use super::source::SweepSource;
 use crate::plan::Plan;
 use quorate_engine::workload::{Access, Mix};
 use quorate_harness::internal::narrower_updates;
+use quorate_harness::options::OptionValue;
 
 /// Reading a plan takes a while, so a larger sweep is judged by the first points alone.
 const POINTS_MAX: u64 = 64;
@@ -36,6 +37,26 @@ fn peculiarity(plan: &Plan) -> Option<String> {
         return Some("there are only reads, so a cost is that of a read and not of an update".to_string());
     }
     narrower_updates(plan.entry().rules(), &plan.job(&plan.setup(plan.seed), &plan.options_of(plan.seed)))
+}
+
+/// Whether the plan's bytes include the real headers of TCP and UDP.
+fn has_real_headers(plan: &Plan) -> bool {
+    let is_server = |(name, value): (&str, OptionValue)| {
+        name.rsplit('.').next() == Some("server") && matches!(value, OptionValue::Words(words) if !words.is_empty())
+    };
+    plan.is_hosted() && !plan.network.has_packets() && (plan.options.flag("machines") || plan.options.iter_all().any(is_server))
+}
+
+/// Says so if only some rows count headers.
+pub(super) fn note_on_bytes(source: SweepSource<'_>) -> Option<String> {
+    let points = 0..source.manifest.points().min(POINTS_MAX);
+    let plans: Vec<(u64, Plan)> = points.filter_map(|point| Some((point, (source.plan_at)(point)?))).collect();
+    let (with_headers, _) = plans.iter().find(|(_, plan)| has_real_headers(plan))?;
+    plans.iter().find(|(_, plan)| !has_real_headers(plan) && !plan.network.has_packets())?;
+    let place = crate::sweep::print::place_of(source.manifest, *with_headers);
+    Some(format!(
+        "The bytes are not alike. Only rows such as {place} count headers; with network.packets, all count the same ones."
+    ))
 }
 
 /// One sentence for each way in which some rows differ. Empty if all rows are alike.

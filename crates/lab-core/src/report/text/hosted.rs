@@ -47,7 +47,9 @@ pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<
         )
     });
     let quantiles = [("median", "p50"), ("p95", "p95"), ("p99", "p99"), ("maximum", "max")].into_iter().map(|(word, suffix)| {
-        value_of(&format!("stable.latency_{suffix}")).map(|value| format!("{word} {}", format_value(value, Unit::Seconds)))
+        // Probes show this better than the reads of clients.
+        let value = value_of(&format!("stable.latency_{suffix}")).filter(|_| !plan.has_probes());
+        value.map(|value| format!("{word} {}", format_value(value, Unit::Seconds)))
     });
     let latencies = quantiles.collect::<Option<Vec<_>>>().map(|parts| ("Stable after", parts.join(", ")));
     let sent: f64 = ["ops.ok", "ops.refused", "ops.unknown"].into_iter().filter_map(&value_of).sum();

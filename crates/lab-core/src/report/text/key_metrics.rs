@@ -36,10 +36,6 @@ pub(super) enum CommonMetrics {
     /// Likewise, but no operation succeeded, so that there is no cost for one.
     Totals,
     Headlines,
-    /// A program has no headline measures. A sentence may have given its convergence.
-    Released {
-        has_convergence: bool,
-    },
 }
 
 /// In each list, the most informative come first.
@@ -54,15 +50,6 @@ const HEADLINES_FIRST: [&str; 8] = [
     "op.latency_p99",
 ];
 const TOTALS: [&str; 5] = ["leader.longest_gap", "messages.total", "bytes.total", "messages.per_node_max", "disk.forced_writes"];
-const RELEASED: [&str; 7] = [
-    "convergence.time",
-    "convergence.after_heal",
-    "leader.recovery",
-    "op.latency_p50",
-    "op.latency_p99",
-    "availability",
-    "availability.longest_gap",
-];
 
 /// Selects the metrics to show, protocol-specific ones first. Skips those of `parts` unless an expectation refers to them.
 pub(super) fn key_metrics(
@@ -111,25 +98,13 @@ pub(super) fn key_metrics(
     let is_protocol_specific = |metric: &&&MetricRef| plan.protocol.metrics.iter().any(|declared| *declared.name == *metric.name);
     let referenced_common =
         referenced.iter().filter(|metric| !is_protocol_specific(metric)).map(|metric| (&*metric.name, metric.unit));
-    // Sparse reads make a program's convergence look far slower than it is.
-    let is_shown = |name: &&&str| !plan.entry().capabilities.is_opaque || !name.starts_with("convergence.");
-    // If updates went on after the last heal, the time since then measures the workload.
-    let is_heal_last = value_of("convergence.after_heal") <= value_of("convergence.time");
-    // The last loss of a leader may be a trifle beside an earlier one.
-    let is_last_loss_long = value_of("leader.recovery").map(|last| 10.0 * last) >= value_of("leader.longest_gap");
-    let is_telling = |name: &&&str| match **name {
-        "convergence.after_heal" => is_heal_last,
-        "leader.recovery" => is_last_loss_long,
-        _ => true,
-    };
     let candidates: Vec<&str> = match common {
         CommonMetrics::None => Vec::new(),
         CommonMetrics::Totals => TOTALS.to_vec(),
         CommonMetrics::Headlines if value_of(COST_MESSAGES).is_some() => HEADLINES_FIRST.to_vec(),
         CommonMetrics::Headlines => [&HEADLINES_FIRST[..], &TOTALS].concat(),
-        CommonMetrics::Released { has_convergence } => [&RELEASED[if has_convergence { 2 } else { 0 }..], &TOTALS].concat(),
     };
-    let by_importance = candidates.iter().filter(is_shown).filter(is_telling).filter_map(|name| {
+    let by_importance = candidates.iter().filter_map(|name| {
         let metric =
             COMMON.iter().chain(LEADERS).chain(headlines::of_protocol(plan.protocol.0)).find(|metric| metric.name == *name)?;
         Some((*name, Unit::of_metric(metric)))

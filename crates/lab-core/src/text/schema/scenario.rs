@@ -3,7 +3,7 @@
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, RANDOM_DURATION, TEXT, bytes_json, codec};
 use super::declared::{Declared, optional, required};
 use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHEDULE, section::Section, types, workload::WORKLOAD};
-use crate::plan::{Ci, Plan};
+use crate::plan::{Ci, Gate, Plan};
 use crate::text::explore::{Bounds, UNSET};
 use crate::text::{clocks, disks};
 use crate::units::format_signed_duration;
@@ -183,7 +183,11 @@ pub(crate) const EXPLORE: Section<Bounds> = section![
     ; reads_after: ("restarts", "final-states"); writes_after: ("restarts", "final-states")
 ];
 
+pub(crate) const CI_GATE: Declared<Gate> = defaulted!("gate", types::GATE, "totals",
+    "What `check --against` compares. \"headlines\" takes the headline measures, and adds seeds until they are decided.").hiding_default();
+
 pub(crate) const CI: Section<Ci> = section![
-    defaulted!("seeds", integer!(1..=u32::MAX), 20, "Maximum number of seeds to run.") => .seeds,
+    defaulted!("seeds", integer!(1..=u32::MAX), 20, "Maximum number of seeds to run. Without this key, the gate \"headlines\" may run more.") => .seeds,
     defaulted!("skip", FLAG, false, "Whether to skip the scenario.") => .skip,
+    CI_GATE.key,
 ];

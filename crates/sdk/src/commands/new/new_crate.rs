@@ -2,8 +2,9 @@
 
 mod dependency;
 
+use crate::built_in::starters::Files;
 use crate::files::write_new_file;
-use crate::terminal::{CliError, command_sequence, print_to_stderr};
+use crate::terminal::{CliError, command_sequence, print_to_stderr, program};
 use dependency::{Dependency, Origin};
 use quorate_harness::registry::Registry;
 use std::fs;
@@ -34,12 +35,41 @@ pub(crate) fn new_crate(registry: &Registry, name: &str) -> Result<(), CliError>
     for (path, text) in FILES {
         write_new_file(&folder.join(path), &text.replace(EXAMPLE_NAME, name))?;
     }
-    if !dependency.warning.is_empty() {
-        print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
-    }
+    warn_of_dependency(name, &dependency);
     let commands = command_sequence(&[&format!("cd {name}"), "cargo test"]);
     print_to_stderr(&format!("wrote {name}/; test it with: {commands}\n"));
     Ok(())
+}
+
+/// Writes a starter that tests a library. A file whose name ends in `.in` has placeholders, and loses that ending.
+pub(super) fn new_library_crate(name: &str, files: Files) -> Result<(), CliError> {
+    check_name(name, "crate")?;
+    let folder = Path::new(name);
+    fs::create_dir(folder)
+        .and_then(|()| fs::create_dir(folder.join("src")))
+        .map_err(|error| CliError::io("create", folder, &error))?;
+    let sdk = origin().dependency();
+    let test_folder = origin().folder.map(|folder| Path::new(folder).with_file_name("test").to_string_lossy().into_owned());
+    let test = Origin { folder: test_folder.as_deref(), ..origin() }.dependency();
+    for (path, text) in files {
+        let text = text.replace("%NAME%", name).replace("%SDK%", &sdk.source).replace("%TEST%", &test.source);
+        write_new_file(&folder.join(path.trim_end_matches(".in")), &text)?;
+    }
+    let is_program = files.iter().all(|(_, text)| !text.contains("%TEST%"));
+    let (enter, check) = (format!("cd {name}"), format!("{} check scenario.toml --allow-programs", program()));
+    let commands =
+        if is_program { command_sequence(&[&enter, "cargo build", &check]) } else { command_sequence(&[&enter, "cargo test"]) };
+    if !is_program {
+        warn_of_dependency(name, &sdk);
+    }
+    print_to_stderr(&format!("wrote {name}/; test the library with:\n  {commands}\n"));
+    Ok(())
+}
+
+fn warn_of_dependency(name: &str, dependency: &Dependency) {
+    if !dependency.warning.is_empty() {
+        print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
+    }
 }
 
 /// `noun` says what the name is for.

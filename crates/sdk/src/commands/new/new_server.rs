@@ -1,6 +1,6 @@
 //! `quorate new --server` and `--library`: copy a starter, or an entry of a museum, into a new folder.
 
-use super::new_crate::check_name;
+use super::new_crate::{check_name, new_library_crate};
 use crate::built_in::museum;
 use crate::built_in::starters::{self, SCENARIO_FILE};
 use crate::files::{create_folder, write_embedded_file};
@@ -28,6 +28,9 @@ pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
 }
 
 pub(crate) fn new_library(name: &str, library: &str) -> Result<(), CliError> {
+    if let Some((_, files)) = starters::CRATES.iter().find(|(known, _)| *known == library) {
+        return new_library_crate(name, files);
+    }
     let (_, files) = starters::LIBRARIES.iter().find(|(known, _)| *known == library).expect("clap accepts only these");
     copy_starter(files, library, name)?;
     let install = starters::text_of(files, "package.json").map_or("pip install -r requirements.txt", |_| "npm install");

@@ -27,17 +27,23 @@ pub(crate) fn report(checked: &[CheckedFile], counts: &VerdictCounts) -> Result<
     write_result.map_err(|error| CliError::io("write", &path, &error))?;
     let cases = checked.iter().flat_map(|file| file.cases.iter().map(move |checked_case| (file, checked_case)));
     let not_held = cases.filter(|(_, checked_case)| checked_case.case.standing != VerdictStatus::Held);
-    let annotations: Vec<String> =
+    let mut annotations: Vec<String> =
         not_held.take(ANNOTATIONS_MAX).map(|(file, checked_case)| annotation(file, checked_case)).collect();
+    let warnings = checked.iter().flat_map(|file| file.warnings.iter().map(move |text| command("warning", file, None, text)));
+    annotations.extend(warnings.take(ANNOTATIONS_MAX));
     print_workflow_commands(&annotations.concat());
     Ok(())
 }
 
 /// Formats the workflow command that annotates the source line of a failed or undecided case.
 fn annotation(file: &CheckedFile, checked_case: &CheckedCase) -> String {
-    let line = checked_case.line.map_or_else(String::new, |line| format!(",line={line}"));
+    command("error", file, checked_case.line, &print::line(file, checked_case))
+}
+
+fn command(level: &str, file: &CheckedFile, line: Option<usize>, text: &str) -> String {
+    let line = line.map_or_else(String::new, |line| format!(",line={line}"));
     let path = escape_command_text(&relative_to_repository(&file.file).to_text()).replace(':', "%3A").replace(',', "%2C");
-    format!("::error file={path}{line}::{}\n", escape_command_text(&print::at_point(file, &print::line(file, checked_case))))
+    format!("::{level} file={path}{line}::{}\n", escape_command_text(&print::at_point(file, text)))
 }
 
 /// Makes a path relative to the repository root, as annotations require.

@@ -40,6 +40,8 @@ pub(crate) struct CheckedFile {
     pub(crate) difference: Option<String>,
     /// What was not compared, and why.
     pub(crate) remarks: Vec<String>,
+    /// Why the comparisons with the base may mislead.
+    pub(crate) warnings: Vec<String>,
     /// The name of the planted mistake, or "right" for the correct protocol.
     variant: &'static str,
     pub(crate) verdict: VerdictStatus,
@@ -69,6 +71,8 @@ pub(crate) struct CheckedCase {
     line: Option<usize>,
     /// The value that the expectation bounds.
     estimate: Option<Estimate>,
+    /// For a comparison: its seeds, which may be more than those of the file.
+    seeds: Option<u64>,
 }
 
 struct Failure {
@@ -153,6 +157,7 @@ impl CheckedFile {
         caveat
             .into_iter()
             .chain(self.anomalies.iter().map(anomaly))
+            .chain(self.warnings.iter().map(|warning| format!("warning: {warning}")))
             .chain(self.remarks.iter().chain(&self.reservations).cloned())
             .chain(self.caveat_lines().into_iter().filter(|_| self.overview.is_none()))
             .collect()
@@ -175,6 +180,7 @@ impl CheckedFile {
         runs: &PlanRuns<'_>,
         case: Case,
         bound: Option<&str>,
+        seeds: u64,
     ) -> Result<(), CliError> {
         let sets: Vec<String> =
             scenario.sets.iter().cloned().chain(bound.map(|bound| format!("expect.in-this-run={bound}"))).collect();
@@ -192,7 +198,7 @@ impl CheckedFile {
         let (source, overrides) = (scenario.read()?, scenario_file::overrides(scenario.sets)?);
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
         self.verdict = self.verdict.max(case.standing);
-        self.cases.push(CheckedCase { case, failure, missed: None, line, estimate: None });
+        self.cases.push(CheckedCase { case, failure, missed: None, line, estimate: None, seeds: Some(seeds) });
         Ok(())
     }
 
@@ -235,7 +241,7 @@ fn describe_file(
         let failure = case.seed.map(describe_failure).transpose()?;
         let line = case.expectation.as_ref().and_then(|name| line_of(&source.source(), &overrides, "expect", name));
         let estimate = case.expectation.as_ref().and_then(|name| report.estimate_of(name)).cloned();
-        Ok(CheckedCase { missed: count_missed_runs(report, &case), case, failure, line, estimate })
+        Ok(CheckedCase { missed: count_missed_runs(report, &case), case, failure, line, estimate, seeds: None })
     };
     Ok(CheckedFile {
         file: scenario.path.to_path_buf(),
@@ -243,6 +249,7 @@ fn describe_file(
         overview: None,
         difference: None,
         remarks: Vec::new(),
+        warnings: Vec::new(),
         variant: report.plan.variant,
         verdict: report.verdict,
         seeds: report.seeds,

@@ -1,6 +1,6 @@
 //! What the points of an experiment show together: their table, and their comparisons.
 
-use quorate_lab::internal::{ComparisonVerdict, Grid, PointTable};
+use quorate_lab::internal::{ComparisonVerdict, GATE_ERROR_RATE, Grid, PointTable, count_with_noun};
 use serde_json::{Value, json};
 
 pub(crate) struct Overview {
@@ -12,6 +12,21 @@ pub(crate) struct Overview {
     /// False if there is one point, whose values the comparisons show.
     pub(crate) shows_table: bool,
     pub(crate) comparisons: Vec<ComparisonVerdict>,
+    pub(crate) gate: Option<GateExtent>,
+    /// The seeds that a stored base must have for the next look of the gate, or for all seeds that have run. `None` if it has them.
+    pub(crate) base_seeds_wanted: Option<u64>,
+}
+
+/// The seeds of a gate on the headline measures.
+pub(crate) struct GateExtent {
+    pub(crate) seeds: u64,
+    pub(crate) seed_limit: u64,
+}
+
+impl GateExtent {
+    fn to_json(&self) -> Value {
+        json!({ "seeds": self.seeds, "seed_limit": self.seed_limit,  "error_rate": GATE_ERROR_RATE })
+    }
 }
 
 impl Overview {
@@ -26,12 +41,23 @@ impl Overview {
         table.iter().chain(&comparisons).map(format).collect::<Vec<_>>().join("\n")
     }
 
+    pub(super) fn describe_gate(&self) -> Option<String> {
+        let GateExtent { seeds, seed_limit } = self.gate.as_ref()?;
+        let advice =
+            self.base_seeds_wanted.map_or_else(String::new, |wanted| format!(" To go on, store the base with --seeds {wanted}."));
+        let limit = count_with_noun(*seed_limit, "seed");
+        let percent = GATE_ERROR_RATE * 100.0;
+        Some(format!("The gate used {seeds} of at most {limit}, with an error rate of {percent:.0} %.{advice}"))
+    }
+
     pub(crate) fn to_json(&self) -> Value {
         json!({
-            "file": self.file,
-            "base": self.base,
-            "table": self.table.to_json(),
-            "comparisons": self.comparisons.iter().map(ComparisonVerdict::to_json).collect::<Value>(),
-        })
+               "file": self.file,
+                          "base": self.base,
+                          "table": self.table.to_json(),
+                          "comparisons": self.comparisons.iter().map(ComparisonVerdict::to_json).collect::<Value>(),
+                          "gate": self.gate.as_ref().map(GateExtent::to_json),
+        "base_seeds_wanted": self.base_seeds_wanted,
+                      })
     }
 }

@@ -48,12 +48,14 @@ pub(super) fn at_point(file: &CheckedFile, text: &str) -> String {
     if file.settings.is_empty() { text.to_string() } else { format!("[{}] {text}", file.settings.join(" ")) }
 }
 
-/// How the points differ from the base: one line for all, or one for each.
+/// How the points differ from the base, in one line for all or one for each. A gate adds a line.
 fn differences(points: &[CheckedFile]) -> Vec<String> {
-    match points.iter().all(|point| point.difference == points[0].difference) {
+    let mut lines = match points.iter().all(|point| point.difference == points[0].difference) {
         true => Vec::from_iter(points[0].difference.clone()),
         false => points.iter().filter_map(|point| Some(at_point(point, point.difference.as_ref()?))).collect(),
-    }
+    };
+    lines.extend(overviews(points).filter_map(Overview::describe_gate));
+    lines
 }
 
 /// The tables of an experiment, followed by its findings.
@@ -123,7 +125,8 @@ fn file_heading(file: &CheckedFile) -> String {
 /// Formats a case as one line: the expectation, the observed value, and the command that replays a failure.
 pub(super) fn line(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let text = one_line(&checked_case.case.text);
-    let mut line = format!("{text}  observed {}  seeds {}", shorten(&checked_case.case.observed), seeds(file));
+    let seeds = checked_case.seeds.map_or_else(|| seeds(file), |seeds| seeds.to_string());
+    let mut line = format!("{text}  observed {}  seeds {seeds}", shorten(&checked_case.case.observed));
     if let Some(culprit) = culprit(file, checked_case) {
         line += &format!("  {culprit}");
     }
@@ -170,7 +173,9 @@ const EVIDENCE_CHARS_MAX: usize = 400;
 /// The evidence of a failure that its line cuts off. A long one keeps its start, and its end, where a program's error stands.
 fn evidence_lines(checked_case: &CheckedCase) -> Vec<String> {
     let case = &checked_case.case;
-    if case.standing == VerdictStatus::Held || !shorten(&case.observed).ends_with('…') {
+    // The table of comparisons has all that their lines cut off.
+    let is_comparison = checked_case.seeds.is_some() && case.expectation.is_some();
+    if case.standing == VerdictStatus::Held || is_comparison || !shorten(&case.observed).ends_with('…') {
         return Vec::new();
     }
     let cut = |line: &str| {
@@ -268,20 +273,21 @@ pub(crate) fn json(checked: &[CheckedFile], counts: &VerdictCounts) -> Value {
     };
     let file = |file: &CheckedFile| {
         let mut entry = json!({
-            "file": file.file.to_text(),
-            "vary": file.settings,
-            "difference": file.difference,
-            "not_compared": file.remarks,
-            "variant": file.variant,
-            "verdict": file.verdict.name(),
-            "caveat": file.caveat.map(quorate_lab::run::Caveat::label),
-            "caveats": file.caveats.to_json(),
-            "seeds": file.seeds,
-            "budget": file.seed_budget,
-            "first_seed": file.first_seed,
-            "digest": file.digest,
-            "cases": file.cases.iter().map(case).collect::<Vec<_>>(),
-        });
+                   "file": file.file.to_text(),
+                   "vary": file.settings,
+                   "difference": file.difference,
+                   "not_compared": file.remarks,
+        "warnings": file.warnings,
+                   "variant": file.variant,
+                   "verdict": file.verdict.name(),
+                   "caveat": file.caveat.map(quorate_lab::run::Caveat::label),
+                   "caveats": file.caveats.to_json(),
+                   "seeds": file.seeds,
+                   "budget": file.seed_budget,
+                   "first_seed": file.first_seed,
+                   "digest": file.digest,
+                   "cases": file.cases.iter().map(case).collect::<Vec<_>>(),
+               });
         NotApplied::add_to_json(&file.not_applied, &mut entry);
         entry
     };

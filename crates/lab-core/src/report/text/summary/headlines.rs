@@ -80,6 +80,7 @@ impl<'r> HeadlineText<'r> {
         text += match cost.qualifier.or(noted) {
             Some(Qualifier::LowerBound | Qualifier::Limited(Limit::ReadsDiffer)) => "; the work had not ended",
             Some(Qualifier::Limited(Limit::LaterWork)) => "; work after the answer counts as idle",
+            Some(Qualifier::Limited(Limit::UnknownCauses)) => "; an estimate",
             Some(Qualifier::Limited(Limit::StateMovesOn)) => "; changes without a request count too",
             _ => "",
         };
@@ -126,7 +127,14 @@ impl<'r> HeadlineText<'r> {
         let (traffic, idle) = (&self.run.data.traffic, self.run.value(IDLE_MESSAGES));
         let (messages, bytes) = (idle.number.filter(|rate| *rate > 0.0)?, self.run.value(IDLE_BYTES).number?);
         let is_bound = idle.qualifier == Some(Qualifier::Limited(Limit::RarelyIdle));
-        let prefix = if is_bound { "at most " } else { "" };
+        let is_estimate = idle.qualifier == Some(Qualifier::Limited(Limit::UnknownCauses));
+        let prefix = if is_bound {
+            "at most "
+        } else if is_estimate {
+            "about "
+        } else {
+            ""
+        };
         let mut text = format!("{prefix}{} and {} per node and second", counted(messages, "message"), size(bytes));
         // Rounds that serve several updates make each look cheap.
         let work = traffic.updates + traffic.reads;
@@ -164,9 +172,14 @@ impl<'r> HeadlineText<'r> {
         };
         let on_the_way = match longest.qualifier {
             Some(Qualifier::UnfinishedWaits { count, total, .. }) => format!("; {count} of {total} were still on their way"),
+            Some(Qualifier::Limited(Limit::OverlappedUpdates)) => "; without updates that overlapped".to_string(),
             _ => String::new(),
         };
-        Some(self.fact("Propagation", text + &on_the_way, &[PROPAGATION_MAX]))
+        Some(self.fact("Propagation", text + &on_the_way + &self.describe_probes(), &[PROPAGATION_MAX]))
+    }
+
+    fn describe_probes(&self) -> String {
+        self.run.probe_interval().map_or_else(String::new, |interval| format!("; probed every {}", format_nanos(interval)))
     }
 
     pub(super) fn failover(&self) -> Option<Fact> {
@@ -207,7 +220,7 @@ impl<'r> HeadlineText<'r> {
             Some(_) => "after a repair, the replicas never all caught up".to_string(),
             None => format!("at most {} after a repair", format_seconds(value.number.filter(|time| *time > 0.0)?)),
         };
-        Some(self.fact("Catch-up", text, &[CATCHUP_TIME]))
+        Some(self.fact("Catch-up", text + &self.describe_probes(), &[CATCHUP_TIME]))
     }
 
     /// The sentences of the full report that split all messages by what they were for, and the cost by kind.

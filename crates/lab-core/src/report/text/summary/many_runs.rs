@@ -206,9 +206,7 @@ impl RunSummary<'_> {
         let typical = |name: &str| {
             self.summary_of(name).map(|summary| if is_own(name) && summary.p50 == 0.0 { summary.mean } else { summary.p50 })
         };
-        let is_opaque = self.plan.entry().capabilities.is_opaque;
-        let common = if is_opaque { CommonMetrics::Released { has_convergence: false } } else { CommonMetrics::Headlines };
-        let metrics = key_metrics(self.plan, parts, common, typical);
+        let metrics = key_metrics(self.plan, parts, CommonMetrics::Headlines, typical);
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 

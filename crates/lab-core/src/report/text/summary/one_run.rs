@@ -150,16 +150,14 @@ impl RunReport<'_> {
         facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         // The lines on faults and steps, and the evidence of a violation, have the other caveats.
-        facts.extend(self.caveats().only(CaveatKind::StoppedAtConvergence).lines().into_iter().map(|line| ("Caveat", line)));
+        for kind in [CaveatKind::StoppedAtConvergence, CaveatKind::ProbeTraffic] {
+            facts.extend(self.caveats().only(kind).lines().into_iter().map(|line| ("Caveat", line)));
+        }
         facts.extend(monitoring::alert_facts(self.sampled()));
         facts.extend(measures_fact(self.plan, |metric| Some(metric.format(self.metric(&metric.name)?))));
         facts.extend(default_part_fact(self.plan, parts));
         facts.extend(twin_fact(self.plan, |name| self.metric(name)));
-        let common = match headlines {
-            Some(_) if has_cost => CommonMetrics::None,
-            Some(_) => CommonMetrics::Totals,
-            None => CommonMetrics::Released { has_convergence },
-        };
+        let common = if has_cost { CommonMetrics::None } else { CommonMetrics::Totals };
         let metrics = key_metrics(self.plan, parts, common, |name| self.metric(name));
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
@@ -237,6 +235,7 @@ impl RunReport<'_> {
             let never = self.describe_non_convergence();
             let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
             return Some(match convergence.states {
+                1 if convergence.missing == 0 && self.plan.has_probes() => format!("{never}: {live_replicas} had not settled"),
                 _ if convergence.live == 0 => "never: no replica is live at the end".to_string(),
                 1 if convergence.missing == 0 && self.plan.entry().capabilities.is_opaque => {
                     format!("{never}: {live_replicas} ended with more than the updates add up to")
@@ -251,7 +250,8 @@ impl RunReport<'_> {
         };
         if self.plan.entry().capabilities.is_opaque {
             return Some(format!(
-                "reads show that {live_replicas} agreed at most {} after the last update's request",
+                "{} show that {live_replicas} agreed at most {} after the last update's request",
+                if self.plan.has_probes() { "probes" } else { "reads" },
                 format_nanos(time)
             ));
         }

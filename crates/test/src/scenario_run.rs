@@ -1,15 +1,13 @@
 //! The measurements of one run, for `cargo test` tests of a protocol.
 
-use crate::loading::scenario_file::did_you_mean;
-use crate::terminal::program;
 use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::did_you_mean;
 use quorate_lab::run::SeedResult;
 
-/// One run of a scenario. Created by [`ScenarioTest::run`](crate::ScenarioTest::run) and
-/// [`ScenarioTest::runs`](crate::ScenarioTest::runs).
+/// One run of a scenario. Created by the methods `run` and `runs` of a test.
 #[derive(Clone, Debug)]
 pub struct ScenarioRun {
-    pub(super) result: SeedResult,
+    pub(crate) result: SeedResult,
 }
 
 impl ScenarioRun {
@@ -47,9 +45,8 @@ impl ScenarioRun {
         if name.contains('(') {
             panic!("{name} was not counted; a run counts messages by a filter only if [expect] uses the same filter");
         }
-        let suggestion =
-            did_you_mean(self.metrics().map(|(known, _)| (strsim::jaro_winkler(name, known), known.to_string())), 0.8);
-        panic!("unknown metric {name:?}{suggestion}\n{} list metrics lists all metrics", program())
+        let suggestion = did_you_mean(name, self.metrics().map(|(known, _)| known));
+        panic!("unknown metric {name:?}{suggestion}\nthe method metrics() and the command list metrics list all metrics")
     }
 
     /// The names and values of all metrics.

@@ -1,17 +1,15 @@
 //! Runs scenarios as `cargo test` tests of a protocol.
 
-mod scenario_run;
-
 use crate::experiment::subjects::{Subject, load_subjects};
 use crate::flags::CheckFlags;
 use crate::loading::{Loader, Permission, ScenarioInput, programs};
 use crate::resources::executor::collect;
 use crate::running::verdicts::{CheckedFile, VerdictCounts, print};
-use crate::terminal::CliError;
+use crate::terminal::{CliError, PathText, print_to_stderr};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::run::run_seed_result;
-pub use scenario_run::ScenarioRun;
+pub use quorate_test::ScenarioRun;
 use std::path::Path;
 use std::slice;
 
@@ -83,7 +81,14 @@ impl ScenarioTest {
         self
     }
 
-    /// Asserts that all expectations and all checks of the protocol hold.
+    /// Compares the runs with a base, as `check --against` does. Only a result that the earlier code has stored, with
+    /// `run --seeds N --out DIR`, can show a change of the code.
+    pub fn against(mut self, base: impl AsRef<Path>) -> ScenarioTest {
+        self.flags.against = Some(base.as_ref().to_path_buf());
+        self
+    }
+
+    /// Asserts that all expectations and all checks of the protocol hold. Warns of each comparison that it has not judged.
     ///
     /// # Panics
     /// If any of them fails or is undecided, or if the scenario is invalid. The message shows the observed value, the worst seed
@@ -92,6 +97,10 @@ impl ScenarioTest {
     pub fn assert_holds(self) {
         let checked = self.check();
         assert!(checked.iter().all(|point| point.verdict == VerdictStatus::Held), "\n{}", describe(&checked));
+        for point in &checked {
+            let notes = point.warnings.iter().chain(&point.remarks);
+            notes.for_each(|note| print_to_stderr(&format!("{}: warning: {note}\n", point.file.to_text())));
+        }
     }
 
     /// Asserts that the named check or expectation fails for at least one seed. Use this to test deliberate bugs.
@@ -136,7 +145,7 @@ impl ScenarioTest {
             let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
             let seed = plan.seed.checked_add(index).ok_or_else(too_large)?;
             let result = run_seed_result(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
-            Ok(ScenarioRun { result })
+            Ok(quorate_test::internal::run_of(result))
         };
         expect_success(collect(self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run))
     }
@@ -150,7 +159,11 @@ impl ScenarioTest {
     fn check(&self) -> Vec<CheckedFile> {
         let loader = self.loader();
         let subjects = expect_success(load_subjects(&loader, &self.flags));
-        expect_success(subjects[0].check(&loader, &self.flags)).into_iter().map(|(point, _)| point).collect()
+        let mut checked = Vec::new();
+        for subject in &subjects {
+            checked.extend(expect_success(subject.check(&loader, &self.flags)).into_iter().map(|(point, _)| point));
+        }
+        checked
     }
 }
 

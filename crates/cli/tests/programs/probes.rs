@@ -1,0 +1,202 @@
+//! What probes show of a program: its convergence, its headline measures, and their comparison with a base.
+
+use super::node::{kind, receive, reply, send};
+use super::{RunsLines, assert_says, folder, metric};
+use crate::common::Output;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::net::UdpSocket;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+macro_rules! named {
+    ($($test:ident),* $(,)?) => { [$((stringify!($test), $test as fn())),*] };
+}
+
+pub(crate) const TESTS: [(&str, fn()); 8] = named![
+    a_node_that_fails_hangs_or_wavers_has_not_converged,
+    the_messages_of_probes_are_named,
+    probes_give_the_headline_measures,
+    a_counter_is_timed_without_its_overlapped_updates,
+    a_late_read_is_only_a_bound,
+    a_log_line_is_no_regression,
+    the_same_program_on_both_sides_shows_no_change,
+    headers_count_once,
+];
+
+pub(crate) fn run(init: &Value, arguments: &[&str]) {
+    reply(init, json!({}));
+    match arguments {
+        ["push", interval_ms, quirks @ ..] => push(init, Duration::from_millis(interval_ms.parse().unwrap()), quirks),
+        [mode] => serve_views(mode),
+        other => panic!("there is no node {other:?}"),
+    }
+}
+
+/// Sends its set to all other nodes in each round. As a counter, it counts the additions in that set.
+fn push(init: &Value, interval: Duration, quirks: &[&str]) {
+    let (me, nodes) = (init["dest"].clone(), init["body"]["node_ids"].as_array().unwrap().clone());
+    let known = Arc::new(Mutex::new(BTreeSet::<u64>::new()));
+    let socket = quirks.contains(&"udp").then(|| UdpSocket::bind("0.0.0.0:7000").unwrap());
+    let (shared, source) = (known.clone(), me.clone());
+    std::thread::spawn(move || {
+        loop {
+            std::thread::sleep(interval);
+            for (index, node) in nodes.iter().enumerate().filter(|(_, node)| **node != source) {
+                match &socket {
+                    Some(socket) => _ = socket.send_to(b"abc", format!("10.0.0.{}:7000", index + 1)).unwrap(),
+                    None => send(&source, node, json!({ "type": "gossip", "values": *shared.lock().unwrap() })),
+                }
+            }
+        }
+    });
+    loop {
+        let (message, mut known) = (receive(), known.lock().unwrap());
+        let body = &message["body"];
+        if quirks.contains(&"verbose") {
+            eprintln!("got {}", kind(&message));
+        }
+        match kind(&message) {
+            "gossip" => known.extend(body["values"].as_array().unwrap().iter().filter_map(Value::as_u64)),
+            "read" if quirks.contains(&"counter") => reply(&message, json!({ "value": known.len() })),
+            "read" => reply(&message, json!({ "messages": *known })),
+            _ => {
+                known.extend(body["message"].as_u64().or(body["delta"].as_u64().and(message["id"].as_u64())));
+                reply(&message, json!({}));
+            }
+        }
+    }
+}
+
+fn serve_views(mode: &str) {
+    let start = Instant::now();
+    loop {
+        let message = receive();
+        let (is_first, elapsed_ms) = (message["dest"] == "n0", start.elapsed().as_millis());
+        let is_broken = is_first && elapsed_ms > 1_000;
+        let value = match mode {
+            _ if kind(&message) != "view" => continue,
+            "fails" if is_broken => json!({ "type": "error", "code": 13, "text": "corrupt" }),
+            "stutters" if is_broken && elapsed_ms / 100 % 4 == 1 => json!({ "type": "error", "code": 13 }),
+            "hangs" if is_broken => continue,
+            "swaps" => json!({ "value": u8::from(is_first && elapsed_ms / 300 % 2 == 0) }),
+            "swaps-slowly" => json!({ "value": u8::from(is_first && elapsed_ms % 2_000 < 300) }),
+            "moves" => json!({ "value": elapsed_ms / 450 }),
+            _ => json!({ "value": 0 }),
+        };
+        if mode == "asks" {
+            send(&message["dest"], &json!(if is_first { "n1" } else { "n0" }), json!({ "type": "ask" }));
+        }
+        reply(&message, value);
+    }
+}
+
+fn views(mode: &str, flags: &str) -> Output {
+    let folder = folder();
+    let scenario = format!(
+        "schema = 1\nname = 's'\nduration = '5950ms'\nnodes = 2\n[protocol.program]\ncommand = ['./node', '--node', 'probed', '{mode}']
+        settle = '1s'\noperation.view = {{ weight = 0, converges = 'value' }}"
+    );
+    folder.write("s.toml", scenario);
+    folder.line(&format!("run s.toml --allow-programs {flags}"))
+}
+
+fn a_node_that_fails_hangs_or_wavers_has_not_converged() {
+    assert_says(&views("right", ""), 0, &["HELD"]);
+    for (mode, evidence) in [
+        ("fails", "n0 answered no view after"),
+        ("hangs", "n0 answered no view after"),
+        ("stutters", "n0 still failed a view at"),
+        ("swaps", "value still changed at"),
+        ("swaps-slowly", "value still changed at 4."),
+        ("moves", "value still changed at"),
+    ] {
+        assert_says(&views(mode, ""), 1, &["converges is violated", evidence]);
+    }
+    assert_says(&views("moves", "--set settle=10s"), 3, &["must then keep their answers"]);
+}
+
+fn the_messages_of_probes_are_named() {
+    let report = views("asks", "--format json").json();
+    assert_eq!((metric(&report, "probes.messages") / metric(&report, "messages.total") * 10.0).round(), 10.0);
+    assert_says(&views("asks", ""), 0, &["probes made the nodes send messages", "may have spread updates"]);
+}
+
+const PUSH: &str = "schema = 1\nname = 's'\nduration = '3s'\nnodes = 3\nnetwork.latency = '10ms'
+workload.updates = { at = '550ms', from = 0 }\nworkload.reads = { at = '2900ms', from = 'all' }
+[protocol.program]\ncommand = ['./node', '--node', 'probed', 'push', '200']\nworkload = 'broadcast'\nsettle = '500ms'\n";
+const PROBED: &str = "--set probe=true --set probe-every=20ms";
+
+fn pushed(scenario: &str, flags: &str) -> Output {
+    let folder = folder();
+    folder.write("s.toml", scenario);
+    folder.line(&format!("run s.toml --allow-programs {flags}"))
+}
+
+#[track_caller]
+fn assert_within(report: &Value, name: &str, range: std::ops::Range<f64>) {
+    assert!(range.contains(&metric(report, name)), "{name} is {}, not in {range:?}", metric(report, name));
+}
+
+fn probes_give_the_headline_measures() {
+    // The next round is at 600 ms, and takes 10 ms. Each round has six messages.
+    let report = pushed(PUSH, &format!("{PROBED} --format json")).json();
+    assert_within(&report, "propagation.max", 0.06..0.083);
+    assert_within(&report, "cost.messages", 6.0..6.1);
+    assert_within(&report, "idle.messages", 8.5..10.5);
+    assert_eq!(report["qualifiers"]["propagation.max"], json!({ "is": "upper-bound", "resolution": 0.02 }));
+    assert_eq!((metric(&report, "probes.messages"), &report["metrics"]["convergence.rounds"]), (0.0, &Value::Null));
+    // The first round after the repair is at 1,400 ms.
+    let parted = PUSH.replace("nodes = 3", "nodes = 3\nfaults = [{ at = '500ms', for = '750ms', partition.isolate = 2 }]");
+    let report = pushed(&parted, &format!("{PROBED} --format json")).json();
+    assert_within(&report, "catchup.time", 0.16..0.183);
+    assert_within(&report, "propagation.max", 0.86..0.883);
+    assert_says(&pushed(&parted, PROBED), 0, &["probed every 20ms (catchup.time)"]);
+    assert_says(&pushed(&PUSH.replace("'broadcast'", "'echo'"), PROBED), 2, &["no request of the workload echo returns"]);
+}
+
+fn a_counter_is_timed_without_its_overlapped_updates() {
+    let updates = "workload.updates = { at = '450ms', from = 0, count = 2, every = '100ms', amount = 1 }";
+    let counter = PUSH.replace("'broadcast'", "'g-counter'").replace("workload.updates = { at = '550ms', from = 0 }", updates);
+    let report = pushed(&counter.replace("'200'", "'200', 'counter'"), &format!("{PROBED} --format json")).json();
+    assert_within(&report, "propagation.max", 0.06..0.083);
+    assert_eq!(report["qualifiers"]["propagation.max"]["is"], "overlapped-updates");
+}
+
+fn against(change: (&str, &str), flags: &str) -> Output {
+    let folder = folder();
+    folder.write("base.toml", PUSH);
+    folder.write("s.toml", PUSH.replace(change.0, change.1));
+    folder.line(&format!("check s.toml --against base.toml --allow-programs --seeds 6 {flags}"))
+}
+
+fn a_late_read_is_only_a_bound() {
+    assert_says(
+        &pushed(PUSH, "--columns convergence.time --seeds 1"),
+        0,
+        &["2.35s*", "only an upper bound", "up to 2.35s too high"],
+    );
+    assert_says(&against(("'200'", "'800'"), "--set ci.gate=headlines"), 3, &["one late read cannot measure", "probe = true"]);
+}
+
+fn a_log_line_is_no_regression() {
+    assert_says(&against(("'200'", "'200', 'verbose'"), ""), 0, &["op.latency: within the resolution of 1ms"]);
+}
+
+fn the_same_program_on_both_sides_shows_no_change() {
+    let folder = folder();
+    let scenario = format!("{PUSH}probe = true\n").replace("./node", &std::env::current_exe().unwrap().to_string_lossy());
+    ["s.toml", "base/s.toml"].iter().for_each(|file| folder.write(file, &scenario));
+    let line = "check s.toml --against base --allow-programs --seeds 6 --set ci.gate=headlines";
+    assert_says(&folder.line(line), 3, &["both sides run the same build of your code"]);
+}
+
+fn headers_count_once() {
+    let cases = "[cases.json]\n[cases.udp.protocol.program]\ncommand = ['./node', '--node', 'probed', 'push', '200', 'udp']\nmachines = true";
+    let scenario = format!("{}{cases}", PUSH.replace("workload.updates = { at = '550ms', from = 0 }", ""));
+    let table = |flags: &str| pushed(&scenario, &format!("--seeds 1 --columns bytes.total/messages.total {flags}")).stdout;
+    let udp_row = |table: &str| table.lines().find(|line| line.trim_start().starts_with("udp")).unwrap_or_default().to_string();
+    let (real, replaced) = (table(""), table("--set network.packets={payload='1460B',header='40B'}"));
+    assert!(udp_row(&real).contains("31 B") && real.contains("The bytes are not alike"), "{real}");
+    assert!(udp_row(&replaced).contains("43 B") && !replaced.contains("not alike"), "{replaced}");
+}
