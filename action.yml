@@ -6,12 +6,25 @@ inputs:
     description: Scenario files or folders, one on each line.
     default: scenarios
   seeds:
-    description: Number of seeds for each file, by default what the file sets under [ci].
+    description: Most seeds for each file, by default what the file sets under [ci].
+    default: ""
+  base:
+    description: >-
+      Commit to compare with, such as that of the pull request's base. The action fetches it, builds it with `build`, and stores its
+      results. The job summary then shows before, after and change.
+    default: ""
+  build:
+    description: Command that builds your code, such as `cargo build`. With `base`, it runs in both commits.
+    default: ""
+  command:
+    description: >-
+      For a crate with its own protocols: the relative path of the command that `build` makes, such as target/debug/mine. The action then
+      needs no quorate of its own.
     default: ""
   against:
     description: >-
-      Base to compare with: a scenario, a stored result, or a folder with one for each file, such as a checkout of the main branch.
-      The job summary then shows before, after and change.
+      Instead of `base`: a scenario, a stored result, or a folder with one for each file. A scenario runs with today's build of a crate,
+      and so cannot show a change of its code.
     default: ""
   margin:
     description: By how much the main costs and times may exceed those of the base, such as 5%.
@@ -20,7 +33,7 @@ inputs:
     description: Keys to vary, one on each line, such as nodes=3,5,9.
     default: ""
   allow-programs:
-    description: Set to true to let the scenarios start the programs that they name. Build those in an earlier step.
+    description: Set to true to let the scenarios start the programs that they name.
     default: "false"
   junit:
     description: Also write a JUnit report to this file.
@@ -56,8 +69,12 @@ runs:
         VERSION: ${{ inputs.version }}
         REPOSITORY: ${{ github.action_repository }}
       run: |
-        # The key is a digest of the source, so that a moving branch is built again.
-        source=$(cd "$ROOT" && find Cargo.toml Cargo.lock crates scenarios -type f | LC_ALL=C sort | tr '\n' '\0' | xargs -0 cat | git hash-object --stdin)
+        # The key is a digest of all names and contents, so that a moving branch is built again. The build embeds files from many folders.
+        source=$(cd "$ROOT" && {
+            files=$(find -L . \( -name .git -o -name target \) -prune -o -type f -print | LC_ALL=C sort)
+            echo "$files"
+            tr '\n' '\0' <<< "$files" | xargs -0 cat
+        } | git hash-object --stdin)
         # GitHub does not always set the repository of the action, but its path contains it: …/_actions/OWNER/NAME/REF.
         if [ -z "$REPOSITORY" ]; then
             REPOSITORY=$(sed -n 's|.*[/\\]_actions[/\\]\([^/\\]*\)[/\\]\([^/\\]*\)[/\\].*|\1/\2|p' <<< "$ROOT")
@@ -70,14 +87,14 @@ runs:
 
     - name: Look for it in the cache
       id: cache
-      if: inputs.version == ''
+      if: inputs.command == '' && inputs.version == ''
       uses: actions/cache/restore@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
       with:
         path: ${{ steps.source.outputs.command }}
         key: quorate-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.key }}
 
     - name: Build it
-      if: inputs.version == '' && steps.cache.outputs.cache-hit != 'true'
+      if: inputs.command == '' && inputs.version == '' && steps.cache.outputs.cache-hit != 'true'
       shell: bash
       # In quorate's folder, so that a rust-toolchain file of the calling repository has no effect.
       working-directory: ${{ github.action_path }}
@@ -89,14 +106,14 @@ runs:
 
     # Saved before the check, so that a failing job has the command in its cache too.
     - name: Keep it
-      if: inputs.version == '' && steps.cache.outputs.cache-hit != 'true'
+      if: inputs.command == '' && inputs.version == '' && steps.cache.outputs.cache-hit != 'true'
       uses: actions/cache/save@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
       with:
         path: ${{ steps.source.outputs.command }}
         key: quorate-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.key }}
 
     - name: Download it
-      if: inputs.version != ''
+      if: inputs.command == '' && inputs.version != ''
       shell: bash
       env:
         COMMAND: ${{ steps.source.outputs.command }}
@@ -130,6 +147,10 @@ runs:
       shell: bash
       env:
         COMMAND: ${{ steps.source.outputs.command }}
+        ROOT: ${{ github.action_path }}
+        OWN_COMMAND: ${{ inputs.command }}
+        BASE: ${{ inputs.base }}
+        BUILD: ${{ inputs.build }}
         FILES: ${{ inputs.files }}
         SEEDS: ${{ inputs.seeds }}
         AGAINST: ${{ inputs.against }}
@@ -140,23 +161,34 @@ runs:
         SUMMARY: ${{ inputs.summary }}
         REPORT: ${{ inputs.report }}
       run: |
-        arguments=()
+        # `runs` says what to run, also in the base, and `flags` how to judge and report it.
+        runs=() flags=()
         while IFS= read -r file; do
-            [ -z "$file" ] || arguments+=("$file")
+            [ -z "$file" ] || runs+=("$file")
         done <<< "$FILES"
         while IFS= read -r axis; do
-            [ -z "$axis" ] || arguments+=(--vary "$axis")
+            [ -z "$axis" ] || runs+=(--vary "$axis")
         done <<< "${VARY:-}"
-        [ -z "${AGAINST:-}" ] || arguments+=(--against "$AGAINST")
-        [ -z "${AGAINST:-}" ] || [ -z "${MARGIN:-}" ] || arguments+=(--margin "$MARGIN")
-        [ -z "$SEEDS" ] || arguments+=(--seeds "$SEEDS")
-        [ "${ALLOW_PROGRAMS:-}" != true ] || arguments+=(--allow-programs)
-        [ -z "$JUNIT" ] || arguments+=(--junit "$JUNIT")
-        [ -z "$SUMMARY" ] || arguments+=(--summary "$SUMMARY")
-        [ -z "$REPORT" ] || arguments+=(--report "$REPORT")
+        [ -z "$SEEDS" ] || runs+=(--seeds "$SEEDS")
+        [ "${ALLOW_PROGRAMS:-}" != true ] || runs+=(--allow-programs)
+        [ -z "${AGAINST:-}" ] || flags+=(--against "$AGAINST")
+        [ -z "${AGAINST:-}${BASE:-}" ] || [ -z "${MARGIN:-}" ] || flags+=(--margin "$MARGIN")
+        [ -z "$JUNIT" ] || flags+=(--junit "$JUNIT")
+        [ -z "$SUMMARY" ] || flags+=(--summary "$SUMMARY")
+        [ -z "$REPORT" ] || flags+=(--report "$REPORT")
+        quorate=${OWN_COMMAND:-$COMMAND/bin/quorate}
         status=0
-        "$COMMAND/bin/quorate" --version
-        "$COMMAND/bin/quorate" check "${arguments[@]}" || status=$?
+        if [ -n "${BASE:-}" ] && [ -n "${AGAINST:-}" ]; then
+            echo "::error::set either base or against"
+            status=2
+        elif [ -n "${BASE:-}" ]; then
+            git rev-parse --verify --quiet "$BASE^{commit}" > /dev/null || { git fetch --depth 1 origin "$BASE" && BASE=FETCH_HEAD; } || true
+            bash "$ROOT/scripts/compare-with-base" --quorate "$quorate" --build "${BUILD:-}" "$BASE" "${runs[@]}" -- ${flags[@]+"${flags[@]}"} || status=$?
+        else
+            bash -ec "${BUILD:-}"
+            "$quorate" --version
+            "$quorate" check "${runs[@]}" ${flags[@]+"${flags[@]}"} || status=$?
+        fi
         echo "status=$status" >> "$GITHUB_OUTPUT"
         exit "$status"
 

@@ -285,6 +285,12 @@ PARTS = [
         (LINUX, VENV, NODE, debian("npm", "npm"), debian("redis-server", "redis-server")),
     ),
     Part(
+        "gate",
+        "Measures the error rates of the gate, and runs the recipe for pull requests on each kind of starter.",
+        ['scripts/check-gate "$QUORATE"', 'scripts/check-recipe "$QUORATE"'],
+        (LINUX,),
+    ),
+    Part(
         "trace-page",
         "Tests the HTML of `report` and `trace` in Chromium.",
         ['scripts/check-trace-page "$QUORATE" "$OUT"'],

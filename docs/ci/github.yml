@@ -15,17 +15,14 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
-      # A pull request is compared with the branch that it would change.
-      - uses: actions/checkout@v6
-        if: github.event_name == 'pull_request'
-        with:
-          ref: ${{ github.base_ref }}
-          path: base
       # Replace REF by a commit, so that results change only when you update it.
       - uses: OWNER/quorate@REF
         with:
           files: scenarios
           seeds: ${{ github.event_name == 'schedule' && '10000' || '' }}
-          against: ${{ github.event_name == 'pull_request' && 'base' || '' }}
+          base: ${{ github.event.pull_request.base.sha }}    # a pull request is compared with the commit that it would change
+          # build: cargo build                               # for a program or a crate
+          # command: target/debug/mine                       # for a crate
+          # allow-programs: true                             # for a program or a class
           junit: quorate.xml
           report: quorate-report    # an HTML page for each failing scenario, uploaded as an artifact

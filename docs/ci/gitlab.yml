@@ -6,15 +6,32 @@ variables:
 
 convergence:
   image: rust:1
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   cache:
     key: quorate-$QUORATE_REVISION
     paths: [.quorate/bin]
   before_script:
     # Built once, then taken from the cache.
-    - test -x .quorate/bin/quorate || cargo install --locked --git "$QUORATE" --rev "$QUORATE_REVISION" --root .quorate quorate
+    - |
+      if [ ! -x .quorate/bin/compare-with-base ]; then
+        git clone --quiet "$QUORATE" /tmp/quorate && git -C /tmp/quorate checkout --quiet "$QUORATE_REVISION"
+        cargo install --locked --force --path /tmp/quorate/crates/cli --root .quorate
+        cp /tmp/quorate/scripts/compare-with-base .quorate/bin
+      fi
+    - export PATH=$PWD/.quorate/bin:$PATH
   script:
-    - .quorate/bin/quorate check scenarios --junit quorate.xml --summary quorate.md --report pages
-  artifacts:
+    # A merge request is compared with the commit that it would change. For your own code, add options such as --build.
+    - |
+      reports="--junit quorate.xml --summary quorate.md --report pages"
+      if [ -n "${CI_MERGE_REQUEST_DIFF_BASE_SHA:-}" ]; then
+        git fetch --quiet origin "$CI_MERGE_REQUEST_DIFF_BASE_SHA"
+        compare-with-base "$CI_MERGE_REQUEST_DIFF_BASE_SHA" scenarios -- $reports
+      else
+        quorate check scenarios $reports
+      fi
+artifacts:
     when: always
     reports:
       junit: quorate.xml
