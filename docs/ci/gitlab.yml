@@ -16,9 +16,10 @@ convergence:
     # Built once, then taken from the cache.
     - |
       if [ ! -x .quorate/bin/compare-with-base ]; then
-        git clone --quiet "$QUORATE" /tmp/quorate && git -C /tmp/quorate checkout --quiet "$QUORATE_REVISION"
-        cargo install --locked --force --path /tmp/quorate/crates/cli --root .quorate
-        cp /tmp/quorate/scripts/compare-with-base .quorate/bin
+        source=$(mktemp -d)
+        git clone --quiet "$QUORATE" "$source" && git -C "$source" checkout --quiet "$QUORATE_REVISION"
+        cargo install --locked --force --path "$source/crates/cli" --root .quorate
+        cp "$source/scripts/compare-with-base" .quorate/bin
       fi
     - export PATH=$PWD/.quorate/bin:$PATH
   script:
