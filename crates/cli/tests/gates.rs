@@ -104,6 +104,12 @@ fn a_base_with_other_faults_cannot_show_a_change() {
 }
 
 #[test]
+fn a_gate_that_compares_nothing_is_undecided() {
+    let silent = "schema = 2\nname = 's'\nduration = '2s'\nnodes = 3\nprotocol = 'two-phase-commit'";
+    assert_says(&against(silent, GATE), 3, &["no headline measure to compare"]);
+}
+
+#[test]
 fn a_scenario_without_a_base_is_checked_alone() {
     let folder = TestFolder::with("scenarios/s.toml", HEAL);
     folder.write("base/README", "");

@@ -138,6 +138,9 @@ impl Comparison<'_> {
         if self.looks.is_none() {
             return findings.warnings.extend(doubts);
         }
+        if findings.comparisons.is_empty() {
+            doubts.push("its runs have no headline measure to compare; give the scenario a workload".to_string());
+        }
         if !sections.is_empty() {
             findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
         }
