@@ -2,6 +2,10 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the nodes are ordinary programs")]
 
+macro_rules! named {
+    ($($test:ident),* $(,)?) => { [$((stringify!($test), $test as fn())),*] };
+}
+
 mod assertions;
 #[allow(dead_code, unused_imports, reason = "the helpers serve the other tests too")]
 #[path = "../common/mod.rs"]

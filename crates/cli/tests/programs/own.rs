@@ -9,10 +9,6 @@ use std::io::BufRead;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-macro_rules! named {
-    ($($test:ident),* $(,)?) => { [$((stringify!($test), $test as fn())),*] };
-}
-
 pub(crate) const TESTS: [(&str, fn()); 11] = named![
     clients_draw_own_operations_by_their_weights,
     an_own_check_fails_shrinks_and_holds_once_mended,

@@ -9,10 +9,6 @@ use std::net::UdpSocket;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-macro_rules! named {
-    ($($test:ident),* $(,)?) => { [$((stringify!($test), $test as fn())),*] };
-}
-
 pub(crate) const TESTS: [(&str, fn()); 8] = named![
     a_node_that_fails_hangs_or_wavers_has_not_converged,
     the_messages_of_probes_are_named,
@@ -181,6 +177,8 @@ fn a_late_read_is_only_a_bound() {
 
 fn a_log_line_is_no_regression() {
     assert_says(&against(("'200'", "'200', 'verbose'"), ""), 0, &["op.latency: within the resolution of 1ms"]);
+    let demands_gain = against(("'200'", "'200', 'verbose'"), "--set expect.faster=op.latency<base");
+    assert!([1, 3].contains(&demands_gain.status), "{}{}", demands_gain.stdout, demands_gain.stderr);
 }
 
 fn the_same_program_on_both_sides_shows_no_change() {

@@ -101,8 +101,9 @@ impl RelativeBound {
 impl Rule {
     /// The rule that tolerates a rise by `resolution`. `None` unless this one is a plain margin for getting worse.
     fn tolerating(&self, resolution: f64) -> Option<Rule> {
+        let allows_no_change = self.comparator.holds(1.0, self.factor);
         let is_margin =
-            matches!(self.comparator, Comparator::AtMost | Comparator::Less) && self.factor >= 1.0 && self.offset == 0.0;
+            matches!(self.comparator, Comparator::AtMost | Comparator::Less) && allows_no_change && self.offset == 0.0;
         (is_margin && resolution > 0.0).then_some(Rule { factor: 1.0, offset: resolution, ..*self })
     }
 }
