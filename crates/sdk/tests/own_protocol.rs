@@ -102,7 +102,7 @@ fn mistakes_in_reading_metrics_are_explained() {
     assert_eq!(run.optional_metric("op.latency_p99"), None);
     let mistakes: [(&dyn Fn(), &str); 5] = [
         (&|| _ = run.metric("op.latency_p99"), "op.latency_p99 has no value in the run with seed 1"),
-        (&|| _ = run.optional_metric("messages.totl"), "did you mean messages.total?"),
+        (&|| _ = run.optional_metric("messages.totl"), "did you mean \"messages.total\"?"),
         (&|| _ = unlucky_scenario().seeds(2).run(), "call runs() for several"),
         (&|| _ = unlucky_scenario().seeds(0).runs(), "at least one seed"),
         (&|| _ = unlucky_scenario().set("protocol.unlucky.luck=1").seed(5).run(), "run tests/unlucky.toml --seed 5"),
