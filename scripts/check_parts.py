@@ -157,7 +157,7 @@ PARTS = [
     ),
     Part(
         "costs",
-        "Checks that a report names the cause of any cost above its closed form.",
+        "Checks that a report names the cause of any cost above its closed form, and that no cost has grown.",
         ['scripts/check-costs "$QUORATE"'],
     ),
     Part(

@@ -108,6 +108,25 @@ pub enum TypeValue {
     Parents(BTreeMap<u32, u32>),
 }
 
+impl TypeValue {
+    /// The lowest key at which two values differ, unless each has at most one key.
+    fn first_difference(&self, other: &TypeValue) -> Option<u32> {
+        fn of_maps<V: PartialEq>(one: &BTreeMap<u32, V>, other: &BTreeMap<u32, V>) -> Option<u32> {
+            let differing = one.keys().chain(other.keys()).filter(|key| one.get(key) != other.get(key));
+            differing.min().copied().filter(|_| one.len().max(other.len()) > 1)
+        }
+        match (self, other) {
+            (TypeValue::Numbers(one), TypeValue::Numbers(other)) => of_maps(one, other),
+            (TypeValue::Values(one), TypeValue::Values(other)) => of_maps(one, other),
+            (TypeValue::Parents(one), TypeValue::Parents(other)) => of_maps(one, other),
+            (TypeValue::Elements(one), TypeValue::Elements(other)) => {
+                one.symmetric_difference(other).next().copied().filter(|_| one.len().max(other.len()) > 1)
+            }
+            _ => None,
+        }
+    }
+}
+
 impl Event {
     /// Whether the other operation was visible to this one.
     pub fn has_seen(&self, other: &Event) -> bool {
@@ -207,8 +226,10 @@ pub fn judge(specification: Specification, events: &[Event], observations: &[Obs
     let observation = &observations[index];
     let key_note = observation.key.map_or_else(String::new, |key| format!(" for key {key}"));
     let operations = pluralize(operation_count(&observation.visible), "operation");
+    // A report may shorten long values until they look alike.
+    let difference = observation.value.first_difference(&expected).map_or_else(String::new, |key| format!("key {key} differs: "));
     Verdict::Violation(format!(
-        "n{} had the value {}{key_note}, but the {operations} that it had delivered should give {expected}",
+        "{difference}n{} had the value {}{key_note}, but the {operations} that it had delivered should give {expected}",
         observation.replica, observation.value
     ))
 }

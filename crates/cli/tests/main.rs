@@ -65,6 +65,7 @@ mod shrink;
 mod shrink_cause;
 mod spans;
 mod state;
+mod swarms;
 mod sweep;
 mod sweep_releases;
 mod systems;

@@ -69,7 +69,7 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     fn synced(&mut self, _ctx: &mut Context<'_, Self>, _upto: u64) {}
 
     /// Tells a disk with a capacity which records are snapshots, and which records they replace. A durable snapshot frees their
-    /// space. [`Actor::recover`] still gets all records.
+    /// space. In a swarm, with `--verify` and with the key `withhold-freed`, [`Actor::recover`] does not get the freed records.
     fn retention(_options: &Self::Options, _record: &Self::Record) -> Retention {
         Retention::Forever
     }

@@ -50,6 +50,10 @@ pub struct OutcomeAdditions {
     pub slowest_disk: Option<(NodeId, DiskLoad)>,
     /// When a full disk first stopped each node.
     pub full_disk_stops: BTreeMap<NodeId, Time>,
+    /// The freed records that recoveries did not get, summed over all restarts.
+    pub records_withheld: u64,
+    /// Each time that another node became the leader, from the first leader on.
+    pub leader_changes: Vec<(Time, NodeId)>,
     pub retries: RetryCounts,
     pub closed_form: Option<ClosedForm>,
     pub observations: Observations,

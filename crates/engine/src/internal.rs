@@ -1,13 +1,14 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
-pub use crate::actions::costs::{expected_costs, is_cost_name, set_expected_costs};
+pub use crate::abridge::abridge;
+pub use crate::actions::costs::{expected_costs, is_cost_name, judge_wait, judges_waits, set_expected_costs};
 pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
 pub use crate::compat::stand_aside::stand_aside;
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};
 pub use crate::cuts::as_cut;
-pub use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
+pub use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
 pub use crate::event_log::{
     Ancestry, Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact,
@@ -112,4 +113,9 @@ pub fn reachability_changes(faults: &crate::fault::timeline::FaultTimeline) -> V
 pub fn delays_of(outcome: &crate::outcome::Outcome, operation: crate::OpId) -> u16 {
     let with_retries = outcome.additions().retried_delays.get(&operation).copied();
     outcome.operations[operation.index()].delays.max(with_retries.unwrap_or(0))
+}
+
+/// Gives all disks unlimited space from the time `at` on.
+pub fn lift_disk_capacities(setup: &mut crate::setup::Setup, at: crate::Time) {
+    setup.settings_mut().unlimited_disks_from = Some(at);
 }

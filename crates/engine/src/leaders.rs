@@ -15,6 +15,8 @@ pub(crate) struct LeaderTracker {
     leaderless_since: Option<Time>,
     /// The first node that announced itself, and when.
     pub(crate) first: Option<(NodeId, Time)>,
+    /// See [`OutcomeAdditions::leader_changes`](crate::additions::OutcomeAdditions::leader_changes).
+    pub(crate) changes: Vec<(Time, NodeId)>,
     had_leader: bool,
     longest_gap: Nanos,
     total_gap: Nanos,

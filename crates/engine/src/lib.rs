@@ -8,6 +8,7 @@
 //! This crate contains no protocols or reports, and uses no files, threads or real clocks. Nothing in it depends on a random hash
 //! seed or on the platform's maths library.
 
+mod abridge;
 pub mod actions;
 mod activations;
 pub mod actor;

@@ -133,6 +133,8 @@ pub struct Observations {
     pub(crate) queues: Option<Box<ProtocolQueues>>,
     /// The notes of the running handler; `None` unless the run keeps a wait graph.
     pub(crate) holds: Option<Vec<HoldNote>>,
+    /// The results of [`crate::internal::judge_wait`] that the auditor has yet to take.
+    pub(crate) judged_waits: Vec<(NodeId, Result<(), String>)>,
 }
 
 impl Observations {

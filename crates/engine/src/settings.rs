@@ -93,6 +93,11 @@ pub struct Settings {
     pub(crate) expected_costs: Vec<&'static str>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
+    /// Whether a node that restarts recovers without the records that its [snapshots have freed](crate::Actor::retention).
+    /// [`Setup::verify`] implies this.
+    pub withholds_freed_records: bool,
+    /// See [`crate::internal::lift_disk_capacities`].
+    pub(crate) unlimited_disks_from: Option<crate::Time>,
     pub(crate) event_queries: Option<Arc<EventQueries>>,
     pub(crate) bottlenecks: Bottlenecks,
     pub(crate) writes: Writes,

@@ -209,7 +209,10 @@ fn judges_each_action_as_it_leaves() {
 
 #[test]
 fn evidence_names_the_message_its_recipient_and_the_record() {
-    assert_eq!(violations("afs", &[])[0].evidence, r#"n0 sends Script("promise") to n1, but its disk lacks the record"#);
+    assert_eq!(
+        violations("afs", &[])[0].evidence,
+        "n0 sends script to n1, but its disk lacks the record\ncontent: Script(\"promise\")"
+    );
 }
 
 #[test]
@@ -234,7 +237,8 @@ fn an_invariant_sees_every_input_before_the_action_that_it_judges() {
         ("af !", vec![crash, wipe, restart], "n0 is asked af, n0 stores 7, n0 restarts with loss true, n0 is asked !"),
     ] {
         let [violation] = &violations(words, &faults)[..] else { panic!("{words} must have one violation") };
-        assert_eq!((violation.property, violation.evidence.split_once(", but ").unwrap().1), ("inputs", expected));
+        let sentence = violation.evidence.lines().next().unwrap();
+        assert_eq!((violation.property, sentence.split_once(", but ").unwrap().1), ("inputs", expected));
     }
     assert_eq!(violations("a ?", &[Fault::Byzantine(node(), Behaviour::Silent)]), []);
 }

@@ -8,6 +8,8 @@
 //! | [`Budget`] | an operation, a slot or a request takes only so many messages, bytes or forced writes |
 //! | [`Known`] | nothing goes to a peer that is known to have it |
 //! | [`Repeats`] | nothing is repeated sooner than its timeout |
+//! | [`no_longer`] | a timer or the wait for a repeat is not too long |
+//! | [`SharedTimers`] | the timer of all repeats or rounds keeps its period, and nothing postpones it |
 //! | [`Rate`] | periodic messages keep their period |
 //! | [`ForcedWrites`] | each forced write covers a new record, and group commit has only one in progress |
 //!
@@ -25,9 +27,9 @@
 
 use crate::invariants::shape;
 pub use quorate_engine::actions::{Audit, Cost, CostChecks, CostEvent, CostModel, Step};
-use quorate_engine::collections::ChunkMap;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_engine::{Actor, NodeId};
+use quorate_engine::{Actor, NodeId, Timer};
 use std::collections::VecDeque;
 use std::fmt::Display;
 
@@ -37,6 +39,46 @@ use std::fmt::Display;
 /// If `amount` exceeds `limit`.
 pub fn at_most(amount: u64, limit: u64, what: impl Display) -> Result<(), String> {
     if amount <= limit { Ok(()) } else { Err(format!("that makes {amount} {what}, and the limit is {limit}")) }
+}
+
+/// Judges a wait for [`Cost::Waits`]. `source` says where the limit comes from, as in "`heartbeat`".
+///
+/// # Errors
+/// If `wait` exceeds `limit`.
+pub fn no_longer(wait: Nanos, limit: Nanos, source: impl Display) -> Result<(), String> {
+    let error =
+        || format!("that makes a wait of {}, and the limit is {} ({source})", format_duration(wait), format_duration(limit));
+    if wait <= limit { Ok(()) } else { Err(error()) }
+}
+
+/// Judges [`Cost::Waits`] for timers that start each round, or that serve all open requests. A node never cancels them.
+#[derive(Clone, Default, Debug)]
+pub struct SharedTimers {
+    armed: ChunkSet<(NodeId, usize)>,
+}
+
+impl SharedTimers {
+    /// Takes every event of the run. `period_of` returns the period of such a timer and the option that sets it.
+    pub fn observe<A: Actor>(
+        &mut self,
+        step: &Step<'_, A>,
+        event: CostEvent<'_, A>,
+        period_of: impl FnOnce(A::Timer) -> Option<(Nanos, &'static str)>,
+        audit: &mut Audit,
+    ) {
+        match event {
+            CostEvent::TimerSet(timer, delay) => {
+                let Some((period, option)) = period_of(timer) else { return };
+                audit.judge(Cost::Waits, no_longer(delay, period, option));
+                if !self.armed.insert((step.node, timer.index())) {
+                    audit.judge(Cost::Waits, Err("it is running, so all that wait for it are postponed".to_string()));
+                }
+            }
+            CostEvent::Timer(timer) => _ = self.armed.remove(&(step.node, timer.index())),
+            CostEvent::Restart => self.armed.retain(|(node, _)| *node != step.node),
+            _ => {}
+        }
+    }
 }
 
 #[derive(Clone, Default, Debug)]
@@ -186,6 +228,9 @@ mod tests {
         bytes.grant(0, 2);
         assert_eq!([bytes.spend(0, 10, 8, "x"), bytes.spend(1, 8, 8, "x")], [Ok(()), Ok(())]);
         assert_eq!(bytes.spend(0, 1, 8, "bytes"), error("that makes 11 bytes, and the limit is 10"));
+
+        let waits = [2, 3].map(|ms| no_longer(ms * MS, 2 * MS, "resend"));
+        assert_eq!(waits, [Ok(()), error("that makes a wait of 3ms, and the limit is 2ms (resend)")]);
 
         let mut entries = Known::default();
         entries.learn(0, 5, Time(MS));

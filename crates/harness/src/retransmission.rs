@@ -7,6 +7,7 @@
 //! There are two ways to back off. One [`ResendTimer`] serves all requests, which count its ticks for [`is_resend_due`]; this reads
 //! no clock. Or each request has its own timeout in a [`TimerQueue`](crate::deadlines::TimerQueue), and a [`Backoff`].
 
+mod limits;
 pub(crate) mod reordering;
 pub(crate) mod resends;
 mod round_trip;

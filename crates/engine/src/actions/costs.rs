@@ -2,9 +2,11 @@
 
 use super::Step;
 use crate::actor::Actor;
+use crate::context::Context;
 use crate::finding::Finding;
 use crate::id::{NodeId, OpId};
 use crate::settings::Settings;
+use crate::time::Nanos;
 
 /// A check of cost. All protocols use these names, and each states its own limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,6 +24,8 @@ pub enum Cost {
     Idle,
     /// Waits that the protocol does not need.
     Delays,
+    /// How long a node may wait at most before it repeats a message or an attempt.
+    Waits,
 }
 
 impl Cost {
@@ -34,6 +38,7 @@ impl Cost {
             Cost::Retries => "no-early-retries",
             Cost::Idle => "no-extra-idle-traffic",
             Cost::Delays => "no-extra-delays",
+            Cost::Waits => "no-late-retries",
         }
     }
 }
@@ -69,6 +74,8 @@ pub enum CostEvent<'a, A: Actor> {
     Sync,
     /// The node reports a fact.
     Fact(&'a A::Fact),
+    /// The node arms a timer, which fires after at most so many ns on its own clock.
+    TimerSet(A::Timer, Nanos),
     /// The run ends. This happens once, at node 0.
     End,
 }
@@ -86,6 +93,7 @@ impl<A: Actor> Copy for CostEvent<'_, A> {}
 pub struct Audit {
     pub(crate) is_calm: bool,
     pub(crate) has_exact_clocks: bool,
+    pub(crate) has_punctual_timers: bool,
     /// The expected checks, each with the number of cases that it has judged.
     pub(crate) cases: Vec<(&'static str, u64)>,
     /// The checks that the current event violates, each with its reason.
@@ -123,6 +131,11 @@ impl Audit {
     pub fn has_exact_clocks(&self) -> bool {
         self.has_exact_clocks
     }
+
+    /// Whether no timer can fire late in true time: no clock drifts, and no node is paused or waits for its processor.
+    pub fn has_punctual_timers(&self) -> bool {
+        self.has_punctual_timers
+    }
 }
 
 type NewModel<A> = fn() -> Box<dyn CostModel<A>>;
@@ -150,7 +163,8 @@ impl<A: Actor> CostChecks<A> {
 
 /// Whether any protocol can have a check of cost with this name.
 pub fn is_cost_name(name: &str) -> bool {
-    [Cost::Messages, Cost::Bytes, Cost::Syncs, Cost::Retries, Cost::Idle, Cost::Delays].iter().any(|cost| cost.name() == name)
+    let costs = [Cost::Messages, Cost::Bytes, Cost::Syncs, Cost::Retries, Cost::Idle, Cost::Delays, Cost::Waits];
+    costs.iter().any(|cost| cost.name() == name)
 }
 
 /// The names of the checks of cost that a run judges.
@@ -161,4 +175,14 @@ pub fn expected_costs(settings: &Settings) -> &[&'static str] {
 /// Makes a run judge these checks of cost. Only the [shared engine](crate::erased) does so.
 pub fn set_expected_costs(settings: &mut Settings, names: Vec<&'static str>) {
     settings.expected_costs = names;
+}
+
+/// Whether the run judges [`Cost::Waits`]. A search does not.
+pub fn judges_waits<A: Actor>(ctx: &Context<'_, A>) -> bool {
+    ctx.run.settings.expected_costs.contains(&Cost::Waits.name()) && !ctx.choices.is_exploring()
+}
+
+/// Counts a case of [`Cost::Waits`] that only the handler sees. An error completes a sentence that begins with the node.
+pub fn judge_wait<A: Actor>(ctx: &mut Context<'_, A>, result: Result<(), String>) {
+    ctx.observations.judged_waits.push((ctx.node, result));
 }

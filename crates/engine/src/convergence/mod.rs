@@ -190,6 +190,21 @@ impl Convergence {
         }
     }
 
+    /// Like [`Self::supersede`], if one of the two updates is a value of `[initial]`.
+    pub(crate) fn supersede_with_initial(&mut self, now: Time, node: NodeId, old: UpdateId, new: UpdateId) {
+        match (self.updates.index_of(old), self.updates.index_of(new)) {
+            (Some(old), None) => {
+                self.updates.yield_to_initial(old, new);
+                self.update_convergence(now);
+            }
+            (None, Some(new)) => {
+                self.updates.replace_initial(old, new);
+                self.record_holder(now, node, new);
+            }
+            _ => {}
+        }
+    }
+
     #[inline]
     fn record_holder(&mut self, now: Time, node: NodeId, index: u32) {
         match self.participation[node.index()] {

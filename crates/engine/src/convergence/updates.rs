@@ -27,6 +27,8 @@ pub(super) struct UpdateTracker {
     last_update_of_operation: Vec<Option<u32>>,
     /// [`UpdateTracker::is_spread_unevenly`] has passed the updates before this one, and they have not changed since.
     even_until: u32,
+    /// Each update with the values of `[initial]` that it has replaced on some replica.
+    replaced_initial: ChunkSet<(u32, UpdateId)>,
 }
 
 /// An update, and what is known about its spread.
@@ -81,6 +83,7 @@ impl UpdateTracker {
             index_of_update: HashMap::default(),
             last_update_of_operation: Vec::new(),
             even_until: 0,
+            replaced_initial: ChunkSet::new(),
         }
     }
 
@@ -209,6 +212,18 @@ impl UpdateTracker {
             self.mark_required(new);
         }
         true
+    }
+
+    pub(super) fn replace_initial(&mut self, initial: UpdateId, new: u32) {
+        self.replaced_initial.insert((new, initial));
+    }
+
+    /// Records that an update has lost against a value of `[initial]`. That value is not tracked, so the update becomes its own
+    /// successor, and no replica has to hold it. One that had replaced that value stays required.
+    pub(super) fn yield_to_initial(&mut self, old: u32, initial: UpdateId) {
+        if self.updates[old as usize].successor.is_none() && !self.replaced_initial.contains(&(old, initial)) {
+            self.modify(old, |tracked| tracked.successor = Some(old));
+        }
     }
 
     /// Whether `update` was made by a replica that had already seen `ancestor`, directly or through other updates.

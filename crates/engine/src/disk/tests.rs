@@ -355,3 +355,25 @@ fn only_a_durable_snapshot_frees_what_it_replaces() {
     assert!(!disk.append("e4".to_string(), 100, Some(100)) && disk.free_space());
     assert_eq!(freed_count(&mut disk), 0);
 }
+
+#[test]
+fn a_snapshot_leaves_the_latest_record_of_the_highest_rank() {
+    // A letter, a position and a rank.
+    let retention_of = |record: &&str| match *record.as_bytes() {
+        [b'r', position, rank] => Retention::Ranked { position: position.into(), rank: rank.into() },
+        [b'e', position] => Retention::UntilSnapshot(position.into()),
+        [b's', position] => Retention::Snapshot(position.into()),
+        _ => Retention::Forever,
+    };
+    for (log, kept) in [
+        ("v e1 e3 s2 e2", Some("v e3 s2 e2")),
+        ("r15 r27 r17 r26 r39 s2", Some("r17 r39 s2")),
+        ("r17 r25 s2 r36 s3", Some("r17 s3")),
+        ("r17 r25 s2 r38 s3", Some("r38 s3")),
+        ("r17 e3 s2", None),
+    ] {
+        let records: Vec<&str> = log.split(' ').collect();
+        let left = super::reclaim::without_freed(&records, retention_of).map(|records| records.join(" "));
+        assert_eq!(left.as_deref(), kept, "{log}");
+    }
+}

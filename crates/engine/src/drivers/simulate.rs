@@ -433,6 +433,8 @@ impl<A: Actor> Simulation<A, Ledger> {
             protocol_load: world.observations.queues.take().map(|mut queues| queues.meter.finish()).unwrap_or_default(),
             slowest_disk: world.disks.slowest(),
             full_disk_stops: std::mem::take(&mut world.disks.stops),
+            records_withheld: world.disks.withheld_total,
+            leader_changes: std::mem::take(&mut world.leaders.changes),
             retries: std::mem::take(&mut world.retries.counts),
             closed_form: None,
             step_effects: std::mem::take(&mut world.step_effects),

@@ -67,6 +67,7 @@ impl<A: Actor> CostModel<ErasedActor> for TypedCostModel<A> {
             CostEvent::Appended(record) => CostEvent::Appended(record.get()),
             CostEvent::Sync => CostEvent::Sync,
             CostEvent::Fact(fact) => CostEvent::Fact(fact.get()),
+            CostEvent::TimerSet(timer, delay) => CostEvent::TimerSet(A::Timer::from_index(timer.0), delay),
             CostEvent::End => CostEvent::End,
         };
         self.0.observe(&typed_step(step), event, audit);

@@ -2,8 +2,9 @@
 
 use super::World;
 use super::costs::audit;
+use crate::abridge::abridge;
 use crate::actions::{Checker, Checkers, CostEvent, Input, Reply, Step, entry_of};
-use crate::actor::Actor;
+use crate::actor::{Actor, Message};
 use crate::collections::ChunkSet;
 use crate::context::Effect;
 use crate::description::RunDescription;
@@ -165,7 +166,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[cold]
     fn blame_message(&mut self, from: NodeId, to: NodeId, index: usize, property: &'static str, reason: &str) {
         if self.is_new_violation(from, property) {
-            let evidence = format!("{from} sends {} to {to}, but {reason}", abbreviate(message_of(&self.effects[index])));
+            let message = message_of(&self.effects[index]);
+            let kind = A::message_kinds(&self.options)[message.kind()].name;
+            let evidence = format!("{from} sends {kind} to {to}, but {reason}\ncontent: {}", abbreviate(message));
             self.record_violation(from, PropertyViolation { property, evidence });
         }
     }
@@ -184,7 +187,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let Err(reason) = result else { continue };
             let (request, response) = (abbreviate(request), abbreviate(response));
             let evidence =
-                format!("{from} answers {response} to the client of operation {} {request}, but {reason}", operation.0);
+                format!("{from} answers operation {}, but {reason}\nrequest: {request}; answer: {response}", operation.0);
             violations.push(PropertyViolation { property, evidence });
         }
         for violation in violations {
@@ -211,9 +214,5 @@ fn message_of<A: Actor>(effect: &Effect<A>) -> &A::Message {
 
 #[cold]
 pub(super) fn abbreviate(value: &dyn Debug) -> String {
-    let mut text = format!("{value:?}");
-    if let Some((end, _)) = text.char_indices().nth(SHOWN_CHARS_MAX) {
-        text.replace_range(end.., "…");
-    }
-    text
+    abridge(&format!("{value:?}"), SHOWN_CHARS_MAX)
 }

@@ -2,10 +2,12 @@
 
 mod twin;
 
+use super::costs::audit;
 use super::operations::ReplyBody;
 use super::stream::{ReplicaReport, WorldEvent};
 use super::triggers::NodeAction;
 use super::{StepEntry, World};
+use crate::actions::CostEvent;
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
 use crate::chain::Chain;
 use crate::compat::repeats::nesting_step;
@@ -203,6 +205,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Arms a timer with a random delay from `low` to `high` ns on the node's own clock.
     #[inline(always)]
     fn set_timer(&mut self, id: NodeId, chain: Chain, timer: A::Timer, low: Nanos, high: Nanos) {
+        audit!(self, id, CostEvent::TimerSet(timer, high));
         if A::timer_role(timer) == TimerRole::Continuation {
             self.suspend_handler(id, chain);
         }

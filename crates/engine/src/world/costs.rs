@@ -2,8 +2,8 @@
 
 use super::World;
 use super::actions::abbreviate;
-use crate::actions::{Audit, CostEvent, CostModel, Step};
-use crate::actor::{Actor, Message};
+use crate::actions::{Audit, Cost, CostEvent, CostModel, Step};
+use crate::actor::{Actor, Message, Timer};
 use crate::clock::Spread;
 use crate::collections::ChunkSet;
 use crate::description::RunDescription;
@@ -27,6 +27,7 @@ macro_rules! audit {
             $crate::hint::cold_path();
             let violations = auditor.observe(&$crate::world::actions::step!($world, $node), $event, $world.overflows > 0);
             $world.record_waste($node, violations);
+            $world.take_judged_waits();
         }
     };
 }
@@ -46,7 +47,13 @@ impl<A: Actor> Auditor<A> {
         if cases.is_empty() {
             return None;
         }
-        let audit = Audit { is_calm: is_calm(run), has_exact_clocks: has_exact_clocks(run), cases, failures: Vec::new() };
+        let audit = Audit {
+            is_calm: is_calm(run),
+            has_exact_clocks: has_exact_clocks(run),
+            has_punctual_timers: has_punctual_timers(run),
+            cases,
+            failures: Vec::new(),
+        };
         Some(Box::new(Auditor { model: A::new_cost_model(options)?, audit, violated: ChunkSet::new() }))
     }
 
@@ -82,6 +89,22 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         violations.into_iter().for_each(|violation| self.record_violation(node, violation));
     }
 
+    /// Adds what handlers have judged themselves since the last event.
+    #[inline(never)]
+    pub(super) fn take_judged_waits(&mut self) {
+        for (node, result) in std::mem::take(&mut self.observations.judged_waits) {
+            let Some(auditor) = &mut self.auditor else { return };
+            auditor.audit.judge(Cost::Waits, result);
+            let is_honest = self.byzantine.ever_byzantine().binary_search(&node).is_err();
+            if let Some((property, reason)) = auditor.audit.failures.pop()
+                && is_honest
+                && auditor.violated.insert((node, property))
+            {
+                self.record_violation(node, PropertyViolation { property, evidence: format!("{node} {reason}") });
+            }
+        }
+    }
+
     pub(super) fn end_calm(&mut self) {
         if let Some(auditor) = &mut self.auditor {
             auditor.audit.is_calm = false;
@@ -114,7 +137,16 @@ fn has_exact_clocks(run: &RunDescription) -> bool {
         && !run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Drift(..)))
 }
 
-/// The content of the event comes last, because reports cut long evidence.
+fn has_punctual_timers(run: &RunDescription) -> bool {
+    let settings = &run.settings;
+    let may_pause = run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Pause(_) | Fault::Slow(..)));
+    let may_react = settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some() || !nemesis.kinds.is_empty());
+    let may_queue = !run.hosts.is_empty() || !settings.bottlenecks.hosts.is_empty();
+    let is_steered = !settings.late_timers.is_empty() || !settings.steps.is_empty();
+    has_exact_clocks(run) && !(may_pause || may_react || may_queue || is_steered)
+}
+
+/// The content of the event has its own line, because short reports show only the first line of further failures.
 fn evidence<A: Actor>(step: &Step<'_, A>, event: CostEvent<'_, A>, reason: &str) -> String {
     let node = step.node;
     let kind = |message: &A::Message| A::message_kinds(step.options)[message.kind()].name;
@@ -130,8 +162,11 @@ fn evidence<A: Actor>(step: &Step<'_, A>, event: CostEvent<'_, A>, reason: &str)
         CostEvent::Appended(record) => (format!("{node} logs a record"), Some(record)),
         CostEvent::Sync => (format!("{node} forces a write"), None),
         CostEvent::Fact(fact) => (format!("{node} reports a fact"), Some(fact)),
+        CostEvent::TimerSet(timer, _) => {
+            (format!("{node} sets its timer {}", A::timer_name(step.options, node, timer.index())), None)
+        }
         CostEvent::End => ("the run ends".to_string(), None),
     };
-    let content = content.map_or_else(String::new, |content| format!("; content: {}", abbreviate(content)));
+    let content = content.map_or_else(String::new, |content| format!("\ncontent: {}", abbreviate(content)));
     format!("{action}, but {reason}{content}")
 }

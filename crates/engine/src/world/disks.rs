@@ -14,7 +14,7 @@ use crate::actor::Actor;
 use crate::additions::DiskLoad;
 use crate::chain::Chain;
 use crate::description::RunDescription;
-use crate::disk::reclaim::RECLAIM_SPACE_OPTION;
+use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::fault::UnsyncedTail;
 use crate::histogram::WaitTimes;
@@ -51,6 +51,9 @@ pub(crate) struct DiskStates<R> {
     pub(crate) totals: DiskTotals,
     /// When a full disk first stopped each node.
     pub(crate) stops: BTreeMap<NodeId, Time>,
+    /// The number of freed records that each node did not get at its last restart. Its actor counts records without them.
+    withheld_counts: BTreeMap<NodeId, u64>,
+    pub(crate) withheld_total: u64,
     /// The replica whose `disk_full` handler is running.
     node_in_disk_full_handler: Option<NodeId>,
 }
@@ -81,6 +84,8 @@ impl<R: Wire> DiskStates<R> {
             waits,
             totals: DiskTotals::default(),
             stops: BTreeMap::new(),
+            withheld_counts: BTreeMap::new(),
+            withheld_total: 0,
             node_in_disk_full_handler: None,
         }
     }
@@ -100,6 +105,10 @@ impl<R: Wire> DiskStates<R> {
     /// The time of a forced write on a node's disk at normal speed; `None` if writes take no time.
     pub(crate) fn sync_latency(&self, id: NodeId) -> Option<&Sampler> {
         self.kinds[self.by_node.get(id.index())?.kind as usize].sync_latency.as_ref()
+    }
+
+    pub(super) fn withheld_count(&self, id: NodeId) -> u64 {
+        self.withheld_counts.get(&id).copied().unwrap_or(0)
     }
 
     /// A random draw for a fault. Faults use odd counters and forced writes even ones, so that a fault does not change the
@@ -131,7 +140,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         audit!(self, id, CostEvent::Appended(&record));
         let bytes = frame_bytes(&record, self.links.value_size);
         let kind = self.disk(id).kind;
-        let capacity = self.disks.kinds[kind as usize].capacity_bytes;
+        let is_limited = |_: &u64| self.run.settings.unlimited_disks_from.is_none_or(|from| self.now < from);
+        let capacity = self.disks.kinds[kind as usize].capacity_bytes.filter(is_limited);
         if capacity.is_some() {
             self.reclaim_space(id);
         }
@@ -146,11 +156,29 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
+    fn reclaims_space(&self) -> bool {
+        self.run.added_option(RECLAIM_SPACE_OPTION) != Some(0)
+    }
+
     #[cold]
     fn reclaim_space(&mut self, id: NodeId) {
-        if self.run.added_option(RECLAIM_SPACE_OPTION) != Some(0) {
+        if self.reclaims_space() {
             self.disks.by_node[id.index()].reclaim(|record| A::retention(&self.options, record));
         }
+    }
+
+    /// The records from which a node recovers, or `None` if it gets all. A search compares states without knowing what was withheld.
+    pub(super) fn withhold_freed(&mut self, id: NodeId, records: &[A::Record]) -> Option<Vec<A::Record>> {
+        let is_requested = self.run.settings.withholds_freed_records || self.run.verify;
+        self.disks.withheld_counts.remove(&id);
+        if !(is_requested && S::TIMED && self.reclaims_space()) {
+            return None;
+        }
+        let kept = without_freed(records, |record| A::retention(&self.options, record))?;
+        let withheld_count = (records.len() - kept.len()) as u64;
+        self.disks.withheld_counts.insert(id, withheld_count);
+        self.disks.withheld_total += withheld_count;
+        Some(kept)
     }
 
     /// Handles a record that did not fit on the disk. Discards the handler's remaining effects, which may rely on the record.
@@ -164,7 +192,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         if self.disks.node_in_disk_full_handler.replace(id) == Some(id) {
             self.crash(id);
         } else {
-            self.run_handler(id, chain, |actor, ctx| actor.disk_full(ctx, record_number));
+            let from = record_number - self.disks.withheld_count(id);
+            self.run_handler(id, chain, |actor, ctx| actor.disk_full(ctx, from));
             self.disks.node_in_disk_full_handler = None;
         }
         if self.nodes[id.index()].status == NodeStatus::Down {
@@ -261,7 +290,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(super) fn notify_synced(&mut self, id: NodeId, chain: Chain, incarnation: u16, upto: u32) {
         if self.nodes[id.index()].incarnation == incarnation {
             self.emit(WorldEvent::SyncNotified { node: id, records: upto });
-            self.run_handler(id, chain, |actor, ctx| actor.synced(ctx, u64::from(upto)));
+            let upto = u64::from(upto) - self.disks.withheld_count(id);
+            self.run_handler(id, chain, |actor, ctx| actor.synced(ctx, upto));
         }
     }
 

@@ -9,6 +9,7 @@ use super::{NodeStatus, TimelineEvent, World, configured_drift};
 use crate::activations::EndedActivations;
 use crate::actor::Actor;
 use crate::chain::Chain;
+use crate::disk::Damage;
 use crate::fault::{Degradation, DynamicTarget, Fault, ScheduledFault, TargetSelector, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
 use crate::ledger::Observer;
@@ -310,9 +311,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.set_status(id, StatusChange::Restart);
         let (damage, is_new) = self.read_disk(id);
         let record_count = self.lend_records(id, |world, records| {
+            let kept = world.withhold_freed(id, records);
+            let withheld_count = world.disks.withheld_count(id);
             let (actor, mut ctx, _) = world.handler_parts(id);
-            (ctx.damage, ctx.disk_is_new) = (damage, is_new);
-            actor.recover(&mut ctx, records);
+            ctx.damage = damage.map(|damage| Damage { record: damage.record - withheld_count, ..damage });
+            ctx.disk_is_new = is_new;
+            actor.recover(&mut ctx, kept.as_deref().unwrap_or(records));
             records.len()
         });
         self.finish_handler(id, Chain::EMPTY);

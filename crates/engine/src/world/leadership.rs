@@ -16,6 +16,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Leadership::Begins { term } => {
                 self.leaders.first.get_or_insert((node, self.now));
                 self.leaders.record_leader(node, term);
+                if S::TIMED && self.leaders.changes.last().is_none_or(|(_, last)| *last != node) {
+                    self.leaders.changes.push((self.now, node));
+                }
                 self.rivals.add(node, self.nodes[node.index()].status == NodeStatus::Paused);
             }
             Leadership::Ends => {

@@ -69,6 +69,8 @@ pub(super) struct Twin<A: Actor> {
     pub(super) records: Vec<A::Record>,
     /// The number of records that the original's disk had lost to a wipe when it was copied. The actor still counts them.
     wiped_count: u64,
+    /// The number of freed records that the original did not get at its last restart. The actor does not count them.
+    withheld_count: u64,
     durable_count: usize,
     /// When the last forced write completes.
     disk_free_at: Time,
@@ -158,6 +160,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             first_sequence: node.next_sequence,
             timers: ChunkMap::new(),
             wiped_count: 0,
+            withheld_count: 0,
             durable_count: records.len(),
             records,
             disk_free_at: self.now,
@@ -171,7 +174,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let (actor, timers) = (node.actor.clone(), node.timers.clone());
         let (appended_count, durable_count) = disk.map_or((0, 0), |disk| (disk.appended_count(), disk.durable_count()));
         let is_writing = disk.is_some_and(Disk::has_pending_syncs);
+        let withheld_count = self.disks.withheld_count(id);
         let twin = self.install_twin(id, actor, self.initial_records(id));
+        twin.withheld_count = withheld_count;
         (twin.wiped_count, twin.durable_count) = (appended_count - twin.records.len() as u64, durable_count);
         for (index, slot) in timers.slots().iter().enumerate().filter(|(_, slot)| slot.is_armed()) {
             self.arm_twin_timer(id, index, Time(slot.deadline));
@@ -231,6 +236,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             (TwinEvent::Synced { twin: number, upto, chain }, Some(twin)) if twin.number == number => {
                 twin.durable_count = (upto - twin.wiped_count) as usize;
+                let upto = upto - twin.withheld_count;
                 self.run_twin_handler(id, chain, |actor, ctx| actor.synced(ctx, upto));
             }
             (TwinEvent::Loopback { twin: number, message, chain }, Some(twin)) if twin.number == number => {

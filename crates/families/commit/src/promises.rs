@@ -1,8 +1,9 @@
 //! What the guarantees of the commit protocols need.
 
-use quorate::internal::declare_candidate_backoff;
+use quorate::internal::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE};
 use quorate::options::OptionRules;
+use quorate::options::conditions::is_on;
 use quorate::options::conditions::{Scope, custom, is, is_not};
 use quorate_consensus::assumptions::{has_fault, longest_time, usual_time};
 use quorate_engine::fault::Fault;
@@ -25,6 +26,11 @@ pub(super) fn declare_three_phase(rules: &mut OptionRules) {
         custom("no fault but crashes, no loss, and commit-timeout above the longest round trip and forced write", is_synchronous);
     rules.assume(is_not("termination", "skeen").or(synchrony));
     declare_recovery(rules);
+    // Only `candidate-backoff` lengthens the wait for the answers to an attempt.
+    let outlasts_phase = custom("commit-timeout above a round trip and a forced write", |scope| {
+        scope.number("commit-timeout") > usual_time(scope, 1, 1)
+    });
+    rules.promise(&["commit.undecided", "commit.locked", "commit.unserved"], is_on(CANDIDATE_BACKOFF.name).or(outlasts_phase));
 }
 
 /// A node that takes over a transaction needs two phases before the next one times out and preempts it.

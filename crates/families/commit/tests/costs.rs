@@ -129,7 +129,7 @@ fn waste_fails_only_a_run_that_expects_its_check() {
 #[test]
 fn a_check_of_cost_gives_its_reason_first() {
     let cases = [
-        ("variant = 'votes-to-all'", "no-extra-messages", "sends vote to n2, but n2 does not need this message; content: Vote"),
+        ("variant = 'votes-to-all'", "no-extra-messages", "sends vote to n2, but n2 does not need this message\ncontent: Vote"),
         ("network.loss = 0.0001", "no-extra-delays", "only without faults, loss and duplicates"),
     ];
     for (setting, check, reason) in cases {

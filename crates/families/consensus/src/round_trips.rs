@@ -56,7 +56,7 @@ impl RoundTrips {
         self.resends.as_mut().is_none_or(|resends| resends.try_resend(ctx, peer, position, self.heartbeat_interval))
     }
 
-    pub(crate) fn retain(&mut self, keep: impl FnMut(NodeId, u64) -> bool) {
+    pub(crate) fn retain(&mut self, keep: impl Fn(NodeId, u64) -> bool) {
         if let Some(resends) = &mut self.resends {
             resends.retain(keep);
         }

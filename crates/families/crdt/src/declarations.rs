@@ -81,8 +81,14 @@ impl CrdtDeclaration for GCounter {
     const NAME: &'static str = "g-counter";
     const SUMMARY: &'static str = "a grow-only counter, replicated by sending states, deltas or operations";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 6";
-    const SCENARIOS: &'static [&'static str] =
-        &["crdt/counter-growing.toml", "crdt/counter-of-three.toml", "crdt/growing-swarm.toml", "museum/delta-gap.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/counter-growing.toml",
+        "crdt/counter-of-three.toml",
+        "crdt/growing-swarm.toml",
+        "museum/delta-gap.toml",
+        "crdt/growing-stress-swarm.toml",
+        "crdt/growing-initial-swarm.toml",
+    ];
     const KIND: CrdtKind = CrdtKind::Counter;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
     const MISTAKES: &'static [Mistake] = PnCounter::MISTAKES;
@@ -126,6 +132,8 @@ impl CrdtDeclaration for PnCounter {
         "crdt/ten-thousand.toml",
         "world/churn.toml",
         "museum/counter-dup-op.toml",
+        "crdt/counter-stress-swarm.toml",
+        "crdt/counter-initial-swarm.toml",
     ];
     const KIND: CrdtKind = CrdtKind::Counter;
     const MISTAKES: &'static [Mistake] = &[Mistake::SumMerge, Mistake::DeltaGap, Mistake::ApplyTwice, Mistake::ActorIdReuse];
@@ -137,7 +145,8 @@ impl CrdtDeclaration for BoundedCounter {
     const NAME: &'static str = "bounded-counter";
     const SUMMARY: &'static str = "a counter that never goes below zero: each replica may subtract only its own share (escrow)";
     const SOURCE: &'static str = "Balegas et al. 2015";
-    const SCENARIOS: &'static [&'static str] = &["crdt/overdraft.toml", "crdt/bounded-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["crdt/overdraft.toml", "crdt/bounded-swarm.toml", "crdt/bounded-stress-swarm.toml", "crdt/bounded-initial-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Bounded;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, TransferRights];
     const OPTIONS: &'static [Field] = &[RIGHTS_OPTION];
@@ -149,7 +158,12 @@ impl CrdtDeclaration for ResettableCounter {
     const NAME: &'static str = "resettable-counter";
     const SUMMARY: &'static str = "a counter that can be reset; concurrent increments survive the reset";
     const SOURCE: &'static str = "Baquero, Almeida and Lerche 2016";
-    const SCENARIOS: &'static [&'static str] = &["crdt/reset-swarm.toml", "museum/pncounter-reset.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/reset-swarm.toml",
+        "museum/pncounter-reset.toml",
+        "crdt/reset-stress-swarm.toml",
+        "crdt/reset-initial-swarm.toml",
+    ];
     const KIND: CrdtKind = CrdtKind::Resettable;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
     const MISTAKES: &'static [Mistake] = &[Mistake::ResetToZero];
@@ -159,7 +173,13 @@ impl CrdtDeclaration for ResettableCounter {
 impl CrdtDeclaration for EventLog {
     const NAME: &'static str = "event-log";
     const SUMMARY: &'static str = "an account stored as a log of events; the balance is the sum of their amounts";
-    const SCENARIOS: &'static [&'static str] = &["crdt/account.toml", "crdt/log-swarm.toml", "course/kitty.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/account.toml",
+        "crdt/log-swarm.toml",
+        "course/kitty.toml",
+        "crdt/log-stress-swarm.toml",
+        "crdt/log-initial-swarm.toml",
+    ];
     const KIND: CrdtKind = CrdtKind::Log;
     const OPTIONS: &'static [Field] = &[FLOOR_OPTION];
     const METRICS: &'static [MetricInfo] = report::COUNTER_METRICS;
@@ -168,7 +188,12 @@ impl CrdtDeclaration for EventLog {
 impl CrdtDeclaration for ReadModifyWrite {
     const NAME: &'static str = "read-add-write";
     const SUMMARY: &'static str = "a naive read-modify-write counter: it loses concurrent updates, and the report counts them";
-    const SCENARIOS: &'static [&'static str] = &["crdt/plus-one.toml", "crdt/read-add-write-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/plus-one.toml",
+        "crdt/read-add-write-swarm.toml",
+        "crdt/read-add-write-stress-swarm.toml",
+        "crdt/read-add-write-initial-swarm.toml",
+    ];
     const KIND: CrdtKind = CrdtKind::ReadModifyWrite;
     const OPTIONS: &'static [Field] = &[CLOCK_OPTION, FLOOR_OPTION];
     const METRICS: &'static [MetricInfo] = report::COUNTER_METRICS;
@@ -185,6 +210,8 @@ impl CrdtDeclaration for LwwRegisters {
         "crdt/first-writer-swarm.toml",
         "museum/lww-skew.toml",
         "museum/lww-tie.toml",
+        "crdt/register-stress-swarm.toml",
+        "crdt/register-initial-swarm.toml",
     ];
     const KIND: CrdtKind = CrdtKind::LastWriterWins;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
@@ -199,7 +226,12 @@ impl CrdtDeclaration for MvRegisters {
     const HAS_VALUES: bool = true;
     const SUMMARY: &'static str = "registers that keep concurrent writes as siblings until a client reads and overwrites them";
     const SOURCE: &'static str = "DeCandia et al. 2007; Preguiça et al. 2010; Shapiro et al. 2011, specification 10";
-    const SCENARIOS: &'static [&'static str] = &["crdt/siblings-swarm.toml", "museum/vv-per-server.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/siblings-swarm.toml",
+        "museum/vv-per-server.toml",
+        "crdt/siblings-stress-swarm.toml",
+        "crdt/siblings-initial-swarm.toml",
+    ];
     const KIND: CrdtKind = CrdtKind::MultiValue;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Write];
     const MISTAKES: &'static [Mistake] = &[Mistake::PerServerVersions, Mistake::ActorIdReuse];
@@ -209,7 +241,13 @@ impl CrdtDeclaration for GrowSet {
     const NAME: &'static str = "g-set";
     const SUMMARY: &'static str = "a grow-only set: elements cannot be removed";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 11";
-    const SCENARIOS: &'static [&'static str] = &["crdt/merkle.toml", "crdt/classic-deltas.toml", "crdt/grow-set-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/merkle.toml",
+        "crdt/classic-deltas.toml",
+        "crdt/grow-set-swarm.toml",
+        "crdt/grow-set-stress-swarm.toml",
+        "crdt/grow-set-initial-swarm.toml",
+    ];
     const KIND: CrdtKind = CrdtKind::GrowSet;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add];
 }
@@ -218,7 +256,8 @@ impl CrdtDeclaration for TwoPhaseSet {
     const NAME: &'static str = "two-phase-set";
     const SUMMARY: &'static str = "a set in which a removed element cannot be added again";
     const SOURCE: &'static str = "Shapiro et al. 2011, specification 12";
-    const SCENARIOS: &'static [&'static str] = &["crdt/two-phase-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["crdt/two-phase-swarm.toml", "crdt/two-phase-stress-swarm.toml", "crdt/two-phase-initial-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::TwoPhaseSet;
 }
 
@@ -240,6 +279,9 @@ impl CrdtDeclaration for AddWinsSet {
         "museum/actor-id-reuse.toml",
         "museum/orset-no-tombstone.toml",
         "museum/tombstone-doomstone.toml",
+        "crdt/set-stress-swarm.toml",
+        "crdt/set-initial-swarm.toml",
+        "crdt/set-loss-swarm.toml",
     ];
     const KIND: CrdtKind = CrdtKind::AddWinsSet;
     const MISTAKES: &'static [Mistake] =
@@ -252,7 +294,8 @@ impl CrdtDeclaration for RemoveWinsSet {
     const NAME: &'static str = "remove-wins-set";
     const SUMMARY: &'static str = "a set in which a removal wins over a concurrent addition";
     const SOURCE: &'static str = "Bieniusa et al. 2012";
-    const SCENARIOS: &'static [&'static str] = &["crdt/removes-win-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["crdt/removes-win-swarm.toml", "crdt/removes-win-stress-swarm.toml", "crdt/removes-win-initial-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::RemoveWinsSet;
 }
 
@@ -261,7 +304,7 @@ impl CrdtDeclaration for CounterMap {
     const SUMMARY: &'static str =
         "a map of counters; removing an entry removes only the increments that the replica had observed";
     const SOURCE: &'static str = "Almeida, Shoker and Baquero 2018, §7.4";
-    const SCENARIOS: &'static [&'static str] = &["crdt/map-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &["crdt/map-swarm.toml", "crdt/map-stress-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Map;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove, Clear];
 }
@@ -269,7 +312,7 @@ impl CrdtDeclaration for CounterMap {
 impl CrdtDeclaration for Cart {
     const NAME: &'static str = "shopping-cart";
     const SUMMARY: &'static str = "a shopping cart with a counter per item";
-    const SCENARIOS: &'static [&'static str] = &["crdt/book-cart.toml", "crdt/cart-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &["crdt/book-cart.toml", "crdt/cart-swarm.toml", "crdt/cart-stress-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Cart;
     const MISTAKES: &'static [Mistake] = &[Mistake::SharedReplicaId, Mistake::DropEarlyRemoval, Mistake::ClampNegative];
 }
@@ -285,6 +328,7 @@ impl CrdtDeclaration for Text {
         "crdt/text-trace.toml",
         "museum/rga-no-skip.toml",
         "museum/text-three-writers.toml",
+        "crdt/text-stress-swarm.toml",
     ];
     const KIND: CrdtKind = CrdtKind::Text;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Edit];
@@ -297,7 +341,8 @@ impl CrdtDeclaration for Tree {
     const NAME: &'static str = "replicated-tree";
     const SUMMARY: &'static str = "a tree whose nodes can be moved concurrently without creating cycles";
     const SOURCE: &'static str = "Kleppmann, Mulligan, Gomes and Beresford 2022";
-    const SCENARIOS: &'static [&'static str] = &["crdt/tree.toml", "crdt/tree-swarm.toml", "museum/tree-move-cycle.toml"];
+    const SCENARIOS: &'static [&'static str] =
+        &["crdt/tree.toml", "crdt/tree-swarm.toml", "museum/tree-move-cycle.toml", "crdt/tree-stress-swarm.toml"];
     const KIND: CrdtKind = CrdtKind::Tree;
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Move];
     const MISTAKES: &'static [Mistake] = &[Mistake::UncheckedMove, Mistake::ActorIdReuse];

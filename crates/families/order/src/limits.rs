@@ -6,6 +6,7 @@
 
 use crate::MessageId;
 use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Rate, Step, at_most};
+use quorate::costs::{SharedTimers, no_longer};
 use quorate::internal::ADAPTIVE_RESEND;
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
@@ -17,6 +18,11 @@ pub(crate) const RETRIES: (Cost, &str) = (
     "a repeat waits for its interval; with adaptive-resend, also for the shortest round trip that its sender has seen",
 );
 
+pub(crate) const WAITS: (Cost, &str) = (
+    Cost::Waits,
+    "no timer or backoff outlasts its option; with adaptive-resend, a repeat waits only as long as the measured round trips justify",
+);
+
 /// What one node may send and log. A restart resets the value.
 pub(crate) trait Limits<A: Actor>: Default + 'static {
     /// Whether the protocol is the only user of the disk, so that the rules of group commit apply to all forced writes.
@@ -25,6 +31,11 @@ pub(crate) trait Limits<A: Actor>: Default + 'static {
     /// Whether a step waits for this record. Other records justify no forced write.
     fn needs_sync(_record: &A::Record) -> bool {
         true
+    }
+
+    /// The period and its option, if the timer starts each round or serves all open requests. See [`SharedTimers`].
+    fn period(_options: &A::Options, _timer: A::Timer) -> Option<(Nanos, &'static str)> {
+        None
     }
 
     fn observe(&mut self, step: &Step<'_, A>, event: CostEvent<'_, A>, judge: &mut Judge<'_>);
@@ -91,6 +102,7 @@ struct OpenRequest {
 pub(crate) struct PerNode<L> {
     nodes: ChunkMap<NodeId, (L, Usage)>,
     forced_writes: ForcedWrites,
+    timers: SharedTimers,
     has_exact_timers: Option<bool>,
 }
 
@@ -99,6 +111,7 @@ impl<A: Actor, L: Limits<A>> CostModel<A> for PerNode<L> {
         if !matches!(event, CostEvent::Appended(record) if !L::needs_sync(record)) && L::OWNS_DISK {
             self.forced_writes.observe(step, event, true, audit);
         }
+        self.timers.observe(step, event, |timer| L::period(step.options, timer), audit);
         let (limits, usage) = self.nodes.entry(step.node).or_default();
         match event {
             CostEvent::Restart => (*limits, *usage) = (L::default(), Usage { has_restarted: true, ..Usage::default() }),
@@ -200,6 +213,18 @@ impl Judge<'_> {
         self.audit.judge(cost, self.has_exact_timers.then(|| if age < wait { Err(error()) } else { Ok(()) }));
     }
 
+    pub(crate) fn no_longer(&mut self, wait: Nanos, limit: Nanos, source: &str) {
+        self.audit.judge(Cost::Waits, no_longer(wait, limit, source));
+    }
+
+    /// Call this before [`Judge::repeat`], if without `adaptive-resend` the second tick of a timer repeats the request.
+    pub(crate) fn by_second_tick(&mut self, interval: Nanos, to: NodeId, what: &'static str, item: impl Item) {
+        let is_judged = !self.is_adaptive && self.audit.has_punctual_timers();
+        if let Some(request) = self.usage.open.get(&(to, what, item.key())).filter(|_| is_judged) {
+            self.no_longer(self.at.since(request.last_sent), 2 * interval, "twice resend");
+        }
+    }
+
     /// Notes the first transmission of a request.
     pub(crate) fn open(&mut self, to: NodeId, what: &'static str, item: impl Item) {
         self.usage.answered.remove(&(to, item.key(), what));
@@ -250,5 +275,13 @@ impl Judge<'_> {
     pub(crate) fn backs_off(&mut self, ticks: u64) {
         let is_due = ticks > 0 && (ticks.is_power_of_two() || ticks.is_multiple_of(16));
         self.require(Cost::Retries, is_due, "its backoff has not ended");
+    }
+
+    /// The upper limit of the same backoff, if the previous repeat came after `earlier_ticks`, or 0 for none.
+    pub(crate) fn skips_no_repeat(&mut self, earlier_ticks: u64, ticks: u64) {
+        if !self.is_adaptive {
+            let gap = ticks - earlier_ticks;
+            self.audit.judge(Cost::Waits, at_most(gap, earlier_ticks.clamp(2, 16), "intervals since its last copy"));
+        }
     }
 }

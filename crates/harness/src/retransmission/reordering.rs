@@ -1,7 +1,9 @@
 //! Tells an overtaken message from a lost one by waiting for it, like the reordering window of RACK (RFC 8985).
 
+use super::limits::GapLimit;
 use super::round_trip::initial_timeout;
 use crate::options::Field;
+use quorate_engine::internal::{judge_wait, judges_waits};
 use quorate_engine::{Actor, Context, Nanos};
 use std::collections::VecDeque;
 
@@ -22,6 +24,8 @@ pub struct ReorderWindow {
     sightings: VecDeque<Sighting>,
     /// The last position for which the receiver has stopped waiting.
     given_up: Option<u64>,
+    /// `None` unless the run judges `no-late-retries`.
+    limit: Option<Box<GapLimit>>,
 }
 
 /// At the time `at`, the receiver learned that all positions up to `upto` had been sent.
@@ -44,7 +48,14 @@ impl ReorderWindow {
         if TOLERATE_REORDERING.added_value(ctx) == 0 {
             return 0;
         }
-        self.patience_at(ctx.monotonic_clock(), first_missing, highest_known, least)
+        let now = ctx.monotonic_clock();
+        let patience = self.patience_at(now, first_missing, highest_known, least);
+        if judges_waits(ctx) {
+            let limit = self.limit.get_or_insert_with(|| Box::new(GapLimit::new(least)));
+            limit.note_gap(first_missing, highest_known, now);
+            judge_wait(ctx, limit.check_patience(first_missing, patience, now, least));
+        }
+        patience
     }
 
     fn patience_at(&mut self, now: Nanos, first_missing: u64, highest_known: u64, least: Nanos) -> Nanos {
@@ -67,6 +78,9 @@ impl ReorderWindow {
 
     /// Notes that the first transmission of `position` has arrived. A repeat says nothing about reordering.
     pub fn arrived<A: Actor>(&mut self, ctx: &mut Context<'_, A>, position: u64) {
+        if let Some(limit) = &mut self.limit {
+            limit.arrived(position, ctx.monotonic_clock());
+        }
         if !self.sightings.is_empty() {
             self.arrived_at(ctx.monotonic_clock(), position);
         }
@@ -85,7 +99,8 @@ impl ReorderWindow {
 
     /// Forgets the gaps, for example when another leader numbers the messages.
     pub fn restart(&mut self) {
-        *self = ReorderWindow { width: self.width, ..ReorderWindow::default() };
+        self.limit.iter_mut().for_each(|limit| limit.restart());
+        *self = ReorderWindow { width: self.width, limit: self.limit.take(), ..ReorderWindow::default() };
     }
 }
 

@@ -1,8 +1,10 @@
 //! Decides when to repeat each unanswered request, from the measured round trip to its receiver.
 
+use super::limits::ResendLimit;
 use super::round_trip::{OpenRequest, RoundTrip};
 use crate::options::Field;
 use quorate_engine::collections::ChunkMap;
+use quorate_engine::internal::{judge_wait, judges_waits};
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
 pub const ADAPTIVE_RESEND: Field = Field::flag(
@@ -26,6 +28,8 @@ pub struct Resends<K> {
 struct Peer<K> {
     round_trip: RoundTrip,
     open: ChunkMap<K, OpenRequest>,
+    /// `None` unless the run judges `no-late-retries`.
+    limit: Option<Box<ResendLimit<K>>>,
 }
 
 impl<K> Default for Resends<K> {
@@ -36,8 +40,21 @@ impl<K> Default for Resends<K> {
 
 impl<K: Ord + Copy> Peer<K> {
     fn request(&mut self, key: K, now: Nanos, least: Nanos) -> &mut OpenRequest {
+        if let Some(limit) = &mut self.limit {
+            limit.sent(key, now, self.round_trip.timeout(least));
+        }
         self.open.entry(key).or_insert(self.round_trip.open(now, least))
     }
+
+    fn repeat(&mut self, key: K, now: Nanos, least: Nanos) {
+        self.request(key, now, least).repeated_at = Some(now);
+        self.limit.iter_mut().for_each(|limit| limit.repeated(key, now));
+    }
+}
+
+/// The peer for the evidence of a violation. A protocol names the node itself if any peer may answer.
+fn other_node<A: Actor>(ctx: &Context<'_, A>, peer: NodeId) -> Option<NodeId> {
+    Some(peer).filter(|peer| *peer != ctx.node())
 }
 
 impl<K: Ord + Copy> Resends<K> {
@@ -46,7 +63,8 @@ impl<K: Ord + Copy> Resends<K> {
     }
 
     fn peer_if_enabled<A: Actor>(&mut self, ctx: &Context<'_, A>, peer: NodeId) -> Option<&mut Peer<K>> {
-        let new = || Peer { round_trip: RoundTrip::default(), open: ChunkMap::new() };
+        let new_limit = || judges_waits(ctx).then(|| Box::new(ResendLimit::new()));
+        let new = || Peer { round_trip: RoundTrip::default(), open: ChunkMap::new(), limit: new_limit() };
         self.is_enabled(ctx).then(|| self.peers.get_or_insert_default().entry(peer).or_insert_with(new))
     }
 
@@ -64,23 +82,22 @@ impl<K: Ord + Copy> Resends<K> {
     /// Notes a repeat on which the protocol has decided itself.
     pub fn repeated<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K, least: Nanos) {
         if let Some(peer) = self.peer_if_enabled(ctx, peer) {
-            let now = ctx.monotonic_clock();
-            peer.request(key, now, least).repeated_at = Some(now);
+            peer.repeat(key, ctx.monotonic_clock(), least);
         }
     }
 
     /// Returns whether to repeat the request now, and if so, notes the repeat. An unknown request, such as one from before a
     /// crash, is due at once.
     pub fn try_resend<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K, least: Nanos) -> bool {
+        let receiver = other_node(ctx, peer);
         let Some(peer) = self.peer_if_enabled(ctx, peer) else { return true };
         let now = ctx.monotonic_clock();
-        let Some(request) = peer.open.get_mut(&key) else {
-            peer.request(key, now, least).repeated_at = Some(now);
-            return true;
-        };
-        let is_due = peer.round_trip.is_overdue(*request, now, least);
+        let is_due = peer.open.get(&key).is_none_or(|request| peer.round_trip.is_overdue(*request, now, least));
+        if let Some(limit) = &peer.limit {
+            judge_wait(ctx, if is_due { Ok(()) } else { limit.check_patience(receiver, key, now, least) });
+        }
         if is_due {
-            request.repeated_at = Some(now);
+            peer.repeat(key, now, least);
         }
         is_due
     }
@@ -95,28 +112,33 @@ impl<K: Ord + Copy> Resends<K> {
     }
 
     /// How long to wait for an answer of `peer`.
-    pub fn timeout<A: Actor>(&self, ctx: &Context<'_, A>, peer: NodeId, least: Nanos) -> Nanos {
+    pub fn timeout<A: Actor>(&self, ctx: &mut Context<'_, A>, peer: NodeId, least: Nanos) -> Nanos {
         if !self.is_enabled(ctx) {
             return least;
         }
+        let receiver = other_node(ctx, peer);
         let peer = self.peers.as_ref().and_then(|peers| peers.get(&peer));
-        peer.map(|peer| peer.round_trip).unwrap_or_default().timeout(least)
+        let timeout = peer.map(|peer| peer.round_trip).unwrap_or_default().timeout(least);
+        if let Some(limit) = peer.and_then(|peer| peer.limit.as_ref()) {
+            judge_wait(ctx, limit.check_timeout(receiver, timeout, least));
+        }
+        timeout
     }
 
     /// Notes that the peer has a request whose answer may still wait for other work. Such waits then do not pass for a slow link.
     pub fn received<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K) {
-        if let Some(peer) = self.known_peer(peer)
-            && let Some(request) = peer.open.get(&key)
-        {
+        let Some(peer) = self.known_peer(peer) else { return };
+        peer.limit.iter_mut().for_each(|limit| limit.received(key, ctx.monotonic_clock()));
+        if let Some(request) = peer.open.get(&key) {
             peer.round_trip.note_receipt(*request, ctx.monotonic_clock());
         }
     }
 
     /// Closes a request, if it is open, and learns from the time that it took.
     pub fn answered<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K) {
-        if let Some(peer) = self.known_peer(peer)
-            && let Some(request) = peer.open.remove(&key)
-        {
+        let Some(peer) = self.known_peer(peer) else { return };
+        peer.limit.iter_mut().for_each(|limit| limit.answered(key, ctx.monotonic_clock()));
+        if let Some(request) = peer.open.remove(&key) {
             peer.round_trip.close(request, ctx.monotonic_clock());
         }
     }
@@ -124,6 +146,7 @@ impl<K: Ord + Copy> Resends<K> {
     /// Closes all requests up to `key`. Only the first one is measured, because the others may have waited for its repeat.
     pub fn answered_upto<A: Actor>(&mut self, ctx: &mut Context<'_, A>, peer: NodeId, key: K) {
         let Some(peer) = self.known_peer(peer) else { return };
+        peer.limit.iter_mut().for_each(|limit| limit.answered_upto(key, ctx.monotonic_clock()));
         let mut first = None;
         while peer.open.first_key_value().is_some_and(|(open, _)| *open <= key) {
             let closed = peer.open.pop_first();
@@ -137,13 +160,15 @@ impl<K: Ord + Copy> Resends<K> {
     /// Closes a request that needs no answer any more.
     pub fn forget(&mut self, peer: NodeId, key: K) {
         if let Some(peer) = self.known_peer(peer) {
+            peer.limit.iter_mut().for_each(|limit| limit.forget(key));
             peer.open.remove(&key);
         }
     }
 
     /// [Forgets](Resends::forget) the requests for which `keep` returns `false`.
-    pub fn retain(&mut self, mut keep: impl FnMut(NodeId, K) -> bool) {
+    pub fn retain(&mut self, keep: impl Fn(NodeId, K) -> bool) {
         for (node, peer) in self.peers.iter_mut().flat_map(|peers| peers.iter_mut()) {
+            peer.limit.iter_mut().for_each(|limit| limit.retain(|key| keep(*node, key)));
             peer.open.retain(|key, _| keep(*node, *key));
         }
     }

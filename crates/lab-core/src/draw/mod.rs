@@ -64,7 +64,9 @@ impl Plan {
         let Some(draws) = self.draws() else { return Cow::Borrowed(self) };
         let mut written = self.clone();
         written.set_draws(None);
-        Cow::Owned(draw(draws, &written, seed).unwrap_or(written))
+        let mut drawn = draw(draws, &written, seed).unwrap_or(written);
+        drawn.additions_mut().is_drawn = true;
+        Cow::Owned(drawn)
     }
 }
 

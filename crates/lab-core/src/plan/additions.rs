@@ -29,6 +29,8 @@ pub(crate) struct Additions {
     pub(crate) gate: Gate,
     /// Whether `[ci]` omits `seeds`, so that the gate may use its own budget.
     pub(crate) has_default_seeds: bool,
+    /// Whether the plan is one seed of a scenario with `draw`.
+    pub(crate) is_drawn: bool,
 }
 
 /// What `check --against` compares.

@@ -332,6 +332,10 @@ impl Plan {
         faults
     }
 
+    fn is_swarm(&self) -> bool {
+        self.draws().is_some() || self.additions().is_drawn || self.nemesis.as_ref().is_some_and(|nemesis| nemesis.swarm)
+    }
+
     /// The checks of cost that an expectation names. No others are run.
     fn expected_costs(&self) -> Vec<&'static str> {
         let is_expected = |name: &&str| self.expectations.iter().any(|expectation| expectation.claim.check() == Some(*name));
@@ -342,6 +346,7 @@ impl Plan {
     fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
         let mut settings = self.settings().clone();
         set_expected_costs(&mut settings, self.expected_costs());
+        settings.withholds_freed_records |= self.is_swarm();
         // The engine meters the queues within the window. Signatures queue in any scenario.
         if !populations.is_empty() || self.workload.len() > 1 {
             settings.metered_periods = self.window(populations, |_| None).periods;

@@ -7,9 +7,12 @@ use quorate_engine::convergence::UpdateCoverage;
 use quorate_engine::fault::timeline::{Episode, FaultTimeline, Impairment, Obstacle};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::id::NodeSet;
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::Time;
 use quorate_harness::judge::Finding;
+
+const NAMED_MAX: usize = 5;
 
 /// The faults that may have kept a check from holding.
 pub(super) struct Repairs {
@@ -22,13 +25,17 @@ pub(super) struct Repairs {
 
 impl Repairs {
     /// `None` if nothing lasts that prevents progress. A protocol must cope with the loss of a minority or say that it does not,
-    /// unless that minority has the only copies of an update.
+    /// unless that minority has the only copies of an update. What it says depends on the planned faults, so it cannot
+    /// cover the nodes that full disks have stopped.
     pub(super) fn of(outcome: &Outcome, at: Time) -> Option<Repairs> {
         let faults = outcome.faults();
         let count = |impairment| faults.lasting(&[impairment]).count() as u32;
         let (crashed_count, member_count) = (count(Impairment::Crashed), faults.node_count() - count(Impairment::Absent));
         let is_stranded =
             |update: &UpdateCoverage| update.owed && update.holders == 0 && !(update.superseded || update.lost || update.gone);
+        let down = faults.lasting(&[Impairment::Crashed]).filter_map(|episode| episode.node);
+        let stopped = down.filter(|node| outcome.additions().full_disk_stops.contains_key(node));
+        let stopped: Vec<String> = stopped.take(NAMED_MAX).map(|node| node.to_string()).collect();
         let outage = match crashed_count {
             _ if outcome.convergence.replicated && outcome.convergence.live == 0 => {
                 Some("all replicas are down until the end".to_string())
@@ -37,6 +44,7 @@ impl Repairs {
             _ if 2 * crashed_count >= member_count => {
                 Some(format!("{crashed_count} of {member_count} nodes are down until the end"))
             }
+            _ if !stopped.is_empty() => Some(format!("full disks have stopped {} until the end", stopped.join(", "))),
             _ => outcome
                 .convergence
                 .updates

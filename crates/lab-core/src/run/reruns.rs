@@ -12,7 +12,7 @@ use crate::expect::checks::ANSWERED;
 use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_engine::fault::ScheduledFault;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::internal::{HasAdditions, lift_disk_capacities};
 use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_engine::time::{Nanos, Time, format_duration};
@@ -105,7 +105,7 @@ fn try_longer_runs(
     let mut previous = (Progress::of(outcome), suspects.iter().map(verdict_of).collect::<Vec<Verdict>>());
     while suspects.iter().any(Finding::is_refuted) {
         let Some(longer) = run_longer(plan, job, quiet, repairs) else { break };
-        let settings = settings_for_longer_run(plan, outcome, quiet);
+        let settings = settings_for_longer_run(plan, outcome, quiet) + disk_proviso(job);
         let with_settings = |finding: &Finding, remedy: String| {
             let mut finding = finding.clone();
             finding.additions_mut().needs_quiet_clients = has_busy_clients(plan);
@@ -162,15 +162,23 @@ pub(crate) fn longest_timer(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Na
     durations.chain(outcome.last_timer().map(|due| due.since(outcome.ended))).max().unwrap_or(0)
 }
 
-/// Repeats the run with the repairs and a quiet period at its end. Returns `None` if that run cannot be completed.
+/// Repeats the run with the repairs and a quiet period at its end, in which no disk fills. Returns `None` if that run cannot be completed.
 fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos, repairs: &[ScheduledFault]) -> Option<Report> {
     let duration = job.setup.duration.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
     let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
+    setup.settings_mut().withholds_freed_records |= job.setup.verify;
     setup.faults.extend_from_slice(repairs);
+    // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
+    lift_disk_capacities(&mut setup, Time(job.setup.duration));
     for population in &mut setup.populations {
         population.until = population.until.min(Time(job.setup.duration));
     }
     run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()
+}
+
+fn disk_proviso(job: &Job<'_>) -> &'static str {
+    let has_capacity = job.setup.disks.iter().any(|disks| disks.capacity_bytes.is_some());
+    if has_capacity { ", if disks.capacity suffices" } else { "" }
 }
 
 /// Lists the settings that add a quiet period to the scenario and leave the rest of the run as it was, as `--set` takes them.

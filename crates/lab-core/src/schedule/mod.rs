@@ -70,6 +70,10 @@ fn write_out_if(plan: &Plan, seed: u64, scope: ScheduleScope, fits: &dyn Fn(&Scr
         operations[drawn_populations[population as usize]].push(operation);
     }
     let mut explicit_plan = Plan { seed, options: plan.options_of(seed), drawn: Vec::new(), nemesis: None, ..plan.clone() };
+    // The schedule is no swarm, but its nodes must recover from the same records.
+    if outcome.additions().records_withheld > 0 {
+        explicit_plan.settings_mut().withholds_freed_records = true;
+    }
     if !sent.is_null() {
         bodies.assign_planned(&mut explicit_plan, sent);
         bodies.store(&mut explicit_plan);

@@ -23,6 +23,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             ReplicaReport::Holds { origin, first, last } => {
                 self.convergence.record_held_updates(self.now, node, origin, first, last);
             }
+            ReplicaReport::Superseded { old, new } if self.run.settings.is_past(OpId(old.number.max(new.number))) => {
+                self.convergence.supersede_with_initial(self.now, node, old, new);
+            }
             ReplicaReport::Superseded { old, new } => self.convergence.supersede(self.now, node, old, new),
         }
     }

@@ -7,10 +7,13 @@ use crate::options::{Mistake, Options};
 use crate::service::{BftReplica, RequestService, Timer};
 use crate::shared_actor_methods;
 use crate::vote::{Digest, VoteTable};
+use quorate::internal::RECLAIM_SPACE;
 use quorate::machine::{Machine, Request, Response};
 use quorate::prelude::{Actor, ChunkMap, Context, NodeId, OpId, Signed};
 use quorate_engine::ActionCheck;
 use quorate_engine::disk::Retention;
+use quorate_engine::internal::without_freed;
+
 use quorate_engine::{SharedContent, StateSummary};
 
 pub(super) type Ctx<'a> = Context<'a, Replica>;
@@ -188,7 +191,12 @@ impl Actor for Replica {
         self.service.start_recovery(ctx, records);
         let has_amnesia = ctx.options().has_mistake(Mistake::VoteAmnesia);
         let is_forgotten = |record: &Record| has_amnesia && matches!(record, Record::Accepted(_) | Record::Prepared(_));
+        // A record that a checkpoint has freed must not bring its requests back.
+        let reclaims_space = ctx.added_option(RECLAIM_SPACE.name) == Some(1);
+        let kept = reclaims_space.then(|| without_freed(records, |record| Replica::retention(ctx.options(), record))).flatten();
+        let records = kept.as_deref().unwrap_or(records);
         records.iter().filter(|record| !is_forgotten(record)).for_each(|record| self.apply_record(record.clone()));
+
         self.execute_committed(ctx);
         self.service.is_recovering = false;
         if self.is_view_active {

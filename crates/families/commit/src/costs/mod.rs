@@ -32,6 +32,10 @@ pub(crate) const fn checks<A: CostRules>() -> CostChecks<A> {
             Cost::Delays,
             "without faults and timeouts, a node takes each step as soon as it has the votes, locks and records for it",
         ),
+        (
+            Cost::Waits,
+            "a repeat, an inquiry or a new attempt waits no longer than its backoff, or than the measured round trips justify",
+        ),
     ])
 }
 
@@ -94,6 +98,12 @@ pub(crate) trait CostRules: CommitActor {
 
     /// The timeout that must precede a message.
     fn wait(view: &View<'_, Self>, to: NodeId, kind: Kind) -> Option<Wait>;
+
+    /// Whether a further repeat of this kind must leave as soon as its [wait](CostRules::wait) ends, without `adaptive-resend`.
+    fn is_due_after_wait(view: &View<'_, Self>, kind: Kind) -> bool;
+
+    /// The longest time for which a node may arm its timer, without `adaptive-resend`.
+    fn longest_timer(options: &Self::Options, has_candidate_backoff: bool) -> Nanos;
 
     /// The wait that must precede [`Fact::TimedOut`](crate::Fact::TimedOut), if the messages that follow do not show it.
     fn wait_for_timeout(_view: &View<'_, Self>) -> Option<Wait> {

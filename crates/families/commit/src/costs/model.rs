@@ -4,7 +4,10 @@ use super::account::{Account, Tally};
 use super::disk::Disk;
 use super::{Attempt, CostRules, Entry, Kind, View, Wait, sizes};
 use crate::{AbortReason, Access, Fact, Transaction, TxId};
+use quorate::costs::no_longer;
 use quorate::costs::{Audit, Cost, CostEvent, CostModel, Step, at_most};
+use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF};
+use quorate::options::Field;
 use quorate::prelude::*;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::format_duration;
@@ -106,6 +109,10 @@ impl<A: CostRules> CostModel<A> for Model {
             CostEvent::Synced => self.disk(step.node).end_write(),
             // A coordinator may repeat a decision to itself, whose acknowledgement waits for the disk.
             CostEvent::Timer(_) if self.disk(step.node).is_busy() => self.disk(step.node).allow_forcing_all(),
+            CostEvent::TimerSet(_, delay) if !is_on(step, &ADAPTIVE_RESEND) => {
+                let longest = A::longest_timer(step.options, is_on(step, &CANDIDATE_BACKOFF));
+                audit.judge(Cost::Waits, no_longer(delay, longest, "the longest timeout with its backoff"));
+            }
             CostEvent::Restart => {
                 let node = self.nodes.entry(step.node).or_default();
                 node.restart_count += 1;
@@ -123,6 +130,10 @@ impl<A: CostRules> CostModel<A> for Model {
             _ => {}
         }
     }
+}
+
+fn is_on<A: CostRules>(step: &Step<'_, A>, flag: &Field) -> bool {
+    step.run.added_option(flag.name) == Some(1)
 }
 
 impl Model {
@@ -218,6 +229,11 @@ impl Model {
         audit.judge(Cost::Retries, if waited < least { Err(error()) } else { Ok(()) });
     }
 
+    fn judge_lateness(now: Time, wait: Option<Wait>, source: &str, audit: &mut Audit) {
+        let wait = wait.filter(|_| audit.has_punctual_timers());
+        audit.judge(Cost::Waits, wait.map(|(start, longest)| no_longer(now.since(start), longest, source)));
+    }
+
     fn begin<A: CostRules>(&mut self, step: &Step<'_, A>, tx: TxId, voters: &NodeSet, audit: &mut Audit) {
         let is_retry = self.is_timeout();
         let Some(request) = self.requests.get_mut(&(tx.operation, step.node)) else { return };
@@ -257,6 +273,11 @@ impl Model {
         let backoff = |count| view.backoff(aborted_at, Tally { count, last: None }, options.initial_backoff / 2);
         let wait = retry_count.checked_sub(1).and_then(backoff);
         Model::judge_wait(step.at, wait, audit);
+        // A node waits for its abort record before it starts the backoff.
+        if view.is_normal && !step.run.disks.iter().any(|disks| disks.sync.is_some()) {
+            let nominal = wait.map(|(start, least)| (start, 2 * least + 1));
+            Model::judge_lateness(step.at, nominal, "backoff, doubled for each retry", audit);
+        }
     }
 
     fn receive<A: CostRules>(&mut self, step: &Step<'_, A>, from: NodeId, message: &A::Message, audit: &Audit) {
@@ -309,6 +330,10 @@ impl Model {
         }
         let wait = A::wait(&view, to, kind);
         Model::judge_wait(step.at, wait, audit);
+        let is_repeat = view.account.sent.with(kind, to).count > 0;
+        if is_repeat && A::is_due_after_wait(&view, kind) && !is_on(step, &ADAPTIVE_RESEND) {
+            Model::judge_lateness(step.at, wait, "commit-timeout, doubled for each repeat", audit);
+        }
         if let Some(account) = self.account(step.node, tx) {
             account.sent.add(kind, to, step.at);
         }

@@ -120,6 +120,20 @@ impl CostRules for Node {
         }
     }
 
+    fn is_due_after_wait(view: &View<'_, Node>, kind: Kind) -> bool {
+        kind == Kind::Inquiry && view.options.acceptor_index(view.node).is_none()
+    }
+
+    fn longest_timer(options: &Options, has_candidate_backoff: bool) -> Nanos {
+        let doublings = options.retry.max_retries.max(if has_candidate_backoff { 5 } else { 0 });
+        // Acceptors are staggered by up to as much again.
+        let staggered = 2 * (options.commit_timeout << doublings);
+        staggered
+            .max(options.retry.initial_backoff << options.retry.max_retries)
+            .max(options.prepare_timeout)
+            .max(options.lock_timeout)
+    }
+
     fn record_limit(view: &View<'_, Node>, record: &Record) -> RecordLimit {
         let count = u64::from(view.is_participant(view.node));
         match record {

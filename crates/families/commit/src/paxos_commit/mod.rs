@@ -59,6 +59,9 @@ impl CommitProtocol for Node {
         "commit/paxos-commit-cost-swarm.toml",
         "commit/paxos-commit-recovery-cost-swarm.toml",
         "course/committee.toml",
+        "commit/paxos-commit-stress-swarm.toml",
+        "commit/paxos-commit-initial-swarm.toml",
+        "commit/paxos-commit-loss-swarm.toml",
     ];
 
     fn declare_promises(rules: &mut OptionRules) {

@@ -88,6 +88,20 @@ impl CostRules for Node {
         }
     }
 
+    fn is_due_after_wait(_: &View<'_, Node>, kind: Kind) -> bool {
+        kind == Kind::Retransmission
+    }
+
+    fn longest_timer(options: &Options, has_candidate_backoff: bool) -> Nanos {
+        let doublings = options.retry.max_retries.max(if has_candidate_backoff { 3 } else { 0 });
+        // Participants are staggered by up to one more timeout.
+        let staggered = (options.commit_timeout << doublings) + options.commit_timeout;
+        staggered
+            .max(options.retry.initial_backoff << options.retry.max_retries)
+            .max(options.prepare_timeout)
+            .max(options.lock_timeout)
+    }
+
     fn record_limit(view: &View<'_, Node>, record: &Record) -> RecordLimit {
         let (participates, coordinates) = (view.is_participant(view.node), view.node == view.tx.origin);
         let has_led = view.account.timeouts.count > 0;

@@ -75,6 +75,9 @@ impl CommitProtocol for Node {
         "commit/three-phase-cost-swarm.toml",
         "commit/three-phase-recovery-cost-swarm.toml",
         "museum/3pc-partition.toml",
+        "commit/three-phase-stress-swarm.toml",
+        "commit/three-phase-initial-swarm.toml",
+        "commit/three-phase-loss-swarm.toml",
     ];
 
     fn declare_promises(rules: &mut OptionRules) {

@@ -141,6 +141,15 @@ impl CostRules for Node {
         }
     }
 
+    fn is_due_after_wait(view: &View<'_, Node>, kind: Kind) -> bool {
+        kind == Kind::Retransmission || kind == Kind::Inquiry && !view.is_coordinator()
+    }
+
+    fn longest_timer(options: &Options, _: bool) -> Nanos {
+        let backed_off = options.commit_timeout.max(options.retry.initial_backoff) << options.retry.max_retries;
+        backed_off.max(options.prepare_timeout).max(options.lock_timeout).max(options.heuristic_after)
+    }
+
     fn record_limit(view: &View<'_, Node>, record: &Record) -> RecordLimit {
         let (options, account) = (view.options, view.account);
         let once_if = |is_needed: bool, bytes, is_forced| RecordLimit { count: is_needed.into(), bytes, is_forced };

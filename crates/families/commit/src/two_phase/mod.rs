@@ -93,6 +93,9 @@ impl CommitProtocol for Node {
         "course/bill.toml",
         "course/transfer.toml",
         "course/one-transfer.toml",
+        "commit/stress-swarm.toml",
+        "commit/initial-swarm.toml",
+        "commit/loss-swarm.toml",
     ];
 
     fn declare_promises(rules: &mut OptionRules) {

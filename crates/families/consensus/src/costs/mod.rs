@@ -2,15 +2,17 @@
 //!
 //! A rule uses only what its node has received, sent and stored, so most rules hold under faults too.
 
+mod elections;
 mod leadership;
 mod snapshots;
 mod storage;
 
+pub(crate) use elections::ElectionWaits;
 pub(crate) use leadership::{Leadership, LeadershipLimits};
 pub(crate) use snapshots::Snapshots;
 pub(crate) use storage::{Need, Storage};
 
-use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Step, at_most};
+use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Step, at_most, no_longer};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::format_duration;
 use quorate_engine::{Actor, Message, Nanos, NodeId, OpId, Time, Wire};
@@ -115,6 +117,14 @@ impl Judge<'_> {
         let age = self.now.since(since);
         let objection = || format!("{event} was only {} ago, which is less than {}", format_duration(age), format_duration(wait));
         self.audit.judge(cost, self.audit.has_exact_clocks().then(|| if age >= wait { Ok(()) } else { Err(objection()) }));
+    }
+
+    pub(crate) fn no_longer(&mut self, wait: Nanos, limit: Nanos, source: impl Display) {
+        self.audit.judge(Cost::Waits, no_longer(wait, limit, source));
+    }
+
+    pub(crate) fn has_exact_clocks(&self) -> bool {
+        self.audit.has_exact_clocks()
     }
 
     /// Judges a delay, unless a fault may explain it.

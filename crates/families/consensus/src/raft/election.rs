@@ -212,7 +212,7 @@ impl Raft {
         ctx.cancel_timer(Timer::LeaderSilence);
         // If the votes needed longer timeouts, so do the first responses.
         ctx.set_timer(Timer::QuorumCheck, self.election_timer.scale(ctx.options().election_max));
-        self.election_timer.end_backoff();
+        self.election_timer.end_backoff(ctx);
         ctx.fact(Fact::Elected(self.term));
         if ctx.options().leader_noop || self.configuration.is_joint() {
             self.append_entry(ctx, Payload::Noop);

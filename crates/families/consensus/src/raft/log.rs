@@ -107,6 +107,17 @@ impl Log {
         self.last_index()
     }
 
+    /// Applies the record of an entry during recovery. The entries before it may have been freed. The log then starts with
+    /// this one, and its base has no term until the snapshot's record follows.
+    pub(super) fn replay(&mut self, index: Index, entry: SharedContent<Entry>) {
+        if (self.base.index + 1..=self.last_index() + 1).contains(&index) {
+            self.truncate_from(index);
+        } else {
+            *self = Log::after_snapshot(Position { term: 0, index: index - 1 });
+        }
+        self.push(entry);
+    }
+
     /// Removes the entries at `from` and above.
     pub fn truncate_from(&mut self, from: Index) {
         self.entries.truncate((from - self.base.index - 1) as usize);

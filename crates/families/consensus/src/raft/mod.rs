@@ -45,12 +45,14 @@ pub(crate) mod snapshots;
 mod state;
 mod transfer;
 
+use crate::election_timer::KEEP_BACKOFF;
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::tuning::LogOptions;
 use election::LEARNERS_ASK;
 use options::Options;
 use quorate::history::HistoryAdapter;
 use quorate::internal::enable_in_schema_2;
+use quorate::internal::{CANDIDATE_BACKOFF, mark_added};
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
@@ -126,8 +128,9 @@ impl Declaration for RaftDeclaration {
         (Cases::Facts(&["candidate", "voted"]), &["promises"]),
         (Cases::Facts(&["reconfigured"]), &["majorities-overlap"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 6 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &join_fields::<6>(&[&[SNAPSHOT_TAIL], LogOptions::ALL.added, &[LEARNERS_ASK]]);
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 7 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] =
+        &join_fields::<7>(&[&[SNAPSHOT_TAIL], LogOptions::ALL.added, &[LEARNERS_ASK, KEEP_BACKOFF]]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -195,6 +198,11 @@ impl Declaration for RaftDeclaration {
         "raft/distance-cost-swarm.toml",
         "raft/election-cost-swarm.toml",
         "raft/operator-cost-swarm.toml",
+        "raft/stress-swarm.toml",
+        "raft/initial-swarm.toml",
+        "raft/loss-swarm.toml",
+        "raft/far-swarm.toml",
+        "raft/lock-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
@@ -206,6 +214,10 @@ impl Declaration for RaftDeclaration {
         rules.never_draw(&[LEARNERS_ASK.name]);
         rules.require(LEARNERS_ASK.name, custom("learners, or a change of members", promises::may_have_learners));
         rules.require("reclaim-space", is_on("snapshots"));
+        mark_added(rules, KEEP_BACKOFF.name);
+        rules.require(KEEP_BACKOFF.name, is_on(CANDIDATE_BACKOFF.name));
+        // Released swarms of schema 2 keep their draws.
+        rules.never_draw(&[KEEP_BACKOFF.name]);
         rules.tunes("group-commit", Tuning::GroupCommit);
         promises::declare(rules);
     }

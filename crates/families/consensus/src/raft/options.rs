@@ -205,6 +205,9 @@ pub(super) enum Waste {
     /// A leader sends heartbeats at twice the configured rate.
     #[variant(caught_by = Cost::Idle.name())]
     DoubleHeartbeats,
+    /// A follower keeps its doubled election timeouts although it hears from a leader.
+    #[variant(caught_by = Cost::Waits.name())]
+    EndlessBackoff,
 }
 
 impl Options {

@@ -1,8 +1,10 @@
 //! Builds the report of a Raft run: consistency checks on the client history, metrics, and a JSON summary (`evidence`).
 
 use super::admin_check;
+use super::leader::SendState;
 use super::monitor::Fact;
 use super::server::Raft;
+use super::server::Role;
 use quorate::internal::after_last_fault;
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
@@ -36,6 +38,14 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     if let Some(server) = uninformed_removed_server(run) {
         let reason = format!("{server} was removed and has not learned of it, but the members agree");
         report.revise(CONVERGES, |finding| judge::unless_held(finding, Some(&reason)));
+    }
+    if let Some(transfer) = describe_snapshot_transfer(run) {
+        report.revise(CONVERGES, |mut finding| {
+            if finding.is_refuted() && finding.is_liveness {
+                finding.evidence = format!("{transfer}; {}", finding.evidence);
+            }
+            finding
+        });
     }
     let to_election = |&(time, leader, ref fact): &(Time, NodeId, Fact)| match *fact {
         Fact::Elected(term) => Some(Election { time, leader, term }),
@@ -138,6 +148,20 @@ fn last_leader<'r>(run: &'r RunView<'_, Raft>) -> Option<&'r Raft> {
         .filter_map(|(_, server)| Some((server.leading_term()?, server)))
         .max_by_key(|(term, _)| *term)
         .map(|(_, server)| server)
+}
+
+/// The first snapshot that the last leader is still sending when the run ends.
+fn describe_snapshot_transfer(run: &RunView<'_, Raft>) -> Option<String> {
+    let Role::Leader(leader) = &last_leader(run)?.role else { return None };
+    let mut live_followers = leader.followers.iter().filter(|(follower, _)| run.live().any(|(node, _)| node == follower.0));
+    live_followers.find_map(|(follower, progress)| {
+        let SendState::Snapshot { snapshot, acked_bytes, .. } = &progress.send_state else { return None };
+        let (total_bytes, chunk_bytes) = (run.job.setup.settings().value_size.wire_len(snapshot), run.options.chunk_bytes);
+        Some(format!(
+            "a snapshot is under way to {follower}, which has {acked_bytes} of its {total_bytes} bytes, and gets {chunk_bytes} in each \
+             round trip (snapshot-chunk)"
+        ))
+    })
 }
 
 /// A leader sends nothing to a removed server, which may therefore still count as a replica. `None` if a member differs too.

@@ -7,13 +7,13 @@ use super::leader::Leader;
 use super::log::{Index, Log, Payload, Position, Term};
 use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
-use super::options::{Mistake, Options, ReadMode};
+use super::options::{Mistake, Options, ReadMode, Waste};
 use super::reordering::EarlyAppends;
-use crate::election_timer::ElectionTimer;
+use crate::election_timer::{ElectionTimer, KEEP_BACKOFF};
 use crate::first_election::FirstElection;
 use crate::round_trips::RoundTrips;
 use quorate::costs::CostChecks;
-use quorate::internal::TOLERATE_REORDERING;
+use quorate::internal::{TOLERATE_REORDERING, is_planted};
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
 use quorate_engine::ActionCheck;
@@ -174,7 +174,7 @@ impl Actor for Raft {
 
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
-        self.election_timer = ElectionTimer::of(ctx);
+        self.election_timer = ElectionTimer::of(ctx).keeping_backoff(KEEP_BACKOFF.added_value(ctx));
         self.round_trips = RoundTrips::of(ctx, ctx.options().heartbeat_interval);
         self.early_appends = (TOLERATE_REORDERING.added_value(ctx) != 0).then(Box::default);
         // A damaged last record may be a torn write. Damage before a readable record means that durable data was lost.
@@ -185,10 +185,7 @@ impl Actor for Raft {
         for record in records {
             match record {
                 Record::Term(term, voted_for) => (self.term, self.voted_for) = (*term, *voted_for),
-                Record::Entry(index, entry) => {
-                    self.log.truncate_from(*index);
-                    self.log.push(entry.clone());
-                }
+                Record::Entry(index, entry) => self.log.replay(*index, entry.clone()),
                 Record::Snapshot(snapshot) => self.replace_log_prefix(snapshot.clone()),
                 Record::NewGeneration(generation) => {
                     (self.term, self.voted_for) = (0, None);
@@ -197,6 +194,14 @@ impl Actor for Raft {
                 }
             }
         }
+        let snapshot_last = self.snapshot.as_ref().map(|snapshot| snapshot.last).unwrap_or_default();
+        assert!(
+            self.log.base() == snapshot_last,
+            "the disk of {} has the entries after {}, but a snapshot only up to {}",
+            self.me.node,
+            self.log.base().index,
+            snapshot_last.index
+        );
         // Report the whole log to the safety monitor, because the crash may have undone appends and truncations.
         let Position { index: last_included, term: mut previous_term } = self.log.base();
         ctx.fact(Fact::Started { generation: self.me.generation, term: self.term, last_included });
@@ -414,6 +419,7 @@ impl Raft {
 
     #[inline]
     pub(super) fn restart_election_timer(&mut self, ctx: Ctx<'_, '_>) {
+        self.election_timer.expire_backoff(ctx);
         let (timer, options) = (&self.election_timer, ctx.options());
         ctx.set_timer_within(Timer::Election, timer.scale(options.election_min), timer.scale(options.election_max));
     }
@@ -428,7 +434,9 @@ impl Raft {
             self.answer_transfer_request(ctx, leader);
             self.become_follower(ctx, Some(leader));
         }
-        self.election_timer.end_backoff();
+        if !is_planted(ctx, Waste::EndlessBackoff) {
+            self.election_timer.end_backoff(ctx);
+        }
         self.has_recent_leader_contact = true;
         if ctx.options().read_mode == ReadMode::Lease {
             self.lease_term = self.term;

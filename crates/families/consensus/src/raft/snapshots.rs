@@ -15,9 +15,12 @@ use quorate_engine::disk::Retention;
 use quorate_engine::{NodeId, SharedContent};
 
 /// Which records a snapshot replaces. The tail of the log is kept only in memory.
+///
+/// An entry's record also discards the earlier records of higher entries. So the latest record that a snapshot includes must stay,
+/// or a recovery would bring those back.
 pub fn retention(record: &Record) -> Retention {
     match record {
-        Record::Entry(index, _) => Retention::UntilSnapshot(*index),
+        Record::Entry(index, _) => Retention::Ranked { position: *index, rank: 0 },
         Record::Snapshot(snapshot) => Retention::Snapshot(snapshot.last.index),
         Record::Term(..) | Record::NewGeneration(_) => Retention::Forever,
     }

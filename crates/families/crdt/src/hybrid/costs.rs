@@ -4,11 +4,16 @@
 use super::message::{Message, Record, Request, Timer};
 use super::monitor::Fact;
 use super::node::HybridReplica;
+use super::options::KEEP_RETRY_TIMER;
 use super::options::ReadMode;
 use super::tally::Tallies;
+use quorate::costs::no_longer;
 use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, Repeats, Step};
+use quorate::internal::ADAPTIVE_RESEND;
 use quorate::prelude::*;
 use quorate_consensus::raft;
+use quorate_engine::{Nanos, Time};
+use quorate_epidemic::internal::is_enabled;
 use quorate_epidemic::internal::{Allowance, RepeatAudit, require};
 
 pub(super) const CHECKS: CostChecks<HybridReplica> = CostChecks::of::<Model>(&[
@@ -22,6 +27,10 @@ pub(super) const CHECKS: CostChecks<HybridReplica> = CostChecks::of::<Model>(&[
     ),
     (Cost::Retries, "a repeat waits for `retry`"),
     (Cost::Idle, "with fast reads, a replica proposes once per `sync-interval`"),
+    (
+        Cost::Waits,
+        "no request puts off the repeat of another, which waits at most `retry` or as long as the measured round trips justify",
+    ),
 ]);
 
 #[derive(Default)]
@@ -46,6 +55,8 @@ struct Observed {
     /// Set once such an append has committed something, and until Raft gets any other input.
     leader: Option<NodeId>,
     is_proposing: bool,
+    proposed_at: Time,
+    is_retry_armed: bool,
     /// The tally of the latest proposal.
     proposed: u64,
     proposal_times: Repeats<()>,
@@ -58,6 +69,17 @@ struct Observed {
 }
 
 impl Observed {
+    fn judge_retry_timer(&mut self, step: &Step<'_, HybridReplica>, delay: Nanos, audit: &mut Audit) {
+        audit.judge(Cost::Waits, no_longer(delay, step.options.retry_interval, "retry"));
+        let reads = self.unanswered_reads.values().filter_map(RepeatAudit::oldest_transmission);
+        let has_older_request = reads.chain(self.is_proposing.then_some(self.proposed_at)).any(|sent_at| sent_at < step.at);
+        let postpones = std::mem::replace(&mut self.is_retry_armed, true) && has_older_request;
+        audit.judge(
+            Cost::Waits,
+            require(!postpones, "it is running for an earlier request, which keep-retry-timer would prevent"),
+        );
+    }
+
     fn follow_leader(&mut self, event: CostEvent<'_, HybridReplica>) {
         match event {
             CostEvent::Received(from, Message::Raft(raft::message::Message::Append(..))) => self.appending = Some(from),
@@ -86,7 +108,9 @@ impl Model {
                     Cost::Messages,
                     replica.leader.map(|leader| require(to == leader, format_args!("it knows that {leader} leads"))),
                 );
-                if audit.has_exact_clocks() {
+                // A timer that keeps running can fire just after a first attempt.
+                let may_be_early = is_enabled(step, &KEEP_RETRY_TIMER) && !is_enabled(step, &ADAPTIVE_RESEND);
+                if audit.has_exact_clocks() && !may_be_early {
                     audit.judge(Cost::Retries, replica.attempt_times.check(to, step.at, interval, "the proposal"));
                 }
                 self.allowed.spend(&(to, Purpose::Propose), "no proposal is new or overdue")
@@ -115,7 +139,16 @@ impl CostModel<HybridReplica> for Model {
         replica.follow_leader(event);
         match event {
             CostEvent::Request(_, Request::Read) if !has_fast_reads => self.grant_to_others(step, Purpose::Read),
-            CostEvent::Timer(Timer::Retry) if replica.is_proposing => self.grant_to_others(step, Purpose::Propose),
+            CostEvent::Timer(Timer::Retry) => {
+                replica.is_retry_armed = false;
+                if replica.is_proposing {
+                    self.grant_to_others(step, Purpose::Propose);
+                }
+            }
+            CostEvent::TimerSet(Timer::Retry, delay) => replica.judge_retry_timer(step, delay, audit),
+            CostEvent::TimerSet(Timer::Sync, delay) => {
+                audit.judge(Cost::Waits, no_longer(delay, step.options.sync_interval, "sync-interval"))
+            }
             CostEvent::Received(from, Message::Propose(proposal))
                 if replica.has_restarted || replica.logged_tallies.get(proposal.origin) > proposal.expected_tally =>
             {
@@ -138,6 +171,7 @@ impl CostModel<HybridReplica> for Model {
                     );
                 }
                 replica.is_proposing = true;
+                replica.proposed_at = step.at;
                 replica.proposed = tally;
                 replica.attempt_times = Repeats::default();
                 self.grant_to_others(step, Purpose::Propose);

@@ -31,6 +31,7 @@ use monitor::{COUNTED_ONCE, INCREMENTS_KEPT};
 use node::HybridReplica;
 use quorate::judge::LINEARIZABLE;
 use quorate::judge::{Cases, CasesOfChecks};
+use quorate::options::{Field, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
@@ -48,7 +49,7 @@ impl Declaration for HybridCounter {
     type Actor = HybridReplica;
     type Object = HybridCounter;
 
-    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::ALL.added;
+    const ADDED_OPTIONS: &'static [Field] = &join_fields::<5>(&[LogOptions::ALL.added, &[options::KEEP_RETRY_TIMER]]);
     const NAME: &'static str = "hybrid-counter";
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str = "a counter with fast local increments, whose global value is periodically agreed by consensus";
@@ -71,7 +72,13 @@ impl Declaration for HybridCounter {
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["crdt/hybrid.toml", "crdt/hybrid-swarm.toml", "crdt/hybrid-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/hybrid.toml",
+        "crdt/hybrid-swarm.toml",
+        "crdt/hybrid-cost-swarm.toml",
+        "crdt/hybrid-stress-swarm.toml",
+        "crdt/hybrid-loss-swarm.toml",
+    ];
 
     fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
         report::report(run, report);

@@ -4,6 +4,7 @@
 
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
 use super::monitor::{Fact, TallyMonitor};
+use super::options::KEEP_RETRY_TIMER;
 use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
@@ -11,6 +12,7 @@ use quorate::costs::CostChecks;
 use quorate::internal::Resends;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
+use quorate::retransmission::ResendTimer;
 use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::ActionCheck;
@@ -51,6 +53,8 @@ pub struct HybridReplica {
     waiting_readers: Vec<WaitingReader>,
     /// Requests for tallies, by read number. The proposal counts as the request [`PROPOSAL`] to this replica itself.
     resends: Resends<u32>,
+    /// Used only with `keep-retry-timer`.
+    retry_timer: ResendTimer,
 }
 
 /// A linearizable read, coordinated by `node`, that needs this replica's tally to be committed.
@@ -131,7 +135,7 @@ impl HybridReplica {
             ctx.fact(Fact::Proposed(self.tally));
             self.resends.sent(ctx, ctx.node(), PROPOSAL, ctx.options().retry_interval);
             self.propose(ctx);
-            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+            self.arm_retry_timer(ctx);
         }
     }
 
@@ -224,12 +228,21 @@ impl HybridReplica {
         for peer in ctx.others().iter() {
             self.resends.sent(ctx, peer, self.last_read_number, ctx.options().retry_interval);
         }
-        ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+        self.arm_retry_timer(ctx);
         self.handle_tally_request(ctx, ctx.node(), self.last_read_number);
         self.complete_reads(ctx);
     }
 
+    fn arm_retry_timer(&mut self, ctx: &mut Ctx<'_>) {
+        let interval = ctx.options().retry_interval;
+        match KEEP_RETRY_TIMER.added_value(ctx) {
+            0 => ctx.set_timer(Timer::Retry, interval),
+            _ => self.retry_timer.arm(ctx, Timer::Retry, interval),
+        }
+    }
+
     fn retransmit(&mut self, ctx: &mut Ctx<'_>) {
+        self.retry_timer.fired();
         let interval = ctx.options().retry_interval;
         for (read_number, read) in &self.pending_reads {
             let unresponsive = ctx.others().iter().filter(|node| !read.responders.contains(node));
@@ -241,7 +254,7 @@ impl HybridReplica {
             ctx.repeating(|ctx| self.propose(ctx));
         }
         if self.proposed_tally.is_some() || !self.pending_reads.is_empty() {
-            ctx.set_timer(Timer::Retry, ctx.options().retry_interval);
+            self.arm_retry_timer(ctx);
         }
     }
 
@@ -318,6 +331,7 @@ impl Actor for HybridReplica {
             last_read_number: 0,
             waiting_readers: Vec::new(),
             resends: Resends::default(),
+            retry_timer: ResendTimer::default(),
         }
     }
 

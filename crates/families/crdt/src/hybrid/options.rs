@@ -1,6 +1,8 @@
 //! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
+use quorate::internal::mark_added;
+use quorate::options::join_fields;
 use quorate::options::{Field, OptionError};
 use quorate::registry::Job;
 use quorate_consensus::internal::LogOptions;
@@ -48,7 +50,7 @@ pub enum Mistake {
 pub struct RaftOptions(pub raft::options::Options);
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = LogOptions::ALL.fields;
+    const FIELDS: &'static [Field] = &join_fields::<8>(&[LogOptions::ALL.fields, &[KEEP_RETRY_TIMER]]);
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         embedded::options_from(job, &[]).map(RaftOptions)
@@ -56,5 +58,15 @@ impl quorate::options::Options for RaftOptions {
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {
         LogOptions::ALL.declare_rules(rules);
+        mark_added(rules, KEEP_RETRY_TIMER.name);
+        // Released swarms of schema 2 keep their draws.
+        rules.never_draw(&[KEEP_RETRY_TIMER.name]);
     }
 }
+
+pub(super) const KEEP_RETRY_TIMER: Field = Field::flag(
+    "keep-retry-timer",
+    false,
+    "If true, a new read or proposal leaves a running `retry` timer alone. If false, it restarts the timer, so frequent linearizable \
+     reads put off all repeats.",
+);

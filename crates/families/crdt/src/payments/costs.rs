@@ -2,6 +2,7 @@
 
 use super::message::Message;
 use super::node::{LEDGER_NODE, PaymentNode};
+use quorate::costs::no_longer;
 use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step};
 use quorate::prelude::*;
 use quorate_epidemic::internal::{Allowance, RepeatAudit, require};
@@ -17,6 +18,10 @@ pub(super) const CHECKS: CostChecks<PaymentNode> = CostChecks::of::<Model>(&[
         "only the ledger logs, one record for a payment, and payments that arrive during a forced write share the next",
     ),
     (Cost::Retries, "the wait between repeats doubles, and with `adaptive-resend` covers a round trip"),
+    (
+        Cost::Waits,
+        "the wait between repeats at most doubles, unless with `adaptive-resend` the measured round trips justify more",
+    ),
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -54,8 +59,10 @@ struct Gateway {
 impl Gateway {
     fn judge_repeat(&mut self, step: &Step<'_, PaymentNode>, request: OpId, audit: &mut Audit) {
         let options = step.options;
-        self.unanswered.judge_repeat(step, request, options.resend_interval, audit);
+
         let backoff = options.resend_interval.saturating_mul(2_u64.saturating_pow(self.repeat_counts.spent(&request) as u32));
+        self.unanswered.judge_lateness(step, request, backoff, "resend, doubled for each repeat", audit);
+        self.unanswered.judge_repeat(step, request, options.resend_interval, audit);
         audit.judge(Cost::Messages, self.repeat_counts.spend(request, 1, u64::from(options.attempts_max - 1), "repeats"));
         if audit.has_exact_clocks() {
             audit.judge(Cost::Retries, self.repeat_times.check(request, step.at, backoff, "the request"));
@@ -97,6 +104,7 @@ impl CostModel<PaymentNode> for Model {
             CostEvent::Appended(charge) => {
                 audit.judge(Cost::Syncs, self.records.spend(&charge.payment_id, "no payment needs that record"))
             }
+            CostEvent::TimerSet(_, delay) => audit.judge(Cost::Waits, no_longer(delay, step.options.resend_interval, "resend")),
             CostEvent::Restart => *gateway = Gateway::default(),
             _ => {}
         }

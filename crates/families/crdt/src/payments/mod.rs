@@ -58,8 +58,14 @@ impl Declaration for Payments {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] =
-        &["crdt/payments.toml", "crdt/payments-swarm.toml", "crdt/payments-cost-swarm.toml", "museum/idempotency-expiry.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/payments.toml",
+        "crdt/payments-swarm.toml",
+        "crdt/payments-cost-swarm.toml",
+        "museum/idempotency-expiry.toml",
+        "crdt/payments-stress-swarm.toml",
+        "crdt/payments-loss-swarm.toml",
+    ];
 
     fn request(_: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
         match operation {

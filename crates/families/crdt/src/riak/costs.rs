@@ -21,6 +21,7 @@ pub(super) const CHECKS: CostChecks<RiakNode> = CostChecks::of::<Model>(&[
     ),
     (Cost::Retries, "a repeat waits for the next `interval`, and with `adaptive-resend` for a round trip"),
     (Cost::Idle, "a node starts one exchange of anti-entropy in each `interval`"),
+    (Cost::Waits, "a repeat waits at most `interval`, or with `adaptive-resend` as long as the measured round trips justify"),
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -142,6 +143,7 @@ impl Model {
         if let Some(call) = call_of(message) {
             let unanswered = self.nodes.entry(step.node).or_default().unanswered.entry(to).or_default();
             if self.rounds.is_in_round() {
+                unanswered.judge_lateness(step, call, interval, "interval", audit);
                 return unanswered.judge_repeat(step, call, interval, audit);
             }
             unanswered.open(call, step.at);
@@ -188,7 +190,7 @@ impl Model {
 
 impl CostModel<RiakNode> for Model {
     fn observe(&mut self, step: &Step<'_, RiakNode>, event: CostEvent<'_, RiakNode>, audit: &mut Audit) {
-        self.rounds.observe(step, event);
+        self.rounds.observe(step, event, step.options.anti_entropy_interval, audit);
         self.forced_writes.observe(step, event, true, audit);
         if starts_handler(event) {
             self.received = None;

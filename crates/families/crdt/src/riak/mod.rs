@@ -81,7 +81,13 @@ impl Declaration for RiakCounters {
     const OPTIONS: &'static [Field] =
         &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] = &["crdt/riak.toml", "crdt/riak-swarm.toml", "crdt/riak-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "crdt/riak.toml",
+        "crdt/riak-swarm.toml",
+        "crdt/riak-cost-swarm.toml",
+        "crdt/riak-stress-swarm.toml",
+        "crdt/riak-loss-swarm.toml",
+    ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();

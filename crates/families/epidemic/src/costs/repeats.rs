@@ -1,6 +1,7 @@
 //! The cost of retransmission: a node repeats only unanswered requests, and only after a timeout.
 
 use super::is_enabled;
+use quorate::costs::no_longer;
 use quorate::costs::{Audit, Cost, Step};
 use quorate::internal::ADAPTIVE_RESEND;
 use quorate::prelude::*;
@@ -41,6 +42,19 @@ impl<K: Ord + Copy> RepeatAudit<K> {
             self.round_trip_min = self.round_trip_min.min(at.since(opened_at));
             self.open.remove(&key);
         }
+    }
+
+    /// When the request that has waited longest was last sent.
+    pub fn oldest_transmission(&self) -> Option<Time> {
+        self.open.values().map(|open| open.sent_at).min()
+    }
+
+    /// Call this before [`RepeatAudit::judge_repeat`], if the protocol repeats a request after at most `limit`. With
+    /// `adaptive-resend`, the limit follows from the round trips instead.
+    pub fn judge_lateness<A: Actor>(&self, step: &Step<'_, A>, key: K, limit: Nanos, source: &str, audit: &mut Audit) {
+        let is_judged = audit.has_punctual_timers() && !is_enabled(step, &ADAPTIVE_RESEND);
+        let open = self.open.get(&key).filter(|_| is_judged);
+        audit.judge(Cost::Waits, open.map(|open| no_longer(step.at.since(open.sent_at.max(open.opened_at)), limit, source)));
     }
 
     /// Judges a repeat. `interval` is the period of the protocol's timer.

@@ -2,6 +2,7 @@
 
 use super::starts_handler;
 use crate::gossip::options::{Mode, Rounds};
+use quorate::costs::SharedTimers;
 use quorate::costs::{Audit, Cost, CostEvent, Repeats, Step, at_most};
 use quorate::prelude::*;
 
@@ -13,17 +14,19 @@ pub fn closed_form_of_rounds(rounds: &Rounds, nodes: u32, report: &Report) -> Cl
     ClosedForm::new("round of a replica", messages, round_count)
 }
 
-/// Judges [`Cost::Idle`].
+/// Judges [`Cost::Idle`] and [`Cost::Waits`].
 #[derive(Default)]
 pub struct RoundAudit {
     starts: Repeats<NodeId>,
+    timers: SharedTimers,
     /// The peers that the running handler has contacted. `None` unless it handles a timer.
     contacted: Option<ChunkSet<NodeId>>,
 }
 
 impl RoundAudit {
     /// Takes every event of the run.
-    pub fn observe<A: Actor>(&mut self, step: &Step<'_, A>, event: CostEvent<'_, A>) {
+    pub fn observe<A: Actor>(&mut self, step: &Step<'_, A>, event: CostEvent<'_, A>, interval: Nanos, audit: &mut Audit) {
+        self.timers.observe(step, event, |_| Some((interval, "interval")), audit);
         if starts_handler(event) {
             self.contacted = matches!(event, CostEvent::Timer(_)).then(ChunkSet::new);
         }

@@ -3,6 +3,7 @@
 use super::message::Message;
 use super::node::Node;
 use crate::costs::{Neighbours, RepeatAudit, require};
+use quorate::costs::no_longer;
 use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step, at_most};
 use quorate::prelude::*;
 
@@ -14,6 +15,7 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[
     (Cost::Bytes, "an entry has 21 bytes, and an acknowledgement 9"),
     (Cost::Syncs, "a node logs each entry once, and entries that arrive during a forced write share the next"),
     (Cost::Retries, "a repeat waits for `resend`, and with `adaptive-resend` for a round trip"),
+    (Cost::Waits, "a repeat waits at most twice `resend`, or with `adaptive-resend` as long as the measured round trips justify"),
 ]);
 
 /// `None` if the links change during the run.
@@ -58,6 +60,7 @@ impl Observed {
             return unacknowledged.open(id, step.at);
         };
         audit.judge(Cost::Retries, audit.has_exact_clocks().then_some(has_waited));
+        unacknowledged.judge_lateness(step, id, 2 * interval, "twice resend", audit);
         unacknowledged.judge_repeat(step, id, interval, audit);
     }
 }
@@ -89,6 +92,7 @@ impl CostModel<Node> for Model {
                 let is_new = node.logged.insert(entry.id);
                 audit.judge(Cost::Syncs, require(is_new, "its log has that entry"));
             }
+            CostEvent::TimerSet(_, delay) => audit.judge(Cost::Waits, no_longer(delay, step.options.resend_interval, "resend")),
             CostEvent::Restart => *node = Observed::default(),
             _ => {}
         }

@@ -37,8 +37,13 @@ impl Declaration for Flooding {
     const OPTIONS: &'static [Field] =
         &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] =
-        &["gossip/flooding.toml", "gossip/flooding-swarm.toml", "gossip/flooding-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "gossip/flooding.toml",
+        "gossip/flooding-swarm.toml",
+        "gossip/flooding-cost-swarm.toml",
+        "gossip/flooding-stress-swarm.toml",
+        "gossip/flooding-loss-swarm.toml",
+    ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();

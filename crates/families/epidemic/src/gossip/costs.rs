@@ -17,6 +17,7 @@ pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<Model>(&[
     (Cost::Bytes, "a message has 6 bytes, and 28 for each key of the state"),
     (Cost::Syncs, "only a client's write is logged and forced, once; with group commit, all waiting writes share a forced write"),
     (Cost::Idle, "a replica contacts at most `fanout` distinct peers, once per `interval`"),
+    (Cost::Waits, "a round begins at most `interval` after the last"),
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -65,7 +66,7 @@ impl Model {
 
 impl CostModel<Replica> for Model {
     fn observe(&mut self, step: &Step<'_, Replica>, event: CostEvent<'_, Replica>, audit: &mut Audit) {
-        self.rounds.observe(step, event);
+        self.rounds.observe(step, event, step.options.rounds.interval, audit);
         self.replies.observe(event);
         // Even without group commit, a replica forces one write at a time.
         self.forced_writes.observe(step, event, true, audit);

@@ -69,6 +69,8 @@ impl Declaration for Gossip {
         "world/byzantine.toml",
         "course/chat.toml",
         "course/restaurant.toml",
+        "gossip/gossip-stress-swarm.toml",
+        "gossip/gossip-initial-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

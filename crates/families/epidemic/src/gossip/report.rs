@@ -104,10 +104,15 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
     };
     // Maps each operation's index to the value that its write overwrote.
     let overwritten_values: ChunkMap<usize, u64> = run.facts.iter().filter_map(|(_, _, fact)| overwritten_value(fact)).collect();
+    // A write that only replicas which are down have seen cannot have replaced anything on the others.
+    let is_any_down = run.replicas.iter().any(Option::is_none);
+    let unheld = outcome.convergence.updates.iter().filter(|update| is_any_down && update.holders == 0 && !update.lost);
+    let stranded: ChunkSet<usize> = unheld.map(|update| update.operation.index()).collect();
     let mut writes = Vec::new();
+
     for (index, ((request, _), operation)) in run.client_calls.iter().zip(&outcome.operations).enumerate() {
         if let (Request::Write(key, value), OperationStatus::Ok | OperationStatus::Unknown) = (*request, operation.status) {
-            let acknowledged = operation.status == OperationStatus::Ok;
+            let acknowledged = operation.status == OperationStatus::Ok && !stranded.contains(&index);
             writes.push(register::Write { key, value, previous: overwritten_values.get(&index).copied(), acknowledged });
         }
     }

@@ -19,6 +19,7 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[
     (Cost::Bytes, "a rumor has 33 bytes and its feedback 18; a pull lists exactly the rumors that were pushed with it"),
     (Cost::Syncs, "a node logs and forces only a rumor that is new to it, once"),
     (Cost::Idle, "a node contacts one peer in each `interval`"),
+    (Cost::Waits, "a cycle begins at most `interval` after the last"),
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -188,7 +189,7 @@ impl Model {
 
 impl CostModel<Node> for Model {
     fn observe(&mut self, step: &Step<'_, Node>, event: CostEvent<'_, Node>, audit: &mut Audit) {
-        self.rounds.observe(step, event);
+        self.rounds.observe(step, event, step.options.interval, audit);
         self.feedback.observe(event);
         self.forced_writes.observe(step, event, is_enabled(step, &GROUP_COMMIT), audit);
         if starts_handler(event) {

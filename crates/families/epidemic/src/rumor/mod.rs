@@ -71,8 +71,14 @@ impl Declaration for RumorMongering {
     const OPTIONS: &'static [Field] =
         &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
-    const SCENARIOS: &'static [&'static str] =
-        &["gossip/rumor.toml", "gossip/rumor-table.toml", "gossip/rumor-swarm.toml", "gossip/rumor-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "gossip/rumor.toml",
+        "gossip/rumor-table.toml",
+        "gossip/rumor-swarm.toml",
+        "gossip/rumor-cost-swarm.toml",
+        "gossip/rumor-stress-swarm.toml",
+        "gossip/rumor-initial-swarm.toml",
+    ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();

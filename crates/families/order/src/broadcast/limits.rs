@@ -3,6 +3,7 @@
 use super::fact::Fact;
 use super::message::{Envelope, Message, Record, Timer};
 use super::node::Process;
+use super::options::Options;
 use super::options::{Guarantee, Relay};
 use crate::MessageId;
 use crate::limits::{self, Judge, Limits, PerNode};
@@ -18,6 +19,7 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     limits::BYTES,
     (Cost::Syncs, "each process forces one record of a message and one of its delivery, with group commit"),
     limits::RETRIES,
+    limits::WAITS,
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -202,6 +204,13 @@ impl Observed {
 }
 
 impl Limits<Process> for Observed {
+    fn period(options: &Options, timer: Timer) -> Option<(Nanos, &'static str)> {
+        Some(match timer {
+            Timer::Resend => (options.resend_interval, "resend"),
+            Timer::Heartbeat => (options.heartbeat_interval, "heartbeat"),
+        })
+    }
+
     fn needs_sync(record: &Record) -> bool {
         !matches!(record, Record::HeldByAll(_))
     }

@@ -85,6 +85,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             "order/best-effort-swarm.toml",
             "order/best-effort-cost-swarm.toml",
             "order/broadcast-cost.toml",
+            "order/best-effort-stress-swarm.toml",
         ],
     },
     ProtocolInfo {
@@ -98,7 +99,13 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             Mistake::ForgetsDelivered.variant_info(),
             Waste::ResendsToAll.variant_info(),
         ],
-        scenarios: &["order/broadcast-reliable.toml", "order/reliable-swarm.toml", "order/reliable-cost-swarm.toml"],
+        scenarios: &[
+            "order/broadcast-reliable.toml",
+            "order/reliable-swarm.toml",
+            "order/reliable-cost-swarm.toml",
+            "order/reliable-stress-swarm.toml",
+            "order/reliable-loss-swarm.toml",
+        ],
     },
     ProtocolInfo {
         guarantee: Guarantee::Uniform,
@@ -111,7 +118,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             Mistake::ForgetsDelivered.variant_info(),
             Waste::ResendsToAll.variant_info(),
         ],
-        scenarios: &["order/broadcast-uniform.toml", "order/uniform-swarm.toml", "order/uniform-cost-swarm.toml"],
+        scenarios: &[
+            "order/broadcast-uniform.toml",
+            "order/uniform-swarm.toml",
+            "order/uniform-cost-swarm.toml",
+            "order/uniform-stress-swarm.toml",
+        ],
     },
     ProtocolInfo {
         guarantee: Guarantee::Fifo,
@@ -124,7 +136,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             Mistake::ForgetsDelivered.variant_info(),
             Waste::NeedlessVectorClock.variant_info(),
         ],
-        scenarios: &["order/broadcast-fifo.toml", "order/fifo-swarm.toml", "order/fifo-cost-swarm.toml"],
+        scenarios: &[
+            "order/broadcast-fifo.toml",
+            "order/fifo-swarm.toml",
+            "order/fifo-cost-swarm.toml",
+            "order/fifo-stress-swarm.toml",
+        ],
     },
     ProtocolInfo {
         guarantee: Guarantee::Causal,
@@ -137,7 +154,12 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             Mistake::ForgetsDelivered.variant_info(),
             Waste::ResendsToAll.variant_info(),
         ],
-        scenarios: &["order/broadcast-causal.toml", "order/causal-swarm.toml", "order/causal-cost-swarm.toml"],
+        scenarios: &[
+            "order/broadcast-causal.toml",
+            "order/causal-swarm.toml",
+            "order/causal-cost-swarm.toml",
+            "order/causal-stress-swarm.toml",
+        ],
     },
     ProtocolInfo {
         guarantee: Guarantee::Total,
@@ -150,7 +172,13 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
             Mistake::ForgetsDelivered.variant_info(),
             Waste::ResendsToAll.variant_info(),
         ],
-        scenarios: &["order/broadcast-lamport.toml", "order/lamport-swarm.toml", "order/lamport-cost-swarm.toml"],
+        scenarios: &[
+            "order/broadcast-lamport.toml",
+            "order/lamport-swarm.toml",
+            "order/lamport-cost-swarm.toml",
+            "order/lamport-stress-swarm.toml",
+            "order/lamport-loss-swarm.toml",
+        ],
     },
 ];
 

@@ -13,6 +13,7 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<PerNode<Observed>>(
     limits::BYTES,
     (Cost::Syncs, "one record per reservation or block that is used up; with snowflake, one per half of the time reserved ahead"),
     limits::RETRIES,
+    limits::WAITS,
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -30,6 +31,8 @@ struct Observed {
     ticks: u64,
     /// The value of `ticks` when each request was first sent.
     sent_at_tick: ChunkMap<AllocationRequest, u64>,
+    /// The ticks from then to its latest repeat.
+    repeated_after: ChunkMap<AllocationRequest, u64>,
 }
 
 impl Observed {
@@ -44,7 +47,9 @@ impl Observed {
         judge.size(&message, request_bytes);
         judge.require(Cost::Messages, to == ALLOCATOR && step.node != ALLOCATOR, "only other nodes ask, and only the allocator");
         if is_retry {
-            judge.backs_off(self.sent_at_tick.get(&request).map_or(0, |tick| self.ticks - tick));
+            let ticks = self.sent_at_tick.get(&request).map_or(0, |tick| self.ticks - tick);
+            judge.backs_off(ticks);
+            judge.skips_no_repeat(self.repeated_after.insert(request, ticks).unwrap_or(0), ticks);
             return judge.repeat_at_tick(options.resend_interval, to, "copies", item);
         }
         let limit = match options.scheme {
@@ -81,12 +86,14 @@ impl Limits<Node> for Observed {
             }
             CostEvent::Received(from, Message::Allocated(request, _)) => {
                 self.sent_at_tick.remove(request);
+                self.repeated_after.remove(request);
                 judge.close(from, "copies", request.wire_digest());
             }
             CostEvent::Timer(Timer::Resend) => {
                 self.ticks += 1;
                 judge.periodic(Cost::Retries, step.options.resend_interval, step.node, "rounds of repeats", ());
             }
+            CostEvent::TimerSet(Timer::Resend, delay) => judge.no_longer(delay, step.options.resend_interval, "resend"),
             CostEvent::Sent(to, message) => self.check_message(step, to, *message, judge),
             CostEvent::Appended(mark) => self.check_mark(step, *mark, judge),
             _ => {}

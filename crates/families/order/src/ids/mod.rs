@@ -65,8 +65,14 @@ impl Declaration for UniqueIds {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] =
-        &["order/ids.toml", "order/ids-clock-step.toml", "order/ids-swarm.toml", "order/ids-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/ids.toml",
+        "order/ids-clock-step.toml",
+        "order/ids-swarm.toml",
+        "order/ids-cost-swarm.toml",
+        "order/ids-stress-swarm.toml",
+        "order/ids-loss-swarm.toml",
+    ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();

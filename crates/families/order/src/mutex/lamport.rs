@@ -80,6 +80,8 @@ impl MutexAlgorithm for Lamport {
         "order/mutex-handover.toml",
         "order/mutex-crowd.toml",
         "museum/lamport-mutex-nofifo.toml",
+        "order/mutex-lamport-stress-swarm.toml",
+        "order/mutex-lamport-loss-swarm.toml",
     ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::Lamport>()];
 

@@ -5,6 +5,7 @@ use super::maekawa::Maekawa;
 use super::monitor::Fact;
 use super::node::{Node, Timer};
 use super::options::Links;
+use super::options::Options;
 use super::ricart_agrawala::RicartAgrawala;
 use super::suzuki_kasami::SuzukiKasami;
 use super::{MutexAlgorithm, quorums};
@@ -20,6 +21,7 @@ pub(super) const fn checks<A: MutexAlgorithm>() -> CostChecks<Node<A>> {
         ),
         limits::BYTES,
         limits::RETRIES,
+        limits::WAITS,
     ])
 }
 
@@ -28,6 +30,9 @@ pub(super) enum Waste {
     /// The links check for unacknowledged messages four times as often as `resend` says.
     #[variant(caught_by = Cost::Retries.name())]
     ResendsTooSoon,
+    /// The links check for unacknowledged messages half as often as `resend` says.
+    #[variant(caught_by = Cost::Waits.name())]
+    ResendsTooLate,
 }
 
 /// The built-in algorithms. Of any other, only the links are judged.
@@ -121,6 +126,8 @@ struct Link {
     acknowledged: u64,
     /// The value of `ticks` when the link last made progress or became busy.
     waits_since_tick: u64,
+    /// The value of `ticks` at its latest repeat.
+    repeated_at_tick: u64,
 }
 
 impl Observed {
@@ -157,7 +164,10 @@ impl Observed {
                 }
             }
             CostEvent::Sent(to, &Packet::Again { number, .. }) => {
-                let ticks = self.ticks - self.links.entry(to).or_default().waits_since_tick;
+                let link = self.links.entry(to).or_default();
+                let ticks = self.ticks - link.waits_since_tick;
+                let repeated_at = std::mem::replace(&mut link.repeated_at_tick, self.ticks);
+                judge.skips_no_repeat(repeated_at.saturating_sub(link.waits_since_tick), ticks);
                 judge.require(Cost::Messages, uses_acks, "its links are given");
                 judge.require(Cost::Retries, ticks > 1, "the link has not waited for a whole interval");
                 if !judge.is_adaptive {
@@ -171,6 +181,10 @@ impl Observed {
 }
 
 impl<A: MutexAlgorithm> Limits<Node<A>> for Observed {
+    fn period(options: &Options<A::Mistake>, timer: Timer) -> Option<(Nanos, &'static str)> {
+        (timer == Timer::Resend).then_some((options.resend_interval, "resend"))
+    }
+
     fn observe(&mut self, step: &Step<'_, Node<A>>, event: CostEvent<'_, Node<A>>, judge: &mut Judge<'_>) {
         self.observe_links(step, event, judge);
         // A restarted node has withdrawn, but answers to its earlier requests may still arrive.

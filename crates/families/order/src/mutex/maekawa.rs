@@ -171,6 +171,7 @@ impl MutexAlgorithm for Maekawa {
         "order/mutex-maekawa-crash.toml",
         "order/mutex-maekawa-swarm.toml",
         "order/mutex-maekawa-cost-swarm.toml",
+        "order/mutex-maekawa-stress-swarm.toml",
     ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::Maekawa>()];
 

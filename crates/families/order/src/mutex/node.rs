@@ -64,7 +64,11 @@ impl<A: MutexAlgorithm> Node<A> {
         LinkOptions {
             uses_acks: options.links == options::Links::Lossy,
             is_fifo: A::has_fifo_links(options),
-            resend_interval: options.resend_interval / if is_planted(ctx, Waste::ResendsTooSoon) { 4 } else { 1 },
+            resend_interval: match options.resend_interval {
+                interval if is_planted(ctx, Waste::ResendsTooSoon) => interval / 4,
+                interval if is_planted(ctx, Waste::ResendsTooLate) => interval * 2,
+                interval => interval,
+            },
             timer: Timer::Resend,
         }
     }

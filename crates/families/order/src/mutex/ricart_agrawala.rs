@@ -80,6 +80,7 @@ impl MutexAlgorithm for RicartAgrawala {
         "order/mutex-ricart-agrawala-crash.toml",
         "order/mutex-ricart-agrawala-swarm.toml",
         "order/mutex-ricart-agrawala-cost-swarm.toml",
+        "order/mutex-ricart-agrawala-stress-swarm.toml",
     ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::RicartAgrawala>()];
 

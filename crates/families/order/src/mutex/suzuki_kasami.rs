@@ -87,6 +87,7 @@ impl MutexAlgorithm for SuzukiKasami {
         "order/mutex-suzuki-kasami-crash.toml",
         "order/mutex-suzuki-kasami-swarm.toml",
         "order/mutex-suzuki-kasami-cost-swarm.toml",
+        "order/mutex-suzuki-kasami-stress-swarm.toml",
     ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::SuzukiKasami>()];
 

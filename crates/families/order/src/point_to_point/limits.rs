@@ -1,7 +1,9 @@
 //! What point-to-point delivery may cost (Cachin, Guerraoui and Rodrigues 2011, §2.4).
 
+use super::message::Resend;
 use super::message::{Message, Record};
 use super::node::Node;
+use super::options::Options;
 use crate::limits::{self, Judge, Limits, PerNode};
 use crate::request::Request;
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
@@ -12,6 +14,7 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<PerNode<Observed>>(
     limits::BYTES,
     (Cost::Syncs, "one forced record at the sender and one per delivery, with group commit; none with fire and forget"),
     limits::RETRIES,
+    limits::WAITS,
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -27,6 +30,10 @@ const ENVELOPE_BYTES: usize = 20;
 struct Observed;
 
 impl Limits<Node> for Observed {
+    fn period(options: &Options, _: Resend) -> Option<(Nanos, &'static str)> {
+        Some((options.resend_interval, "resend"))
+    }
+
     fn needs_sync(record: &Record) -> bool {
         !matches!(record, Record::Acknowledged { .. })
     }
@@ -49,6 +56,7 @@ impl Limits<Node> for Observed {
                         judge.open(to, "copies", u64::from(envelope.number));
                     }
                     Message::Retransmission(envelope) => {
+                        judge.by_second_tick(options.resend_interval, to, "copies", u64::from(envelope.number));
                         judge.repeat(options.resend_interval, to, "copies", u64::from(envelope.number))
                     }
                     Message::Ack(number) => judge.spend(to, "acknowledgements", u64::from(number)),

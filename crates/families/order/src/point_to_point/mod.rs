@@ -54,8 +54,14 @@ impl Declaration for Node {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
-    const SCENARIOS: &'static [&'static str] =
-        &["order/delivery.toml", "order/delivery-cost.toml", "order/delivery-swarm.toml", "order/delivery-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/delivery.toml",
+        "order/delivery-cost.toml",
+        "order/delivery-swarm.toml",
+        "order/delivery-cost-swarm.toml",
+        "order/delivery-stress-swarm.toml",
+        "order/delivery-loss-swarm.toml",
+    ];
 
     /// Filters out every request: a read returns only the contacted node's deliveries, so a client history cannot be checked.
     fn history(_: &Options) -> HistoryAdapter<Node> {

@@ -3,6 +3,7 @@
 use super::message::{Message, Record, SequencedMessage, Timer, Token, TokenPosition};
 use super::monitor::Fact;
 use super::node::Process;
+use super::options::Options;
 use super::options::SequencingMode;
 use crate::limits::{self, Judge, Limits, PerNode};
 use crate::sequencer::epoch::Epoch;
@@ -17,6 +18,7 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
         "one record per broadcast, number, delivery and promise, with group commit; two per hop only without regeneration",
     ),
     limits::RETRIES,
+    limits::WAITS,
     (Cost::Idle, "a holder with nothing to number keeps the token for the time `pace`"),
 ]);
 
@@ -51,6 +53,17 @@ fn message_bytes(message: &Message, node_count: usize) -> usize {
 
 fn hop(position: TokenPosition) -> (Epoch, u64) {
     (position.epoch, position.hop)
+}
+
+fn check_timer(options: &Options, timer: Timer, delay: Nanos, judge: &mut Judge<'_>) {
+    let (limit, source) = match timer {
+        Timer::PassIdleToken => (options.idle_hold_time, "pace"),
+        Timer::ResendToken if judge.is_adaptive => return,
+        Timer::ResendToken | Timer::ResendProbeOrSeal => (options.ack_timeout, "ack-timeout"),
+        Timer::TokenTimeout => (options.token_timeout, "token-timeout"),
+        Timer::Regenerate => (options.token_timeout + options.token_timeout.max(options.ack_timeout), "twice token-timeout"),
+    };
+    judge.no_longer(delay, limit, source);
 }
 
 #[derive(Default)]
@@ -216,6 +229,7 @@ impl Limits<Process> for Observed {
             CostEvent::Timer(Timer::ResendProbeOrSeal) => {
                 judge.periodic(Cost::Retries, step.options.ack_timeout, step.node, "rounds of repeats", ())
             }
+            CostEvent::TimerSet(timer, delay) => check_timer(step.options, timer, delay, judge),
             CostEvent::Fact(Fact::TokenReceived(_)) => {
                 self.token_received_at = step.at;
                 self.has_numbered = false;

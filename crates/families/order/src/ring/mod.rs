@@ -90,6 +90,8 @@ impl Declaration for TokenRing {
         "order/token-loss.toml",
         "order/token-ring-swarm.toml",
         "order/token-ring-cost-swarm.toml",
+        "order/token-ring-stress-swarm.toml",
+        "order/token-ring-loss-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
@@ -134,8 +136,12 @@ impl Declaration for MovingSequencer {
     const METRICS: &'static [MetricInfo] = TokenRing::METRICS;
     const OPTIONS: &'static [Field] = TokenRing::OPTIONS;
     const ADDED_OPTIONS: &'static [Field] = TokenRing::ADDED_OPTIONS;
-    const SCENARIOS: &'static [&'static str] =
-        &["order/moving-sequencer.toml", "order/moving-sequencer-swarm.toml", "order/moving-sequencer-cost-swarm.toml"];
+    const SCENARIOS: &'static [&'static str] = &[
+        "order/moving-sequencer.toml",
+        "order/moving-sequencer-swarm.toml",
+        "order/moving-sequencer-cost-swarm.toml",
+        "order/moving-sequencer-stress-swarm.toml",
+    ];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         Ok(Options { sequencing: SequencingMode::MovingSequencer, ..TokenRing::options(job)? })

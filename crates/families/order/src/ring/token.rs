@@ -308,7 +308,8 @@ impl Process {
         let least = ctx.options().ack_timeout;
         self.hand_overs.retain(|_, _| false);
         self.hand_overs.sent(ctx, to, token.position, least);
-        ctx.set_timer(Timer::ResendToken, self.hand_overs.timeout(ctx, to, least));
+        let timeout = self.hand_overs.timeout(ctx, to, least);
+        ctx.set_timer(Timer::ResendToken, timeout);
         self.passed_token = Some(PassedToken { token, to, send_attempts: 1 });
     }
 
@@ -326,7 +327,8 @@ impl Process {
         ctx.send(passed_token.to, Message::TokenRetransmission(passed_token.token.clone()));
         let least = ctx.options().ack_timeout;
         self.hand_overs.repeated(ctx, passed_token.to, passed_token.token.position, least);
-        ctx.set_timer(Timer::ResendToken, self.hand_overs.timeout(ctx, passed_token.to, least));
+        let timeout = self.hand_overs.timeout(ctx, passed_token.to, least);
+        ctx.set_timer(Timer::ResendToken, timeout);
     }
 
     /// Stops retransmitting the token. Called for `TokenAck` and for any other evidence that the token reached `position`.

@@ -5,6 +5,7 @@ use super::fact::Fact;
 use super::message::{Envelope, Message, Progress, Record, Timer};
 use super::node::Process;
 use super::options::MessagePattern;
+use super::options::Options;
 use crate::MessageId;
 use crate::limits::{self, Judge, Limits, PerNode};
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
@@ -19,6 +20,7 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     limits::BYTES,
     (Cost::Syncs, "one record per broadcast, number, promise and delivery that the options need, with group commit"),
     limits::RETRIES,
+    limits::WAITS,
     (Cost::Idle, "one heartbeat per interval and peer, from sequencers and their possible successors only"),
 ]);
 
@@ -362,6 +364,14 @@ fn is_needed(step: &Step<'_, Process>, to: NodeId, message: &Message) -> bool {
 }
 
 impl Limits<Process> for Observed {
+    fn period(options: &Options, timer: Timer) -> Option<(Nanos, &'static str)> {
+        match timer {
+            Timer::Heartbeat => Some((options.heartbeat_interval, "heartbeat")),
+            Timer::Resend => Some((options.resend_interval, "resend")),
+            Timer::Linger => None,
+        }
+    }
+
     fn observe(&mut self, step: &Step<'_, Process>, event: CostEvent<'_, Process>, judge: &mut Judge<'_>) {
         if limits::starts_step(event) {
             (self.input, self.last_repeated, self.is_taking_over) = (None, None, false);
@@ -374,6 +384,7 @@ impl Limits<Process> for Observed {
             CostEvent::Timer(Timer::Resend) => {
                 judge.periodic(Cost::Retries, step.options.resend_interval, step.node, "rounds of repeats", ())
             }
+            CostEvent::TimerSet(Timer::Linger, delay) => judge.no_longer(delay, step.options.batch_linger, "linger"),
             CostEvent::Timer(Timer::Linger) => {
                 self.linger_ticks += 1;
                 judge.periodic(Cost::Messages, step.options.batch_linger, step.node, "incomplete batches", ());

@@ -106,6 +106,8 @@ impl Declaration for FixedSequencer {
         "order/sequencer-takeover-swarm.toml",
         "order/sequencer-turmoil-swarm.toml",
         "museum/sequencer-failover.toml",
+        "order/sequencer-stress-swarm.toml",
+        "order/sequencer-loss-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
@@ -145,6 +147,7 @@ impl Declaration for SequencerPerChannel {
         "order/channels-load.toml",
         "order/channels-swarm.toml",
         "order/channels-cost-swarm.toml",
+        "order/channels-stress-swarm.toml",
     ];
     const OPTIONS: &'static [Field] =
         &join_fields::<{ PerChannelOptions::FIELDS.len() + 3 }>(&[PerChannelOptions::FIELDS, Self::ADDED_OPTIONS]);

@@ -1,8 +1,10 @@
 //! What the broadcast layer may add to the cost of Raft. The protocol `raft` has the checks of Raft itself.
 
 use super::fact::Fact;
+use super::message::Timer;
 use super::message::{Message, Record};
 use super::node::Process;
+use super::options::Options;
 use crate::limits::{self, Judge, Limits, PerNode};
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
@@ -12,6 +14,7 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     limits::BYTES,
     (Cost::Syncs, "besides Raft's records, one per broadcast and one per delivery; Raft and the broadcast each use group commit"),
     limits::RETRIES,
+    limits::WAITS,
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]
@@ -33,6 +36,10 @@ struct Observed {
 
 impl Limits<Process> for Observed {
     const OWNS_DISK: bool = false;
+
+    fn period(options: &Options, timer: Timer) -> Option<(Nanos, &'static str)> {
+        (timer == Timer::Retry).then_some((options.retry_interval, "retry"))
+    }
 
     fn observe(&mut self, step: &Step<'_, Process>, event: CostEvent<'_, Process>, judge: &mut Judge<'_>) {
         let me = step.node;

@@ -57,6 +57,9 @@ impl Declaration for Process {
         "order/broadcast-consensus-cost.toml",
         "order/consensus-swarm.toml",
         "order/consensus-cost-swarm.toml",
+        "order/consensus-stress-swarm.toml",
+        "order/consensus-loss-swarm.toml",
+        "order/consensus-far-swarm.toml",
     ];
 
     fn counts_values(_: &options::Options) -> bool {

@@ -10,6 +10,7 @@ use crate::report::section::{Part, Section};
 use crate::units::format_nanos;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::{Fault, ScheduledFault};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::time::format_duration;
 use quorate_engine::{FactKind, Time};
@@ -188,6 +189,9 @@ fn side_effects(outcome: &Outcome) -> Vec<String> {
     let mut lines = Vec::new();
     if outcome.overflows > 0 {
         lines.push(format!("{} because an inbox was full", count_with_noun(outcome.overflows.into(), "crash")));
+    }
+    if let withheld @ 1.. = outcome.additions().records_withheld {
+        lines.push(format!("{} withheld from recovery", count_with_noun(withheld, "freed record")));
     }
     let mut exceeded_bounds: Vec<_> = outcome.clock_bounds.iter().filter_map(|bound| Some((bound.broken?, bound))).collect();
     exceeded_bounds.compact_sort_by_key(|(at, bound)| (*at, bound.node));

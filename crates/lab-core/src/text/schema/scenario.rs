@@ -43,6 +43,9 @@ pub(crate) const TOP_LEVEL: Section<Plan, Settings> = section![
         "Processing time and queues of the nodes' machines. Default: no processing time.").table_or_tables(HOSTS),
     key("disks", types::table("[disks] or [[disks]]"),
         "Speed and size of the nodes' disks. Default: instant and unlimited.").table_or_tables(DISKS.keys),
+        defaulted!("withhold-freed", FLAG, false,
+        "Whether a node that restarts recovers without the records that its snapshots have freed. Swarms and `--verify` always withhold them.")
+    .hiding_default() => settings.withholds_freed_records,
     key("clocks", types::table("[clocks] or [[clocks]]"), "Errors of the nodes' clocks. Default: exact clocks.").table_or_tables(CLOCKS.keys),
     key("initial", types::table("[initial]"),
         "The state from which the nodes start: NAME = VALUE for all nodes, n0.NAME = VALUE for one. `quorate describe PROTOCOL` lists the names.").with_shape(ValueShape::Names),

@@ -5,6 +5,7 @@ use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
 use quorate_engine::collections::ChunkSet;
+use quorate_engine::internal::abridge;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{Estimate, Grid, NotApplied};
 use quorate_lab::report::escape::{self, one_line};
@@ -160,10 +161,7 @@ pub(super) fn first_line(observed: &str) -> String {
 /// Truncates the first line to [`OBSERVED_CHARS_MAX`].
 fn shorten(observed: &str) -> String {
     let words = first_line(observed).split_whitespace().map(escape::escape_hidden).collect::<Vec<_>>().join(" ");
-    match words.char_indices().nth(OBSERVED_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &words[..end]),
-        None => words,
-    }
+    abridge(&words, OBSERVED_CHARS_MAX)
 }
 
 /// The most lines of evidence that follow a failure, and their length.
@@ -175,13 +173,10 @@ fn evidence_lines(checked_case: &CheckedCase) -> Vec<String> {
     let case = &checked_case.case;
     // The table of comparisons has all that their lines cut off.
     let is_comparison = checked_case.seeds.is_some() && case.expectation.is_some();
-    if case.standing == VerdictStatus::Held || is_comparison || !shorten(&case.observed).ends_with('…') {
+    if case.standing == VerdictStatus::Held || is_comparison || !shorten(&case.observed).contains('…') {
         return Vec::new();
     }
-    let cut = |line: &str| {
-        let shown: String = line.chars().take(EVIDENCE_CHARS_MAX).collect();
-        format!("{}{}", escape::log(&escape::escape_hidden(&shown)), if shown.len() < line.len() { "…" } else { "" })
-    };
+    let cut = |line: &str| escape::log(&escape::escape_hidden(&abridge(line, EVIDENCE_CHARS_MAX))).into_owned();
     let mut lines: Vec<String> = case.observed.lines().map(cut).collect();
     if lines.len() > EVIDENCE_LINES_MAX {
         lines.splice(EVIDENCE_LINES_MAX / 2..=lines.len() - EVIDENCE_LINES_MAX / 2, ["…".to_string()]);

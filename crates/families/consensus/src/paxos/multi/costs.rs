@@ -6,7 +6,9 @@ use super::message::{Batch, HeartbeatResponse, Message, Proposals, Record, Share
 use super::monitor::Fact;
 use super::options::{Options, ReadMode};
 use super::server::MultiPaxos;
-use crate::costs::{Exchange, Judge, Leadership, LeadershipLimits, Model, Need, NodeCosts, Snapshots, Storage, starts_handler};
+use crate::costs::{
+    ElectionWaits, Exchange, Judge, Leadership, LeadershipLimits, Model, Need, NodeCosts, Snapshots, Storage, starts_handler,
+};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
 use crate::paxos::quorums::Quorums;
@@ -15,7 +17,7 @@ use quorate::costs::{Cost, CostChecks, CostEvent};
 use quorate::internal::CANDIDATE_BACKOFF;
 use quorate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::{NodeId, Time, Wire};
+use quorate_engine::{Nanos, NodeId, Time, Wire};
 
 pub(super) const CHECKS: CostChecks<MultiPaxos> = CostChecks::of::<Model<Server>>(&[
     (
@@ -35,6 +37,10 @@ pub(super) const CHECKS: CostChecks<MultiPaxos> = CostChecks::of::<Model<Server>
     (
         Cost::Delays,
         "without faults, commands are proposed, forced and applied as soon as the pipeline, the disk and a quorum allow",
+    ),
+    (
+        Cost::Waits,
+        "an election waits at most election-max, doubled for each spoiled attempt, and a repeat or a gap no longer than the measured round trips and reordering justify",
     ),
 ]);
 
@@ -57,6 +63,9 @@ struct Server {
     cause: Cause,
     storage: Storage,
     snapshots: Snapshots,
+    elections: ElectionWaits,
+    /// The round of the server's ballot, until it leads or follows.
+    campaign: Option<u64>,
     promised: Ballot,
     accepted: ChunkMap<Slot, Ballot>,
     applied: Slot,
@@ -156,6 +165,7 @@ impl NodeCosts<MultiPaxos> for Server {
             Record::Attempted(_) | Record::Promised(_) | Record::Accepted(..) | Record::DiskLost => Need::Now,
         };
         self.storage.observe(event, need_of, judge);
+        self.elections.observe(event);
         if starts_handler(event) {
             self.cause = Cause::Other;
             self.office.iter().for_each(|office| office.check_backlog(step.options, judge));
@@ -171,6 +181,7 @@ impl NodeCosts<MultiPaxos> for Server {
             }
             CostEvent::Replied(operation, _) => self.office.iter_mut().for_each(|office| office.leadership.note_reply(operation)),
             CostEvent::Timer(timer) => self.fire(step.options, timer, judge),
+            CostEvent::TimerSet(timer, delay) => self.arm(step, timer, delay, judge),
             CostEvent::Sent(to, message) => self.send(step.options, to, message, judge),
             CostEvent::Appended(record) => self.store(step, record, judge),
             CostEvent::Fact(fact) => self.report(step, fact, judge),
@@ -180,6 +191,43 @@ impl NodeCosts<MultiPaxos> for Server {
 }
 
 impl Server {
+    fn arm(&mut self, step: &Step<'_>, timer: Timer, delay: Nanos, judge: &mut Judge<'_>) {
+        let options = step.options;
+        match timer {
+            Timer::Election => {
+                let postpones_once = step.run.added_option(POSTPONE_ONCE.name) == Some(1);
+                self.elections.judge_length(step, delay, options.election_max, judge);
+                self.elections.judge_restart(postpones_once || delay > options.election_max, judge);
+            }
+            // The first check of a leader still has the timeouts of its campaign.
+            Timer::QuorumCheck => {
+                self.elections.judge_length(step, delay, options.election_max, judge);
+                self.elections.note_leader(step);
+            }
+            Timer::Heartbeat => judge.no_longer(delay, options.heartbeat_interval, "heartbeat"),
+            // The server has accepted the sender as its leader.
+            Timer::LeaderSilence => {
+                judge.no_longer(delay, options.election_min, "election-min");
+                self.campaign = None;
+                self.elections.note_leader(step);
+            }
+        }
+    }
+
+    fn note_rivalry(&mut self, from: NodeId, message: &Message) {
+        let spoiled = match *message {
+            Message::Promise(ballot, _) => {
+                Some(ballot.round).filter(|round| self.campaign != Some(*round) && self.office.is_none())
+            }
+            Message::Prepare(..) | Message::Refuse { .. } => self.campaign,
+            _ => None,
+        };
+        spoiled.into_iter().for_each(|round| self.elections.note_spoiled(round));
+        if matches!(message, Message::Prepare(ballot, _) if *ballot >= self.promised) {
+            self.elections.support(from);
+        }
+    }
+
     fn fire(&mut self, options: &Options, timer: Timer, judge: &mut Judge<'_>) {
         self.cause = Cause::Timer(timer);
         match (timer, &mut self.office) {
@@ -193,6 +241,7 @@ impl Server {
                     "its last election or contact with a leader",
                 );
                 self.quiet_since = judge.now;
+                self.elections.allow_restart();
                 self.asked.clear();
             }
             _ => {}
@@ -201,6 +250,7 @@ impl Server {
 
     fn receive(&mut self, step: &Step<'_>, from: NodeId, message: &Message) {
         self.cause = Cause::Message(from, message.clone());
+        self.note_rivalry(from, message);
         match (message, &mut self.office) {
             (&Message::Prepare(ballot, first), _) => {
                 let lowest = self.requested_from.entry(ballot).or_insert(first);
@@ -287,7 +337,8 @@ impl Server {
 
     fn store(&mut self, step: &Step<'_>, record: &Record, judge: &mut Judge<'_>) {
         let is_new = match record {
-            Record::Attempted(_) => {
+            Record::Attempted(round) => {
+                self.campaign = Some(*round);
                 let is_first_leader = matches!(self.cause, Cause::Start) && step.run.settings.first_leader == Some(step.node);
                 let is_due = is_first_leader || matches!(self.cause, Cause::Timer(Timer::Election) | Cause::Deposed);
                 judge.require(Cost::Retries, is_due, "neither a timeout nor the loss of its leadership calls for a ballot");
@@ -356,6 +407,7 @@ impl Server {
                 self.snapshots.install(*slot);
             }
             (Fact::Elected(ballot), _) => {
+                self.campaign = None;
                 let Options { heartbeat_interval, election_min, election_max, drift_ppm, .. } = *options;
                 let lease = if options.read_mode == ReadMode::Lease { lease_duration_ns(election_min, drift_ppm) } else { 0 };
                 let followers_needed = Some(Quorums::of_run(step.run).phase_2(step.nodes) - 1);
@@ -371,6 +423,7 @@ impl Server {
                     _ => office.leadership.resign(judge),
                 }
                 (self.office, self.quiet_since) = (None, step.at);
+                self.elections.allow_restart();
             }
             _ => {}
         }

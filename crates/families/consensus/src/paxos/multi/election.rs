@@ -149,7 +149,7 @@ impl MultiPaxos {
         ctx.cancel_timer(Timer::LeaderSilence);
         // If the promises needed longer timeouts, so do the first responses.
         ctx.set_timer(Timer::QuorumCheck, self.election_timer.scale(ctx.options().election_max));
-        self.election_timer.end_backoff();
+        self.election_timer.end_backoff(ctx);
         let value_to_propose = |slot| {
             let prior = prior_proposals.get(&slot);
             ctx.reached(if prior.is_some() { marks::INHERITED_VALUE } else { marks::GAP });

@@ -106,6 +106,11 @@ impl Declaration for MultiPaxos {
         "paxos/multi-recovery-cost-swarm.toml",
         "paxos/multi-distance-cost-swarm.toml",
         "paxos/multi-election-cost-swarm.toml",
+        "paxos/multi-stress-swarm.toml",
+        "paxos/multi-initial-swarm.toml",
+        "paxos/multi-loss-swarm.toml",
+        "paxos/multi-far-swarm.toml",
+        "paxos/multi-lock-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

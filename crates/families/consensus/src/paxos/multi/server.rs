@@ -257,7 +257,11 @@ impl Actor for MultiPaxos {
 
     fn retention(_: &Options, record: &Record) -> Retention {
         match record {
-            Record::Accepted(slot, _) | Record::Chosen(slot, _) | Record::CommitIndex(slot) => Retention::UntilSnapshot(*slot),
+            // To store a proposal is to promise its ballot, and no other record may hold that promise.
+            Record::Accepted(slot, Proposal { ballot, .. }) | Record::Chosen(slot, Proposal { ballot, .. }) => {
+                Retention::Ranked { position: *slot, rank: u128::from(ballot.round) << 32 | u128::from(ballot.proposer) }
+            }
+            Record::CommitIndex(slot) => Retention::UntilSnapshot(*slot),
             Record::Snapshot(snapshot) => Retention::Snapshot(snapshot.last),
             Record::Attempted(_) | Record::Promised(_) | Record::DiskLost => Retention::Forever,
         }
@@ -393,7 +397,7 @@ impl MultiPaxos {
     pub(super) fn become_follower(&mut self, ctx: Ctx<'_, '_>, leader: Option<NodeId>) {
         if leader.is_some() {
             self.first_election.end();
-            self.election_timer.end_backoff();
+            self.election_timer.end_backoff(ctx);
         }
         if let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Follower) {
             ctx.fact(Fact::Deposed(leader.ballot));

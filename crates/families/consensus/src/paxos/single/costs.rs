@@ -5,14 +5,16 @@ use super::learner::VALUES_PER_MESSAGE_MAX;
 use super::message::{Message, Record, Timer};
 use super::node::{Fact, Paxos};
 use super::options::Options;
+use super::proposer::BACKOFF_DOUBLINGS_MAX;
 use crate::costs::{Exchange, Judge, Model, Need, NodeCosts, Storage, starts_handler};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
 use crate::paxos::quorums::Quorums;
 use quorate::costs::{Cost, CostChecks, CostEvent};
+use quorate::internal::CANDIDATE_BACKOFF;
 use quorate::machine::Request;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::{NodeId, OpId, Time, Wire};
+use quorate_engine::{Nanos, NodeId, OpId, Time, Wire};
 
 pub(super) const CHECKS: CostChecks<Paxos> = CostChecks::of::<Model<Node>>(&[
     (Cost::Messages, "a request gets one answer, only the winning proposer announces a value, and nobody asks for what it knows"),
@@ -27,6 +29,10 @@ pub(super) const CHECKS: CostChecks<Paxos> = CostChecks::of::<Model<Node>>(&[
     ),
     (Cost::Idle, "a node asks one peer for missed values in each catch-up interval"),
     (Cost::Delays, "without faults, records are forced at once, and each phase ends as soon as a quorum has answered"),
+    (
+        Cost::Waits,
+        "a repeat waits at most retry-max or the measured round trip, and a new ballot backoff-max, doubled for each earlier refusal",
+    ),
 ]);
 
 type Step<'a> = quorate::costs::Step<'a, Paxos>;
@@ -52,6 +58,8 @@ struct Node {
     cursors: ChunkMap<NodeId, u64>,
     caught_up_at: Time,
     restarted_at: Option<Time>,
+    /// If the running handler takes a refusal: how many earlier ballots of that proposer were outbid, at most.
+    earlier_refusals: Option<usize>,
 }
 
 #[derive(Default)]
@@ -61,6 +69,8 @@ struct Instance {
     first_accepted_at: Option<Time>,
     is_chosen: bool,
     client_count: u32,
+    /// The ballots of this node that were refused, also by its own acceptor.
+    refused: ChunkSet<Ballot>,
     /// The latest phase of this node's proposer.
     phase: Option<Phase>,
 }
@@ -118,6 +128,7 @@ impl NodeCosts<Paxos> for Node {
         self.storage.observe(event, |record| if matches!(record, Record::Chosen(..)) { Need::Never } else { Need::Now }, judge);
         if starts_handler(event) {
             self.allowance = Allowance::Nothing;
+            self.earlier_refusals = None;
         }
         match event {
             CostEvent::Restart => *self = Node { restarted_at: Some(step.at), caught_up_at: step.at, ..Node::default() },
@@ -130,11 +141,13 @@ impl NodeCosts<Paxos> for Node {
                     self.instances.entry(key).or_default().client_count -= 1;
                 }
             }
+
             CostEvent::Timer(Timer::CatchUp) => {
                 judge.require_wait(Cost::Idle, self.caught_up_at, step.options.catch_up_interval_max / 2, "its last catch-up");
                 (self.caught_up_at, self.allowance) = (step.at, Allowance::CatchUpRequest);
                 self.storage.await_log();
             }
+            CostEvent::TimerSet(timer, delay) => self.arm(step, timer, delay, judge),
             CostEvent::Received(from, message) => self.receive(step.at, from, message),
             CostEvent::Sent(to, message) => self.send(step.options, to, message, judge),
             CostEvent::Appended(record) => self.store(step, record, judge),
@@ -150,6 +163,30 @@ impl Node {
         instance.phase.as_mut().filter(|phase| phase.ballot == ballot)
     }
 
+    fn arm(&self, step: &Step<'_>, timer: Timer, delay: Nanos, judge: &mut Judge<'_>) {
+        let options = step.options;
+        let is_long = delay > options.retry_max;
+        let earlier_refusals = self.earlier_refusals.or_else(|| is_long.then(|| self.refusals_before_own()).flatten());
+        match (timer, earlier_refusals) {
+            (Timer::CatchUp, _) => judge.no_longer(delay, options.catch_up_interval_max, "catch-up"),
+            (Timer::Proposer(_), None) => judge.no_longer(delay, options.retry_max, "retry-max"),
+            (Timer::Proposer(_), Some(count)) => {
+                let is_on = step.run.added_option(CANDIDATE_BACKOFF.name) == Some(1);
+                let doublings = if is_on { count.min(BACKOFF_DOUBLINGS_MAX.into()) } else { 0 };
+                let source = format_args!("backoff-max, and {doublings} earlier refusals");
+                // The same handler may start another ballot.
+                judge.no_longer(delay, options.backoff_max.saturating_mul(1 << doublings).max(options.retry_max), source);
+            }
+        }
+    }
+
+    /// The node's own acceptor refuses without a message. This is the most earlier refusals of a ballot that it may be refusing.
+    fn refusals_before_own(&self) -> Option<usize> {
+        let is_outbid = |instance: &&Instance| instance.phase.as_ref().is_some_and(|phase| phase.ballot < instance.promised);
+        let outbid = self.instances.values().filter(|instance| !instance.is_chosen).filter(is_outbid);
+        outbid.map(|instance| instance.refused.len().saturating_sub(1)).max()
+    }
+
     fn note_answer(&mut self, key: u32, ballot: Ballot, is_second: bool, acceptor: NodeId) {
         if let Some(phase) = self.phase(key, ballot).filter(|phase| phase.is_second == is_second) {
             phase.answered.insert(acceptor);
@@ -162,6 +199,9 @@ impl Node {
             Message::Promise(key, ballot, _) => self.note_answer(key, ballot, false, from),
             Message::Accepted(key, ballot) => self.note_answer(key, ballot, true, from),
             Message::Refuse { key, ballot, .. } => {
+                let refused = &mut self.instances.entry(key).or_default().refused;
+                self.earlier_refusals = Some(refused.range(..ballot).count());
+                refused.insert(ballot);
                 if let Some(phase) = self.phase(key, ballot) {
                     phase.outbid_at.get_or_insert(now);
                     phase.is_refused = true;
@@ -236,6 +276,7 @@ impl Node {
         judge.require(Cost::Syncs, is_new, "its log says so already");
         if let Some(phase) = instance.phase.as_mut().filter(|phase| phase.ballot < instance.promised) {
             phase.outbid_at.get_or_insert(step.at);
+            instance.refused.insert(phase.ballot);
         }
     }
 

@@ -82,6 +82,10 @@ impl Declaration for Paxos {
         "paxos/cost-swarm.toml",
         "paxos/recovery-cost-swarm.toml",
         "paxos/distance-cost-swarm.toml",
+        "paxos/stress-swarm.toml",
+        "paxos/initial-swarm.toml",
+        "paxos/loss-swarm.toml",
+        "paxos/far-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {

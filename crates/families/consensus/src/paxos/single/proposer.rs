@@ -11,7 +11,7 @@ use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// With the default `backoff-max`, the longest wait then outlasts a ballot between continents.
-const BACKOFF_DOUBLINGS_MAX: u8 = 4;
+pub(super) const BACKOFF_DOUBLINGS_MAX: u8 = 4;
 
 /// The proposer for one key. It starts ballots until a value is chosen.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

@@ -8,13 +8,15 @@ use super::message::{Append, AppendReason, AppendResult, Chunk, Message, Record,
 use super::monitor::Fact;
 use super::options::{Options, ReadMode};
 use super::server::Raft;
-use crate::costs::{Exchange, Judge, Leadership, LeadershipLimits, Model, Need, NodeCosts, Snapshots, Storage, starts_handler};
+use crate::costs::{
+    ElectionWaits, Exchange, Judge, Leadership, LeadershipLimits, Model, Need, NodeCosts, Snapshots, Storage, starts_handler,
+};
 use follower::Follower;
 use quorate::costs::{Cost, CostChecks, CostEvent};
 use quorate::internal::CANDIDATE_BACKOFF;
 use quorate::machine::Request;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::{NodeId, OpId, Time, Wire};
+use quorate_engine::{Nanos, NodeId, OpId, Time, Wire};
 
 pub(super) const CHECKS: CostChecks<Raft> = CostChecks::of::<Model<Server>>(&[
     (
@@ -31,6 +33,10 @@ pub(super) const CHECKS: CostChecks<Raft> = CostChecks::of::<Model<Server>>(&[
     (
         Cost::Delays,
         "without faults, entries are sent, forced and committed as soon as the pipeline, the disk and a majority allow",
+    ),
+    (
+        Cost::Waits,
+        "an election waits at most election-max, doubled for each spoiled attempt, and a repeat or a gap no longer than the measured round trips and reordering justify",
     ),
 ]);
 
@@ -55,6 +61,7 @@ struct Server {
     cause: Cause,
     storage: Storage,
     snapshots: Snapshots,
+    elections: ElectionWaits,
     term: Term,
     voted_for: Option<NodeId>,
     /// The term of each entry.
@@ -70,6 +77,8 @@ struct Server {
     /// The servers that have been asked for their votes since the last timeout or candidacy.
     asked: ChunkSet<NodeId>,
     pre_votes: ChunkSet<NodeId>,
+    /// The term in which the server is a candidate, until its next timeout.
+    campaign: Option<Term>,
     /// Whether the server has seen an operator's command, other members or a replaced disk. The rules that need the members then rest.
     has_seen_change: bool,
     has_seen_read: bool,
@@ -152,6 +161,7 @@ impl NodeCosts<Raft> for Server {
     fn observe(&mut self, step: &Step<'_>, event: CostEvent<'_, Raft>, judge: &mut Judge<'_>) {
         let need_of = |record: &Record| if matches!(record, Record::Entry(..)) { Need::Now } else { Need::BeforeNextAnswer };
         self.storage.observe(event, need_of, judge);
+        self.elections.observe(event);
         if starts_handler(event) {
             self.cause = Cause::Other;
         }
@@ -173,6 +183,7 @@ impl NodeCosts<Raft> for Server {
             }
             CostEvent::Replied(operation, _) => self.office.iter_mut().for_each(|office| office.leadership.note_reply(operation)),
             CostEvent::Timer(timer) => self.fire(step.options, timer, judge),
+            CostEvent::TimerSet(timer, delay) => self.arm(step, timer, delay, judge),
             CostEvent::Durable(Record::Entry(index, _)) => self.durable_index = *index,
             CostEvent::Sent(to, message) => self.send(step.options, to, message, judge),
             CostEvent::Appended(record) => self.store(step, record, judge),
@@ -205,6 +216,20 @@ impl Server {
         judge.require_prompt(lacks_majority, format_args!("it has not committed entry {next}, which a majority has stored"));
     }
 
+    fn arm(&mut self, step: &Step<'_>, timer: Timer, delay: Nanos, judge: &mut Judge<'_>) {
+        let options = step.options;
+        match timer {
+            Timer::Election => {
+                self.elections.judge_length(step, delay, options.election_max, judge);
+                self.elections.judge_restart(delay > options.election_max, judge);
+            }
+            Timer::QuorumCheck if self.office.is_none() => self.elections.judge_length(step, delay, options.election_max, judge),
+            Timer::QuorumCheck | Timer::Transfer => judge.no_longer(delay, options.election_max, "election-max"),
+            Timer::LeaderSilence => judge.no_longer(delay, options.election_min, "election-min"),
+            Timer::Heartbeat => judge.no_longer(delay, options.heartbeat_interval, "heartbeat"),
+        }
+    }
+
     fn fire(&mut self, options: &Options, timer: Timer, judge: &mut Judge<'_>) {
         self.check_backlog(options, judge);
         self.cause = Cause::Timer(timer);
@@ -219,8 +244,10 @@ impl Server {
                     "its last election or contact with a leader",
                 );
                 self.quiet_since = judge.now;
+                self.elections.allow_restart();
                 self.asked.clear();
                 self.pre_votes.clear();
+                self.campaign = None;
             }
             _ => {}
         }
@@ -232,6 +259,7 @@ impl Server {
                 self.storage.await_log();
                 if term >= self.term {
                     (self.quiet_since, self.leader_heard_at) = (step.at, Some(step.at));
+                    self.elections.note_leader(step);
                 }
                 term
             }
@@ -239,6 +267,10 @@ impl Server {
                 self.storage.await_log();
                 if !is_voter(step.options, from) {
                     self.note_change();
+                }
+                // A vote from before a restart is not known here.
+                if !is_pre_vote && term == self.term && self.voted_for.is_none_or(|candidate| candidate == from) {
+                    self.elections.support(from);
                 }
                 if term > self.term && (is_pre_vote || (step.options.check_quorum && !is_transfer)) {
                     self.cause = Cause::Challenge;
@@ -251,7 +283,13 @@ impl Server {
                 self.cause = Cause::PreVote;
                 return;
             }
-            Message::Vote(Vote { term, .. }) => term,
+            Message::Vote(Vote { term, is_pre_vote, is_granted, .. }) => {
+                let is_useful = is_granted && self.campaign == Some(term) && term == self.term;
+                if !is_pre_vote && !is_useful && self.office.is_none() {
+                    self.elections.note_spoiled(term);
+                }
+                term
+            }
             Message::AppendResponse { term, result, round, generation, .. } => {
                 if let Some(follower) = self.responder(step, from, term, round, generation) {
                     follower.note_result(result, step.at);
@@ -366,6 +404,9 @@ impl Server {
                     self.support_candidate(step.options, judge);
                 }
                 (self.term, self.voted_for) = (term, voted_for);
+                if let Some(candidate) = voted_for.filter(|candidate| *candidate != step.node) {
+                    self.elections.support(candidate);
+                }
                 if voted_for.is_some() && step.run.added_option(CANDIDATE_BACKOFF.name) != Some(1) {
                     self.quiet_since = step.at;
                 }
@@ -416,7 +457,9 @@ impl Server {
                     (self.log, self.last_index, self.durable_index) = (ByIndex::default(), last.index, 0);
                 }
             }
-            Fact::Candidate(_) => {
+            Fact::Candidate(term) => {
+                self.campaign = Some(term);
+                self.elections.allow_restart();
                 let is_due = match self.cause {
                     Cause::Start => step.run.settings.first_leader == Some(step.node),
                     Cause::Timer(Timer::Election) | Cause::PreVote => {
@@ -431,6 +474,7 @@ impl Server {
                 self.has_seen_change |= !self.has_vote;
             }
             Fact::Elected(_) => {
+                self.elections.note_leader(step);
                 let lease = if options.read_mode == ReadMode::Lease { options.lease_duration() } else { 0 };
                 let Options { heartbeat_interval, election_max, .. } = *options;
                 let limits = LeadershipLimits { heartbeat_interval, election_max, lease, followers_needed };
@@ -444,6 +488,8 @@ impl Server {
                 self.storage.await_log();
             }
             Fact::Deposed(_) => {
+                self.campaign = None;
+                self.elections.allow_restart();
                 let is_excused = self.cause == Cause::LaterTerm
                     || self.has_seen_change
                     || self.storage.is_stalled(step.at, options.election_max);

@@ -31,6 +31,10 @@ pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<model::Model>(&[
         Cost::Idle,
         "a replica contacts at most `fanout` distinct peers, or those that spread = \"direct\" needs, once per `interval`",
     ),
+    (
+        Cost::Waits,
+        "a round begins at most `interval` after the last, and `adaptive-resend` holds a delta back only as long as the measured round trips justify",
+    ),
 ]);
 
 #[derive(Clone, Copy, PartialEq, Variant)]

@@ -241,7 +241,7 @@ fn size_max(message: &Message) -> u64 {
 
 impl CostModel<Replica> for Model {
     fn observe(&mut self, step: &Step<'_, Replica>, event: CostEvent<'_, Replica>, audit: &mut Audit) {
-        self.rounds.observe(step, event);
+        self.rounds.observe(step, event, step.options.rounds.interval, audit);
         // Even without group commit, a replica forces one write at a time.
         self.forced_writes.observe(step, event, true, audit);
         let empty = || Observed { state: Some(AnyCrdt::new(step.options.kind)), ..Observed::default() };

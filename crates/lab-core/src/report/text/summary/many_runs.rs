@@ -3,7 +3,7 @@
 use super::headlines::gloss;
 use super::{
     Cause, FURTHER_EVIDENCE_CHARS_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol,
-    describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, truncate_at_word, unpromised_fact,
+    describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, unpromised_fact,
 };
 use crate::escape::one_line;
 use crate::expect::{IN_THE_FIRST, VerdictStatus};
@@ -21,6 +21,7 @@ use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_m
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
 use numbers::format_count;
 use quorate_engine::collections::CompactSort;
+use quorate_engine::internal::abridge;
 
 const EXPECTATIONS_MAX: usize = 7;
 const EXPECTATIONS_BESIDE_DRAWS_MAX: usize = 4;
@@ -248,13 +249,13 @@ impl RunSummary<'_> {
         let finding = |check: &CheckSummary| {
             if check.is_unreached() {
                 let problem = format!("no run reaches {}", check.name);
-                return Cause { check: Some(check.name), problem, evidence: check.evidence.clone() };
+                return Cause::new(Some(check.name), problem, check.evidence.clone());
             }
             let runs = format_count(if self.verdict == VerdictStatus::Failed { check.failed } else { check.undecided });
             let judged_runs = format_count(self.seeds - check.not_judged);
             let problem = format!("{} {} in {runs} of {judged_runs} runs", check.name, describe_status(self.verdict));
             let seed = check.first_failed_seed.map_or_else(|| IN_THE_FIRST.to_string(), |seed| format!("seed {seed}: "));
-            Cause { check: Some(check.name), problem, evidence: format!("{seed}{}", check.evidence) }
+            Cause::of_check(self.plan, check.name, self.verdict, problem, format!("{seed}{}", check.evidence))
         };
         let mut findings: Vec<Cause> = checks.into_iter().map(finding).collect();
         if findings.is_empty() {
@@ -284,7 +285,7 @@ impl RunSummary<'_> {
                 (_, claim) if claim.event_rate().is_some() => Some(result.observed.clone()),
                 (VerdictStatus::Held, claim) if !claim.binds_each_run() => self.bounded_value(expectation, result, false),
                 (VerdictStatus::Held, _) => None,
-                (_, claim) => Some(truncate_at_word(&result.without_example(claim, self.seeds), FURTHER_EVIDENCE_CHARS_MAX)),
+                (_, claim) => Some(abridge(&result.without_example(claim, self.seeds), FURTHER_EVIDENCE_CHARS_MAX)),
             };
             let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
             // The observation on a statistic that did not hold already has the remarks.

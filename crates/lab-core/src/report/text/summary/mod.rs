@@ -19,11 +19,12 @@ use crate::run::refused_percent;
 use crate::run::{Caveat, Unanswered};
 use numbers::count_with_noun;
 use quorate_engine::id::NodeId;
+use quorate_engine::internal::abridge;
 use quorate_harness::judge::{self};
 
 /// Character limits for the evidence of the first failure and of each further failure.
 const FIRST_EVIDENCE_CHARS_MAX: usize = 300;
-const FURTHER_EVIDENCE_CHARS_MAX: usize = 140;
+const FURTHER_EVIDENCE_CHARS_MAX: usize = 200;
 const DRAWING_LINES_MAX: usize = 9;
 const FURTHER_FAILURES_MAX: usize = 2;
 
@@ -35,6 +36,24 @@ struct Cause {
     problem: String,
     /// The operations or values that demonstrate the problem. May span several lines and include a drawing.
     evidence: String,
+    /// What a violated check requires.
+    rule: Option<&'static str>,
+    /// A line on the circumstances.
+    context: Option<String>,
+}
+
+impl Cause {
+    fn new(check: Option<&'static str>, problem: String, evidence: String) -> Cause {
+        Cause { check, problem, evidence, rule: None, context: None }
+    }
+
+    /// A check with this verdict.
+    fn of_check(plan: &Plan, name: &'static str, verdict: VerdictStatus, problem: String, evidence: String) -> Cause {
+        // The checks of a user's own code have one summary for all, and their evidence quotes that code.
+        let has_rule = verdict == VerdictStatus::Failed && !plan.entry().capabilities.has_outside_code;
+        let info = plan.entry().all_checks().find(|check| check.name == name);
+        Cause { rule: info.filter(|_| has_rule).map(|check| check.summary), ..Cause::new(Some(name), problem, evidence) }
+    }
 }
 
 /// The content of the short report, for front ends that lay it out themselves.
@@ -119,16 +138,16 @@ fn describe_status(verdict: VerdictStatus) -> &'static str {
 fn expectation_finding(expectation: &Expectation, result: &ExpectationVerdict, estimate: Option<&Estimate>) -> Cause {
     let (text, evidence) = (one_line(expectation.text.trim()), result.observed.clone());
     if result.standing == VerdictStatus::Undecided {
-        return Cause { check: None, problem: format!("{text} is undecided"), evidence };
+        return Cause::new(None, format!("{text} is undecided"), evidence);
     }
     // The evidence explains a value that has remarks.
     let is_plain = estimate.is_none_or(|estimate| estimate.coverage.is_complete());
     match (&expectation.claim, result.value.filter(|value| value.is_finite() && is_plain)) {
         (Claim::Compare(comparison), Some(value)) if !expectation.claim.is_condition() => {
             let value = numbers::format_value(value, comparison.subject.unit()) + expectation.claim.period_suffix();
-            Cause { check: None, problem: format!("expected {text}, measured {value}"), evidence: String::new() }
+            Cause::new(None, format!("expected {text}, measured {value}"), String::new())
         }
-        _ => Cause { check: None, problem: format!("expected {text}"), evidence },
+        _ => Cause::new(None, format!("expected {text}"), evidence),
     }
 }
 
@@ -151,8 +170,9 @@ fn describe_evidence(findings: &[Cause], verdict: VerdictStatus) -> String {
     let mut text = String::new();
     if !first.evidence.is_empty() {
         text.push('\n');
+        text.extend(first.rule.map(|rule| paragraph("  the rule: ", rule)));
         let mut evidence_lines = first.evidence.lines();
-        text += &paragraph("  ", &truncate_at_word(evidence_lines.next().unwrap_or_default(), FIRST_EVIDENCE_CHARS_MAX));
+        text += &paragraph("  ", &abridge(evidence_lines.next().unwrap_or_default(), FIRST_EVIDENCE_CHARS_MAX));
         // The first line of the evidence states the problem. If an indented drawing follows, show the drawing and the caption
         // line above it. Otherwise show only the second line.
         let rest: Vec<&str> = evidence_lines.collect();
@@ -173,9 +193,10 @@ fn describe_evidence(findings: &[Cause], verdict: VerdictStatus) -> String {
             let caption = rest[drawing_start.saturating_sub(1)..drawing_start].iter();
             text += &caption.chain(drawn).map(|line| format_drawing_line(line)).collect::<String>();
         } else if let Some(line) = rest.first() {
-            text += &paragraph("  ", &truncate_at_word(line, FIRST_EVIDENCE_CHARS_MAX));
+            text += &paragraph("  ", &abridge(line, FIRST_EVIDENCE_CHARS_MAX));
         }
     }
+    text.extend(first.context.iter().map(|context| paragraph("  ", context)));
     if !further_findings.is_empty() {
         text += "\n  Also:\n";
     }
@@ -184,7 +205,7 @@ fn describe_evidence(findings: &[Cause], verdict: VerdictStatus) -> String {
             Some(line) => format!("{}: {line}", finding.problem),
             None => finding.problem.clone(),
         };
-        text += &paragraph("  - ", &truncate_at_word(&content, FURTHER_EVIDENCE_CHARS_MAX));
+        text += &paragraph("  - ", &abridge(&content, FURTHER_EVIDENCE_CHARS_MAX));
     }
     match further_findings.len().saturating_sub(FURTHER_FAILURES_MAX) {
         0 => text,
@@ -204,13 +225,6 @@ fn abridge_quote<'a>(lines: &[&'a str]) -> Vec<&'a str> {
 /// Formats one line of a drawing, wrapping it only if it is too wide.
 fn format_drawing_line(line: &str) -> String {
     if line.chars().count() + 2 > WIDTH { paragraph("    ", line.trim_start()) } else { format!("  {}\n", escape_hidden(line)) }
-}
-
-/// Truncates text at a word boundary to at most `chars_max` characters, and appends an ellipsis.
-fn truncate_at_word(text: &str, chars_max: usize) -> String {
-    let Some((end, _)) = text.char_indices().nth(chars_max) else { return text.to_string() };
-    let cut = if text[end..].starts_with(' ') { end } else { text[..end].rfind(' ').unwrap_or(end) };
-    format!("{} …", text[..cut].trim_end_matches([',', ' ']))
 }
 
 /// Describes the protocol, its planted (deliberate) mistake if any, and the size of the run. The correct variant is "right".
@@ -237,11 +251,7 @@ mod tests {
     use super::*;
 
     fn check(findings: &[(&str, &str)], expected: &str) {
-        let finding = |(problem, evidence): &(&str, &str)| Cause {
-            check: None,
-            problem: problem.to_string(),
-            evidence: evidence.to_string(),
-        };
+        let finding = |(problem, evidence): &(&str, &str)| Cause::new(None, problem.to_string(), evidence.to_string());
         assert_eq!(describe_evidence(&findings.iter().map(finding).collect::<Vec<_>>(), VerdictStatus::Failed), expected);
     }
 
@@ -256,12 +266,5 @@ mod tests {
         check(&[("x is violated", "one"), ("y is violated", "two\nthree")], "\n  one\n\n  Also:\n  - y is violated: two\n");
         check(&[("expected a <= 1, measured 2", "")], "");
         check(&[], "");
-    }
-
-    #[test]
-    fn long_texts_are_cut_between_words() {
-        assert_eq!(truncate_at_word("one, two, three", 9), "one, two …");
-        assert_eq!(truncate_at_word("one, two", 9), "one, two");
-        assert_eq!(truncate_at_word("ééééé", 3), "ééé …");
     }
 }

@@ -171,10 +171,10 @@ impl RunReport<'_> {
         // Put `converges` last: diverged replicas are usually a consequence of another violation.
         checks.compact_sort_by_key(|check| check.name == "converges");
         let names: Vec<&str> = checks.iter().map(|check| check.name).collect();
-        let check_findings = checks.iter().map(|check| Cause {
-            check: Some(check.name),
-            problem: format!("{} {}", check.name, describe_status(self.verdict)),
-            evidence: check.verdict.evidence().to_string(),
+        let check_findings = checks.iter().map(|check| {
+            let problem = format!("{} {}", check.name, describe_status(self.verdict));
+            let cause = Cause::of_check(self.plan, check.name, self.verdict, problem, check.verdict.evidence().to_string());
+            Cause { context: self.describe_change_of_leader(check.name), ..cause }
         });
         let expectation_results = self.plan.expectations.iter().zip(&self.expectations);
         let expectation_results = expectation_results.filter(|(expectation, result)| {
@@ -183,6 +183,19 @@ impl RunReport<'_> {
         check_findings
             .chain(expectation_results.map(|(expectation, result)| expectation_finding(expectation, result, None)))
             .collect()
+    }
+
+    /// The last change of leader before a violation. One of liveness happens at the end of the run.
+    fn describe_change_of_leader(&self, check: &str) -> Option<String> {
+        let finding = self.findings().find(|finding| finding.check == check && finding.status == Status::Violated)?;
+        let completions = finding.operations.iter().filter_map(|id| self.outcome.operations.get(id.index())?.completed());
+        let at = match finding.is_liveness {
+            true => self.outcome.ended,
+            false => finding.times.iter().copied().chain(completions).max()?,
+        };
+        let changes = &self.outcome.additions().leader_changes;
+        let [.., (_, old), (since, new)] = changes[..changes.partition_point(|(since, _)| *since <= at)] else { return None };
+        Some(format!("the last change of leader until then: from {old} to {new} at {}", format_nanos(since.0)))
     }
 
     /// Says where the first leader was, and whether the scenario wanted it elsewhere.
