@@ -22,6 +22,7 @@ mod generated_crate;
 mod golden;
 mod guided;
 mod headlines;
+mod heeded;
 mod help;
 mod history;
 mod history_jepsen;

@@ -65,6 +65,7 @@ impl Drop for Server {
 #[test]
 fn only_the_page_of_the_printed_address_is_served() {
     let server = Server::start(GOSSIP);
+    let _idle = TcpStream::connect(&server.host).unwrap();
     for (head, status) in [
         ("GET /|Host: HOST", 403),
         ("GET /index.html|Host: HOST", 403),
@@ -80,6 +81,9 @@ fn only_the_page_of_the_printed_address_is_served() {
         ("PUT /SECRET/mine.toml|Host: HOST|Origin: http://HOST|Content-Length: 0", 405),
         ("POST /SECRET/run|Host: HOST|Origin: http://HOST|Transfer-Encoding: chunked", 411),
         ("POST /SECRET/run|Host: HOST|Origin: http://HOST|Content-Length: 2000000000", 413),
+        (&format!("GET /SECRET/|Host: HOST|Cookie: {}", "a".repeat(300_000)), 431),
+        (&format!("GET /SECRET/|Host: HOST{}", "|A: b".repeat(200)), 431),
+        ("GET /SECRET/|Host: HOST|Cookie: city=Zürich", 200),
         ("GET /SECRET/|Host: HOST", 200),
         ("GET /SECRET/viewer/run.js|Host: HOST|Origin: http://HOST", 200),
     ] {

@@ -122,6 +122,15 @@ done
     }
 
     #[test]
+    fn another_version_and_another_failure_are_named() {
+        let folder = with_stand_in();
+        folder.write("bin/python3", "#!/bin/sh\n[ $1 = -c ] && echo 3.7.17\n");
+        let notes = collapse_whitespace(&run_in(&folder, &format!("run {ENTRY}")).stderr);
+        let version = "SQLite 3.7.17 is installed, but servers/sqlite-wal-normal was recorded with 3.40.1";
+        assert_contains(&notes, &[version, "apt install python3", "this failure is not the entry's finding"]);
+    }
+
+    #[test]
     fn the_table_counts_seeds_and_false_alarms() {
         let folder = with_stand_in();
         // The stand-in forgets everything in a crash, also in the control.

@@ -18,7 +18,11 @@ fn nodes_that_full_disks_have_stopped_excuse_a_lack_of_progress() {
         disks = { sync = '1ms', capacity = '5KB' }
         workload.clients = [{ count = 2, at = '1s', until = '10s', rate = '100/s', mix = { updates = 1 } }]";
     check_report(&run_scenario(majority, ""), 0, &["not promised: converges (2 of 3 nodes are down until the end)"]);
-    check_report(&run_scenario(majority, "--set expect.agree=converges"), 1, &["converges is violated"]);
+    check_report(
+        &run_scenario(majority, "--set expect.agree=converges"),
+        1,
+        &["converges is violated", "2 of 3 nodes are down until the end"],
+    );
 
     let sequencer = "duration = '3s'\nnodes = 5\nprotocol.fixed-sequencer.takeover = 'none'\nfirst-leader = 0
         disks = [{ nodes = 0, capacity = '500B' }]\nworkload.updates = { at = '100ms', from = 1, count = 40, every = '10ms' }";

@@ -5,6 +5,7 @@ use serde_json::json;
 
 const SAMPLES: &str = "[network.latency.empirical]\nfile = 'd'\n";
 const PAIRS: &str = "[network.matrix]\nfile = 'd'\nfigures = 'rtt ms'\n";
+const OUTAGES: &str = "[outages]\nfile = 'd'\n";
 const TRACE: &str = "[workload.trace]\nfile = 'd'\n";
 
 const BLOCKS: &str = "op_time,block_id,io_size,op_name\n1,b1,4096,get\n2,b2,4096,set\n5,b1,4096,get\n";
@@ -59,7 +60,7 @@ fn samples_come_from_a_column_or_from_ping() {
             "",
         ),
         ("", PING, "2 rows, round trips, halved: 2.05ms to 2.65ms, median 2.35ms\n", ""),
-        ("", windows, "1 row, round trips, halved: 4ms", "ping lost \"50%\" of its packets"),
+        ("", windows, "1 row, round trips, halved: 4ms", "ping lost 1 of 2 packets (50 %)"),
         ("", "timestamp_ms;value (us)\n1700000000000;1,5\n", "1 row, one-way: 1.5us; uses value (us)", ""),
         ("column = 2\nunit = 'us'", "a,7\nb,NaN\nTotal,7\n", "1 row, one-way: 7us; uses column 2; ignores column 1", "sums up"),
         ("", "Measured in May\n\nlatency_ms\n5\nlatency_ms\n5\n", "2 rows, one-way: 5ms; uses latency_ms; skips the title", ""),
@@ -72,13 +73,125 @@ fn samples_come_from_a_column_or_from_ping() {
         ("", "host,latency\na,2\n", "add a key such as unit = \"ms\""),
         ("", "0.1\t10.0.0.1\t\n0.2\t10.0.0.1\t0.5\n", "add column = 1 or 3 beside \"file\", and a unit"),
         ("", "host,latency_ms\n,ms\na,2\n", "this row has only units"),
-        ("", "note,latency_ms\nc,1\n\"a\nb\",2\n", "this quoted cell continues on the next line"),
+        ("strict = false", "note,latency_ms\nc,1\n\"a\nb\",2\n", "this quoted cell continues on the next line"),
         ("unit = 's'", "latency_ms\n2\n", "\"latency_ms\" contradicts unit"),
         ("", "Title\n\nhost,latency_ms\na,x\n", "d:4:3: error"),
     ];
     for (keys, data, message) in sample(2, refused) {
         check(&folder(1, &format!("{SAMPLES}{keys}"), data).run(&["validate", "s.toml"]), 2, &[message]);
     }
+}
+
+#[test]
+fn no_row_vanishes_as_a_comment() {
+    let tickets = "ticket,host,start,end\n#4711,n1,2,4\nINC-7,n0,6,7\n#4713,n0,9,10\n";
+    let doubt = "d:2:1: warning: this is skipped as a comment, but may be cells of a row; beside \"file\", add strict = true";
+    let cases = [
+        (
+            "",
+            tickets,
+            "1 row over 7s; 1 outage of 1 node in the run; uses start, end, host as node; ignores ticket; skips 2 comments",
+            doubt,
+        ),
+        ("strict = true", tickets, "3 rows over 10s", ""),
+        ("strict = false", tickets, "1 row over 7s", ""),
+        ("", "# host,start,end\nhost,start,end\n# a remark\nn1,2,4 # another\n", "1 row over 4s", ""),
+        ("", "host,start,note,end\nn0,1,x,2\nn1,2,issue #4,5\n", "2 rows over 2s", "may be cells of a row"),
+        ("", "start,colour,host,end\n2,#ff0000,n1,4\n6,#ffaa00,n0,7\n", "2 rows over 7s", ""),
+        ("", "# Exported in May\nstart,colour,host,end\n2,#ff0000,n1,4\n", "1 row over 4s", ""),
+        (
+            "",
+            "host,note,start,end\r\nn1,\"a \"\"502\"\" page\r\nfor some, not all\",2,4\r\nn0,disk,6,7\r\n",
+            "2 rows over 7s",
+            "",
+        ),
+        ("", "host,start,end,note\nn0,1,2,\"see\nn1,3,4,below\"\n", "2 rows over 4s", "may go on in the next"),
+        ("strict = true", "host,start,end,note\nn0,1,2,\"see\nn1,3,4,below\"\n", "1 row over 2s", ""),
+        (
+            "",
+            "host,start,end\nDB1,1,3\ndb1,2,4\n",
+            "2 rows over 4s",
+            "\"DB1\" is not the node \"db1\", because their case differs",
+        ),
+    ];
+    for (keys, data, line, warning) in cases {
+        assert_understood(2, &format!("{OUTAGES}{keys}"), data, line, warning);
+    }
+    for (keys, data, message) in [
+        ("", "start,colour,host,end\n2,#ff0000,n1,4\n6,#ffaa00,n0,soon\n", "d:3:14: error"),
+        ("", "start,colour,host,end\n2,#ff0000,n1,4\n6,#ffaa00,#N/A,7\n", "#N/A is a spreadsheet error"),
+        (
+            "strict = true",
+            "host,note,start,end\nn1,\"open,2,4\nn0,x,6,7\n",
+            "d:2:4: error: outages.file: this quoted cell never ends",
+        ),
+    ] {
+        check(&folder(2, &format!("{OUTAGES}{keys}"), data).run(&["validate", "s.toml"]), 2, &[message]);
+    }
+}
+
+#[test]
+fn ping_counts_the_losses_of_all_sessions() {
+    let replies = |host: u8, numbers: &[u32]| -> String {
+        numbers.iter().map(|number| format!("64 bytes from 192.0.2.{host}: icmp_seq={number} ttl=5 time=10.0 ms\n")).collect()
+    };
+    let (start, timeout) = ("PING a (192.0.2.1) 56(84) bytes of data.\n", "Request timeout for icmp_seq 3\n");
+    let summary = |sent: u32, received: u32| {
+        format!("\n--- a ping statistics ---\n{sent} packets transmitted, {received} received, 1% packet loss\n")
+    };
+    let french =
+        "Réponse de 10.0.0.1 : octets=32 temps=10 ms TTL=64\n\n  Paquets : envoyés = 4, reçus = 1, perdus = 3 (perte 75%),\n";
+    let windows = "Reply from 10.0.0.1: bytes=32 time=10ms TTL=64\n";
+    let cases = [
+        (format!("{start}{}", replies(1, &[2, 5, 10])), "3 rows", "ping lost 7 of 10 packets (70 %)"),
+        (replies(1, &[7, 9, 8]), "3 rows", ""),
+        (replies(1, &[0, 1, 2]) + timeout, "3 rows", "ping lost 1 of 4 packets (25 %)"),
+        (
+            replies(1, &[1, 2]) + &summary(4, 2) + start + &replies(1, &[1, 2, 3, 4]) + &summary(4, 4),
+            "6 rows",
+            "lost 2 of 8 packets",
+        ),
+        (replies(1, &[1, 2]) + &replies(2, &[1, 2]), "4 rows", "d:3:1: warning: the replies come from 2 hosts"),
+        (french.to_string(), "1 row", "ping lost 3 of 4 packets"),
+        (format!("{windows}Request timed out.\n{windows}"), "2 rows", "ping lost 1 of 3 packets"),
+        (format!("{windows}Délai dépassé.\n{windows}"), "2 rows", "d:2:1: warning: this line is no reply"),
+        (format!("{windows}Reply from 10.0.0.1: bytes=32 TTL=64\n"), "1 row", "this reply has no round trip"),
+        ("Respuesta desde 10.0.0.1: bytes=32 tiempo<1m TTL=64\n".repeat(2), "2 rows, round trips, halved: 500us", "below 1ms"),
+        ("10.0.0.1 からの応答: バイト数 =32 時間 =14ms TTL=64\n".repeat(3), "3 rows, round trips, halved: 7ms", ""),
+        ("Ответ от 10.0.0.1: число байт=32 время=14мс TTL=64\n".repeat(3), "3 rows, round trips, halved: 7ms", ""),
+    ];
+    for (data, line, warning) in cases {
+        assert_understood(2, SAMPLES, &data, line, warning);
+    }
+    let unknown = folder(2, SAMPLES, "from 10.0.0.1: bytes=32 t=14 millis TTL=64\n");
+    check(&unknown.run(&["validate", "s.toml"]), 2, &["this output of ping has no round trip that can be read"]);
+}
+
+#[test]
+fn a_matrix_or_graph_in_another_form_is_read_or_gets_the_remedy() {
+    assert_understood(
+        2,
+        "network.matrix.file = 'd'",
+        "src,dst,rtt_ms\neu,us,80\n",
+        "1 row, 2 regions, round trips, halved: 40ms",
+        "",
+    );
+    let addresses = "10.0.0.1 10.0.0.2 80ms\n10.0.0.2 10.0.0.1 80ms\n";
+    check(&folder(2, PAIRS, addresses).run(&["validate", "s.toml"]), 2, &["add the header from, to, rtt_ms"]);
+    assert_understood(2, PAIRS, &format!("from, to, rtt_ms\n{addresses}"), "2 rows, 2 regions", "");
+    check(
+        &folder(
+            2,
+            PAIRS,
+            "{\n  \"eu\": {\n    \"eu\": 1,\n    \"us\": 80\n  },\n  \"us\": {\n    \"eu\": 80,\n    \"us\": 1\n  }\n}\n",
+        )
+        .run(&["validate", "s.toml"]),
+        2,
+        &["a matrix cannot be JSON"],
+    );
+    let gaps = "graph [ node [ id 21 ] node [ id 1 ] edge [ source 1 target 21 ] ]";
+    let output = folder(2, "network.topology.edge-list.file = 'd'", gaps).run(&["validate", "s.toml"]);
+    check(&output, 0, &["count in ascending order: 1 is n0, and 21 is n1"]);
 }
 
 #[test]
@@ -158,7 +271,7 @@ fn every_report_has_the_line_of_validate() {
         .map(|(column, role)| json!({ "column": column, "as": role }));
     let expected = json!([{
         "key": "workload.trace.file", "file": "d", "kind": "trace", "rows": 3, "used": used, "ignored": [], "title": null,
-        "span": 7.5, "rate": 2.0 / 7.5, "mix": { "reads": 1, "updates": 2, "removes": 0 }, "keys": 2,
+        "comments": 0, "span": 7.5, "rate": 2.0 / 7.5, "mix": { "reads": 1, "updates": 2, "removes": 0 }, "keys": 2,
     }]);
     assert_eq!(folder.json(&["validate", "s.toml"])[0]["data_files"], expected);
     for seeds in ["1", "2"] {

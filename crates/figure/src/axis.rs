@@ -209,7 +209,8 @@ fn stated_unit_size(PlotAxis { axis, per_second, .. }: &PlotAxis) -> Option<f64>
     if per_second.is_none() {
         return size_of(symbol);
     }
-    let amount = ["/s", "/sec", "/second", " per second"].iter().find_map(|period| symbol.strip_suffix(period))?;
+    let of_bits = symbol.strip_suffix("ps").filter(|amount| axis.unit == Unit::Bytes && amount.ends_with('b'));
+    let amount = ["/s", "/sec", "/second", " per second"].iter().find_map(|period| symbol.strip_suffix(period)).or(of_bits)?;
     if axis.unit == Unit::Bytes {
         return size_of(amount);
     }
@@ -254,6 +255,16 @@ fn log_label(axis: &PlotAxis, (digit, exponent): (i64, i32)) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_label_may_state_bits_per_second() {
+        for label in ["Throughput (Mbit/s)", "Throughput (Mbps)", "Throughput [Mb/s]"] {
+            let mut axis = PlotAxis::from(crate::Axis::new(label, Unit::Bytes, Scale::Linear));
+            axis.per_second = Some("");
+            let scaled_axis = ScaledAxis::new(&axis, [0.0, 12.5e6].into_iter(), 6);
+            assert_eq!((scaled_axis.label.as_str(), scaled_axis.ticks.last().unwrap().label.as_str()), (label, "100"));
+        }
+    }
 
     /// Returns the labels of the ticks and the label of the axis.
     fn labels(unit: Unit, scale: Scale, values: &[f64]) -> (Vec<String>, String) {

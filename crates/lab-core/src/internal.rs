@@ -156,6 +156,12 @@ pub fn ignoring_changes(plan: Plan) -> Plan {
     plan.ignoring_changes()
 }
 
+/// A bound that the user names applies despite its clause `unchanged`.
+pub fn applying_named(plan: Plan, property: Option<&str>) -> Plan {
+    let is_set_aside = applied_by_search(&plan).iter().any(|entry| Some(entry.name.as_str()) == property);
+    if is_set_aside { plan.ignoring_changes() } else { plan }
+}
+
 /// The expectations whose values a figure or a table can show, whether they apply or not.
 pub fn measured_expectations(plan: &Plan) -> Vec<Expectation> {
     plan.measured_expectations()

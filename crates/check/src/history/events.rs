@@ -188,7 +188,13 @@ impl EventReader {
         bytes_max: u64,
         is_late: &dyn Fn() -> bool,
     ) -> Result<Recording, ReadError> {
+        let misplaced = self.pairing.misplaced;
         let mut recording = self.pairing.finish(model, init, bytes_max, is_late)?;
+        recording.notes.extend(misplaced.map(|(first, count)| {
+            let problem =
+                format!("the times of {} contradict the order of the file, first on line {first}", pluralize(count, "event"));
+            format!("{problem}; the verdict follows the order, so sort the events by time if one clock gave all times")
+        }));
         recording.notes.extend(self.damaged_lines.map(|(first, count)| {
             format!("skipped {} whose value cannot be read, the first on line {first}", pluralize(count, "event"))
         }));

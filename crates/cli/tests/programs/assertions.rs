@@ -132,6 +132,7 @@ pub(crate) fn malformed_records_are_refused() {
         (r#"{"antithesis_assert": {"message": "m", "condition": true}}"#, "needs \"assert_type\""),
         (r#"{"antithesis_assert": {"message": "m", "assert_type": "always", "condition": 0}}"#, "needs \"condition\""),
         (r#"{"quorate_metric": {"queue": "7"}}"#, "gives the metric queue the value \"7\"; write a number"),
+        (r#"{"antithesis_error": {"message": "cannot serialize 99", "context": "quorate_metric"}}"#, "cannot serialize 99"),
         (r#"{"quorate_metric": {"a b": 7}}"#, "names a metric \"a b\""),
     ];
     for (record, problem) in sample(1, cases) {

@@ -19,9 +19,16 @@ pub(crate) struct DataFile {
     pub(crate) key: String,
     /// As the scenario writes it. `None` if the scenario holds the rows.
     pub(crate) path: Option<String>,
-    /// The first line of a title that was skipped.
-    pub(crate) title: Option<String>,
+    pub(crate) skipped: Skipped,
     pub(crate) reading: Reading,
+}
+
+/// The lines of a file that are skipped without a warning.
+#[derive(Clone, Debug)]
+pub(crate) struct Skipped {
+    /// The first line of a title.
+    pub(crate) title: Option<String>,
+    pub(crate) comments: usize,
 }
 
 #[derive(Clone, Debug)]

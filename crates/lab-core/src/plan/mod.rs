@@ -21,7 +21,7 @@ mod window;
 
 pub(crate) use additions::{Additions, Gate};
 pub(crate) use branches::branch_off;
-pub(crate) use data_files::{ColumnUsage, DataContent, DataFile, DataFiles, Direction, DurationRange, Reading};
+pub(crate) use data_files::{ColumnUsage, DataContent, DataFile, DataFiles, Direction, DurationRange, Reading, Skipped};
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
 pub(crate) use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};

@@ -55,7 +55,10 @@ fn describe(file: &DataFile) -> String {
     if !columns.ignored.is_empty() {
         parts.push(format!("ignores {}", abridge(&columns.ignored)));
     }
-    parts.extend(file.title.iter().map(|title| format!("skips the title {}", quoted(title))));
+    parts.extend(file.skipped.title.iter().map(|title| format!("skips the title {}", quoted(title))));
+    if file.skipped.comments > 0 {
+        parts.push(format!("skips {}", count_with_noun(file.skipped.comments as u64, "comment")));
+    }
     format!("{}: {}", file.path.as_ref().unwrap_or(&file.key), parts.join("; "))
 }
 
@@ -145,7 +148,8 @@ fn to_json(file: &DataFile) -> Value {
     };
     let used: Vec<Value> = columns.used.iter().map(|(role, name)| json!({ "column": name, "as": role })).collect();
     let mut object = json!({
-        "key": file.key, "file": file.path, "kind": kind, "rows": rows, "used": used, "ignored": columns.ignored, "title": file.title,
+        "key": file.key, "file": file.path, "kind": kind, "rows": rows, "used": used, "ignored": columns.ignored, "title": file.skipped.title,
+        "comments": file.skipped.comments,
     });
     details.as_object().into_iter().flatten().for_each(|(name, value)| object[name] = value.clone());
     object

@@ -1,6 +1,7 @@
 //! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
 use super::answered;
+use super::repairs::describe_outage;
 use super::{has_expectation_on, reruns, run_protocol};
 use crate::expect::checks::ANSWERED;
 use crate::expect::{Claim, Expectation};
@@ -74,8 +75,9 @@ fn fail_despite(mut finding: Finding, excuse: String) -> Finding {
 /// An expectation on liveness fails even under a lasting fault, and then names it.
 fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
     let is_unexplained = finding.status == Status::Violated && finding.is_liveness && finding.reason.is_empty();
-    match is_unexplained.then(|| outcome.faults().obstacle()).flatten() {
-        Some(obstacle) => fail_despite(finding, obstacle.to_string()),
+    let obstacle = || outcome.faults().obstacle().map(|obstacle| obstacle.to_string()).or_else(|| describe_outage(outcome));
+    match is_unexplained.then(obstacle).flatten() {
+        Some(obstacle) => fail_despite(finding, obstacle),
         None => finding,
     }
 }

@@ -29,29 +29,7 @@ impl Repairs {
     /// cover the nodes that full disks have stopped.
     pub(super) fn of(outcome: &Outcome, at: Time) -> Option<Repairs> {
         let faults = outcome.faults();
-        let count = |impairment| faults.lasting(&[impairment]).count() as u32;
-        let (crashed_count, member_count) = (count(Impairment::Crashed), faults.node_count() - count(Impairment::Absent));
-        let is_stranded =
-            |update: &UpdateCoverage| update.owed && update.holders == 0 && !(update.superseded || update.lost || update.gone);
-        let down = faults.lasting(&[Impairment::Crashed]).filter_map(|episode| episode.node);
-        let stopped = down.filter(|node| outcome.additions().full_disk_stops.contains_key(node));
-        let stopped: Vec<String> = stopped.take(NAMED_MAX).map(|node| node.to_string()).collect();
-        let outage = match crashed_count {
-            _ if outcome.convergence.replicated && outcome.convergence.live == 0 => {
-                Some("all replicas are down until the end".to_string())
-            }
-            0 => None,
-            _ if 2 * crashed_count >= member_count => {
-                Some(format!("{crashed_count} of {member_count} nodes are down until the end"))
-            }
-            _ if !stopped.is_empty() => Some(format!("full disks have stopped {} until the end", stopped.join(", "))),
-            _ => outcome
-                .convergence
-                .updates
-                .iter()
-                .any(is_stranded)
-                .then(|| "the nodes with an update are down until the end".to_string()),
-        };
+        let outage = describe_outage(outcome);
         let (obstacle, has_outage) = (faults.obstacle(), outage.is_some());
         let needs_restarts = has_outage || obstacle.as_ref().is_some_and(Obstacle::is_cut);
         let liar = || faults.obstacle_among(&[Impairment::Byzantine]).map(|liar| liar.to_string());
@@ -65,6 +43,32 @@ impl Repairs {
     /// liveness, and the harness has excused them under an obstacle.
     pub(super) fn may_explain(&self, finding: &Finding) -> bool {
         !self.faults.is_empty() && (!finding.is_stated || finding.is_liveness && self.has_outage)
+    }
+}
+
+/// Names the nodes that are down at the end, if they may be what the protocol waits for.
+pub(super) fn describe_outage(outcome: &Outcome) -> Option<String> {
+    let faults = outcome.faults();
+    let count = |impairment| faults.lasting(&[impairment]).count() as u32;
+    let (crashed_count, member_count) = (count(Impairment::Crashed), faults.node_count() - count(Impairment::Absent));
+    let is_stranded =
+        |update: &UpdateCoverage| update.owed && update.holders == 0 && !(update.superseded || update.lost || update.gone);
+    let down = faults.lasting(&[Impairment::Crashed]).filter_map(|episode| episode.node);
+    let stopped = down.filter(|node| outcome.additions().full_disk_stops.contains_key(node));
+    let stopped: Vec<String> = stopped.take(NAMED_MAX).map(|node| node.to_string()).collect();
+    match crashed_count {
+        _ if outcome.convergence.replicated && outcome.convergence.live == 0 => {
+            Some("all replicas are down until the end".to_string())
+        }
+        0 => None,
+        _ if 2 * crashed_count >= member_count => Some(format!("{crashed_count} of {member_count} nodes are down until the end")),
+        _ if !stopped.is_empty() => Some(format!("full disks have stopped {} until the end", stopped.join(", "))),
+        _ => outcome
+            .convergence
+            .updates
+            .iter()
+            .any(is_stranded)
+            .then(|| "the nodes with an update are down until the end".to_string()),
     }
 }
 

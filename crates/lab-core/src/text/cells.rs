@@ -9,16 +9,22 @@ mod column_choice;
 pub(super) mod columns;
 mod comments;
 pub(super) mod dates;
+mod doubts;
 pub(super) mod fields;
 pub(super) mod latencies;
 pub(super) mod logs;
 pub(crate) mod numbers;
+pub(super) mod ping;
 pub(super) mod records;
+mod sheet;
 pub(crate) mod source;
 mod titles;
 
 pub(super) use column_choice::ColumnChoice;
 use comments::Comments;
+use doubts::Doubts;
+use sheet::Dialect;
+pub(crate) use sheet::Sheet;
 use std::ops::Range;
 
 /// The text of a cell, stripped of surrounding whitespace and quotes, and its byte range in the file.
@@ -90,18 +96,22 @@ const LINE_BYTES_MAX: usize = 1 << 20;
 /// Calls `visit` for each row that is neither blank nor a comment, and stops at the first error. Holds one row at a time.
 /// Returns the separator of the first row, or `None` if that row has a single cell.
 pub(crate) fn for_each_row<'a>(
-    text: &'a str,
+    sheet: Sheet<'a>,
     shape: Shape,
     warnings: &mut Vec<Diagnostic>,
     visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
 ) -> Result<Option<char>, Diagnostic> {
-    visit_rows(text, shape, Comments::default(), usize::MAX, warnings, visit)
+    visit_rows(sheet, shape, Comments::default(), usize::MAX, warnings, visit)
 }
 
 /// The first `count` rows, and their separator. A `#` within a word, as in `user#7`, starts no comment.
-pub(crate) fn first_records(text: &str, shape: Shape, count: usize) -> Result<(Vec<Vec<Cell<'_>>>, Option<char>), Diagnostic> {
+pub(crate) fn first_records(
+    sheet: Sheet<'_>,
+    shape: Shape,
+    count: usize,
+) -> Result<(Vec<Vec<Cell<'_>>>, Option<char>), Diagnostic> {
     let mut rows = Vec::new();
-    let separator = visit_rows(text, shape, Comments::between_words(), count, &mut Vec::new(), |row| {
+    let separator = visit_rows(sheet, shape, Comments::between_words(), count, &mut Vec::new(), |row| {
         rows.push(row.to_vec());
         Ok(())
     })?;
@@ -109,7 +119,7 @@ pub(crate) fn first_records(text: &str, shape: Shape, count: usize) -> Result<(V
 }
 
 fn visit_rows<'a>(
-    text: &'a str,
+    sheet: Sheet<'a>,
     shape: Shape,
     mut comments: Comments,
     mut rows_left: usize,
@@ -117,12 +127,15 @@ fn visit_rows<'a>(
     mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
 ) -> Result<Option<char>, Diagnostic> {
     let (mut row, mut first_separator, mut is_first_row) = (Vec::new(), None, true);
+    let (text, is_strict) = (sheet.text, sheet.dialect == Dialect::Strict);
+    let mut doubts = (sheet.dialect == Dialect::Assumed).then(|| Doubts::new(text));
     let mut rest = text.trim_start_matches('\u{feff}');
     // Excel may write a line such as `sep=;` before the first row.
     if rest.trim_start_matches('"').starts_with("sep=") {
         rest = rest.trim_start_matches(|c| c != '\n');
     }
-    for line in rest.lines().filter(|line| !line.is_empty()) {
+    while !rest.is_empty() {
+        let line = sheet.take_row(&mut rest)?;
         let start = offset_in(text, line);
         if line.len() > LINE_BYTES_MAX {
             return Err(Diagnostic::new(
@@ -130,7 +143,8 @@ fn visit_rows<'a>(
                 "this line is longer than the limit of 1 MiB; write each row on a line of its own",
             ));
         }
-        let content = comments.strip(line, start, is_first_row)?;
+        let content = if is_strict { line } else { comments.strip(line, start, is_first_row)? };
+        doubts.iter_mut().for_each(|doubts| doubts.add_line(line, content));
         if content.trim().is_empty() {
             continue;
         }
@@ -140,11 +154,15 @@ fn visit_rows<'a>(
             _ => detect_separator(content, shape),
         };
         split_cells(text, content, separator, &mut row)?;
+        if is_strict {
+            row.iter().try_for_each(comments::refuse_error_value)?;
+        }
         // In a single column, pandas writes a missing value as a pair of quotes.
         let is_missing_value = shape == Shape::Column && !is_first_row && content.trim() == "\"\"";
         if row.iter().any(|cell| !cell.text.is_empty()) || is_missing_value {
             if std::mem::take(&mut is_first_row) {
                 first_separator = separator;
+                doubts.iter_mut().for_each(|doubts| doubts.set_first_row(separator, row.len()));
             }
             visit(&row)?;
             rows_left -= 1;
@@ -154,6 +172,7 @@ fn visit_rows<'a>(
         }
     }
     warnings.extend(comments.into_warning());
+    warnings.extend(doubts.into_iter().flat_map(Doubts::into_warnings));
     Ok(first_separator)
 }
 
@@ -243,6 +262,12 @@ fn split_cells<'a>(text: &'a str, line: &'a str, separator: Option<char>, row: &
         }
     }
     Ok(())
+}
+
+/// `part` must be a subslice of `text`.
+fn cell_in<'a>(text: &'a str, part: &'a str) -> Cell<'a> {
+    let start = offset_in(text, part);
+    Cell { text: part, span: start..start + part.len() }
 }
 
 /// Returns the byte offset of `part` within `text`. `part` must be a subslice of `text`.

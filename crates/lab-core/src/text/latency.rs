@@ -99,7 +99,7 @@ fn parse_distribution(value: &SpannedValue<'_>) -> ParseResult<Distribution> {
         "empirical" => {
             let samples = match (options.get("samples"), options.get("file")) {
                 (Some(list), None) => {
-                    if let Some(key) = ["column", "unit", "round-trip"].into_iter().find_map(|key| options.get(key)) {
+                    if let Some(key) = ["column", "unit", "round-trip", "strict"].into_iter().find_map(|key| options.get(key)) {
                         return Err(key.problem("has no effect without \"file\"; remove this key"));
                     }
                     require_list(&list, "\"5ms\"")?.iter().map(SpannedValue::duration).collect::<ParseResult<_>>()?

@@ -29,7 +29,9 @@ const SAMPLES: &str = "samples";
 /// Parses the matrix. A missing value is copied from the opposite direction. `has_fallback` says whether `[network]` has a `latency`.
 pub(crate) fn parse_matrix(value: &SpannedValue<'_>, cluster: &Cluster<'_>, has_fallback: bool) -> ParseResult<Matrix> {
     let tail_ratio = value.optional("tail", parse_tail_ratio)?;
-    if let Some(key) = value.get("column").or(value.get("repeats")).filter(|_| value.get("file").is_none()) {
+    if let Some(key) =
+        ["column", "repeats", "strict"].into_iter().find_map(|key| value.get(key)).filter(|_| value.get("file").is_none())
+    {
         return Err(key.problem("has no effect without \"file\"; remove this key"));
     }
     let mut has_pair_rows = false;
@@ -110,8 +112,8 @@ fn parse_file(
     let figures =
         value.optional("figures", |figures| ValueFormat::parse(figures.text()?).map_err(|message| figures.problem(message)))?;
     let column = value.optional("column", ColumnChoice::parse)?;
-    file.read_file(INCLUDED_BYTES_MAX, |text, warnings| {
-        let measurements = parse_measurements(text, figures, column.as_ref(), cluster.regions, warnings)?;
+    file.read_file(value, INCLUDED_BYTES_MAX, |sheet, warnings| {
+        let measurements = parse_measurements(sheet, figures, column.as_ref(), cluster.regions, warnings)?;
         warnings.extend(measurements.repeats.clone().filter(|_| repeats.is_none()));
         let reading = summarize(&measurements, repeats.unwrap_or("median"));
         Ok((measurements, reading))

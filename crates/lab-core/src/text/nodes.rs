@@ -170,8 +170,8 @@ pub(crate) fn parse_related_set(value: &SpannedValue<'_>, cluster: &Cluster<'_>,
 }
 
 /// Warns if sets that are meant to divide the nodes leave some out, and would not if their numbers were sizes or their ranges
-/// included their ends. `items` are the sets as written.
-pub(super) fn warn_of_gaps(parent: &SpannedValue<'_>, items: &[SpannedValue<'_>], node_count: u32) {
+/// included their ends. `items` are the sets as written. Returns whether it has warned.
+pub(super) fn warn_of_gaps(parent: &SpannedValue<'_>, items: &[SpannedValue<'_>], node_count: u32) -> bool {
     let size = |item: &SpannedValue<'_>| match item.node.content {
         Content::Integer(size) => u32::try_from(size?).ok().filter(|size| *size > 0),
         _ => None,
@@ -190,9 +190,11 @@ pub(super) fn warn_of_gaps(parent: &SpannedValue<'_>, items: &[SpannedValue<'_>]
         (start == node_count && items.len() > 1).then(|| ranges.join(", "))
     };
     let as_sizes = division(&|item, _| size(item)).map(|ranges| ("a number is one node, not a size", ranges));
-    if let Some((cause, ranges)) = as_sizes.or_else(|| Some(("a range excludes its end", division(&inclusive_size)?))) {
-        parent.warn(&format!("some nodes are left out, because {cause}; to divide all nodes, write {ranges}"));
-    }
+    let Some((cause, ranges)) = as_sizes.or_else(|| Some(("a range excludes its end", division(&inclusive_size)?))) else {
+        return false;
+    };
+    parent.warn(&format!("some nodes are left out, because {cause}; to divide all nodes, write {ranges}"));
+    true
 }
 
 /// Returns the union of the list's items. Fails if the list is empty or contains a node twice.

@@ -58,14 +58,13 @@ pub(super) fn regions_in_turn(names: &[impl AsRef<str>], node_count: u32) -> Vec
     regions
 }
 
-/// Creates one region per node, for a headerless matrix file whose rows are nodes. Errors point at `figures`, the
-/// key that declares the unit of the file's values.
-pub(crate) fn region_per_node(figures: &SpannedValue<'_>, node_count: u32) -> ParseResult<Vec<Region>> {
+/// Creates one region per node, for a matrix file whose places are nodes. Errors point at `key`.
+pub(crate) fn region_per_node(key: &SpannedValue<'_>, node_count: u32) -> ParseResult<Vec<Region>> {
     if node_count as usize > REGIONS_MAX {
         let message = format!(
             "without [regions], each row of the matrix is a node, and at most {REGIONS_MAX} rows are allowed; add [regions]"
         );
-        return Err(figures.problem(message));
+        return Err(key.problem(message));
     }
     let region = |node| Region { name: format!("node-{node}"), nodes: NodeSet::range(node, node + 1) };
     Ok((0..node_count).map(region).collect())

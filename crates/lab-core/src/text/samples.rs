@@ -5,7 +5,7 @@ use super::INCLUDED_BYTES_MAX;
 use super::cells::latencies::{find_latencies, header_unit, names_latency, names_round_trips};
 use super::cells::numbers::{self, NumberFormat, is_missing, starts_like_number, time_unit};
 use super::cells::records::{Records, cell_at, is_json, summary_warning};
-use super::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, SPACES, Shape, logs};
+use super::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, SPACES, Shape, Sheet, ping};
 use super::error::ParseResult;
 use super::schema::latency::ROUND_TRIP;
 use super::spanned_value::SpannedValue;
@@ -51,7 +51,7 @@ pub(super) fn parse_sample_file(options: &SpannedValue<'_>) -> ParseResult<Vec<N
         states_round_trip: options.get(ROUND_TRIP.key.name).is_some(),
         is_of_links: options.path.starts_with("network."),
     };
-    options.require("file")?.read_file(INCLUDED_BYTES_MAX, |text, warnings| read_samples(text, &keys, warnings))
+    options.require("file")?.read_file(options, INCLUDED_BYTES_MAX, |sheet, warnings| read_samples(sheet, &keys, warnings))
 }
 
 /// Parses `round-trip`. `None` stands for "auto".
@@ -63,16 +63,17 @@ pub(super) fn parse_round_trip(value: &SpannedValue<'_>) -> ParseResult<Option<b
     }
 }
 
-fn read_samples(text: &str, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Nanos>, Reading), Diagnostic> {
+fn read_samples(sheet: Sheet<'_>, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Nanos>, Reading), Diagnostic> {
+    let text = sheet.text;
     let parse = |samples: Result<_, Diagnostic>, warnings: &mut Vec<Diagnostic>| parse_values(samples?, keys, warnings);
-    let table = || Records::of_table(text, "latency_ms");
+    let table = || Records::of_table(sheet, "latency_ms");
     if keys.column.is_some() || is_json(text) {
         return parse(read_table(table()?, keys, warnings), warnings);
     }
-    parse(read_column(text, keys, warnings), warnings).or_else(|mut error| {
+    parse(read_column(sheet, keys, warnings), warnings).or_else(|mut error| {
         warnings.clear();
-        if let Some(cells) = logs::ping_times(text, warnings) {
-            return parse(Ok(Samples { cells, is_ping: true, ..Samples::default() }), warnings);
+        if let Some(cells) = ping::read_round_trips(text, warnings) {
+            return parse(Ok(Samples { cells, unit: Some("ms"), is_ping: true, ..Samples::default() }), warnings);
         }
         // Two numbers around a comma may also be one.
         let has_columns = |records: &Records<'_>| match records.columns().count() {
@@ -84,18 +85,20 @@ fn read_samples(text: &str, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Resu
         if text.get(error.span.clone()).and_then(|cell| cell.split_once(',')).is_some_and(|(_, rest)| rest.contains('.')) {
             error.message += "; if these are two columns, add column = 2";
         }
-        parse(read_table(table().ok().filter(has_columns).ok_or(error)?, keys, warnings), warnings)
+        let records = table().ok().filter(has_columns).ok_or(error);
+        let samples = parse(records.and_then(|records| read_table(records, keys, warnings)), warnings);
+        samples.map_err(|error| ping::unreadable_reply(text).unwrap_or(error))
     })
 }
 
 /// Reads a file with a single column, apart from an index without a name.
-fn read_column<'a>(text: &'a str, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<Samples<'a>, Diagnostic> {
+fn read_column<'a>(sheet: Sheet<'a>, keys: &Keys, warnings: &mut Vec<Diagnostic>) -> Result<Samples<'a>, Diagnostic> {
     let (mut samples, mut index_columns) = (Samples { unit: keys.unit, ..Samples::default() }, 0);
     let (mut missing, mut previous_end) = (Repeated::default(), 0);
-    samples.separator = cells::for_each_row(text, Shape::Column, warnings, |row| {
+    samples.separator = cells::for_each_row(sheet, Shape::Column, warnings, |row| {
         // A spreadsheet writes an empty cell of a single column as an empty line.
         let gap = std::mem::replace(&mut previous_end, row[row.len() - 1].span.end)..row[0].span.start;
-        if let Some(offset) = empty_line(&text[gap.clone()]).filter(|_| samples.header.is_some()) {
+        if let Some(offset) = empty_line(&sheet.text[gap.clone()]).filter(|_| samples.header.is_some()) {
             missing.add(|| Diagnostic::new(gap.start + offset..gap.start + offset, EMPTY_SAMPLE));
         }
         let values = if row.len() > index_columns { &row[index_columns..] } else { row };

@@ -66,11 +66,11 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     if layout::is_automatic(root) {
         parameters.add_top_level("nodes", nodes.into(), Dimension::Plain);
     }
-    // Without `regions`, a built-in matrix brings its own, and each row of a headerless matrix file stands for one node.
+    // Without `regions`, a built-in matrix brings its own, and each place in a matrix file stands for one node.
     let matrix_key = |key| root.get("network")?.get("matrix")?.get(key);
-    let regions = match (root.get("regions"), matrix_key("name"), matrix_key("figures")) {
+    let regions = match (root.get("regions"), matrix_key("name"), matrix_key("figures").or_else(|| matrix_key("file"))) {
         (None, Some(name), _) => regions::regions_in_turn(&problems.record(BuiltInMatrix::parse(&name))?.regions(), nodes),
-        (None, None, Some(figures)) => problems.record(regions::region_per_node(&figures, nodes))?,
+        (None, None, Some(key)) => problems.record(regions::region_per_node(&key, nodes))?,
         (section, ..) => regions::parse_regions(section, nodes, problems)?,
     };
     let cluster =

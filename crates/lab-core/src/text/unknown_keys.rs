@@ -54,6 +54,9 @@ const SYNONYMS: &[(&str, &[&str])] = &[
     ("median", &["p50"]),
 ];
 
+/// The kind of `workload.updates` and the tables like it.
+const PLANNED_OPERATIONS: &str = "operations";
+
 /// More suggestions would help no more than the list of all keys.
 const SUGGESTIONS_MAX: usize = 3;
 
@@ -82,6 +85,11 @@ impl<'k> KnownKeys<'k> {
                 KnownKeys { names: &names, declared: SCENARIO, ..*self }.report(&top_level, entry, problems);
             } else {
                 meant_keys.extend(self.report(table, entry, problems));
+                // The advice is to write another table, so this one lacks nothing.
+                let kind = table_kind(self.declared);
+                if kind == PLANNED_OPERATIONS && schema::alternative(kind, &entry.key).is_some() {
+                    meant_keys.extend(self.names);
+                }
             }
         }
         meant_keys
@@ -197,6 +205,7 @@ fn table_kind(keys: &[Key]) -> &'static str {
         ("around", "degrade"),
         ("think", "clients"),
         ("contacts", "workload"),
+        ("body", PLANNED_OPERATIONS),
     ];
     kinds_by_marker.iter().find(|(marker, _)| keys.iter().any(|key| key.name == *marker)).map_or("other", |(_, kind)| kind)
 }

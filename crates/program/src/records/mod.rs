@@ -16,6 +16,7 @@ pub(crate) use reader::Reader;
 use crate::cluster::Shared;
 use crate::envelope::Fields;
 use crate::events::NodeFact;
+use crate::logging::print_note_once;
 use assertions::Assertions;
 use metrics::Metrics;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -67,6 +68,10 @@ impl Records {
                     collected.python = catalogue::Python::among(collected.launches.get(&node).map_or(&[], Vec::as_slice));
                 }
                 "antithesis_sdk" | "antithesis_guidance" => {}
+                "antithesis_error" => {
+                    report_sdk_error(value.get())?;
+                    remark = remark.or_else(|| Some(Remark::Event(text.to_string())));
+                }
                 other if other == "assert_type" || other.starts_with(assertions::KEY) => {
                     return Err(format!("has the key {other:?}; write an assertion as {{\"{}\": {{…}}}}", assertions::KEY));
                 }
@@ -87,4 +92,16 @@ impl Records {
         assertions.add_to(report, shared, facts);
         report.metrics.extend(metrics.values());
     }
+}
+
+/// An SDK writes this record in place of data that it could not write. Without a value of a metric, no bound on it can be judged.
+fn report_sdk_error(json: &str) -> Result<(), String> {
+    let error: serde_json::Value = serde_json::from_str(json).unwrap_or_default();
+    let message = error["message"].as_str().unwrap_or(json);
+    if error["context"] == metrics::KEY {
+        return Err(format!("says that its SDK has dropped a value of a metric: {message}"));
+    }
+    let sentence = "a program's SDK has reported an error, and may have dropped data";
+    print_note_once(sentence, &format!("note: {sentence}: {}\n", message.escape_debug()));
+    Ok(())
 }

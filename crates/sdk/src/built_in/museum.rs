@@ -21,6 +21,7 @@ pub(crate) struct Entry {
     pub(crate) finding: String,
     pub(crate) source: String,
     pub(crate) fails_with: String,
+    pub(crate) server: Server,
     pub(crate) holds_with: Option<String>,
     pub(crate) check: String,
     /// The first seed that failed where the entry was written.
@@ -30,6 +31,16 @@ pub(crate) struct Entry {
     /// Replaces the scenario's `install` if the control is another version.
     #[serde(default)]
     pub(crate) control_install: Vec<String>,
+}
+
+/// The server with which the entry was recorded.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Server {
+    pub(crate) name: String,
+    pub(crate) version: String,
+    /// Prints the version that is installed.
+    pub(crate) command: Vec<String>,
 }
 
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
@@ -70,6 +81,11 @@ impl Entry {
 
     pub(crate) fn install(&self) -> Vec<String> {
         starters::install(files(&self.name).expect("an entry has files"))
+    }
+
+    /// What to install, as indented lines.
+    pub(crate) fn install_lines(&self) -> String {
+        self.install().iter().map(|line| format!("  {line}\n")).collect()
     }
 
     /// The values of the `--set` flags with which the scenario holds. Empty if there are none.

@@ -7,6 +7,7 @@ pub(crate) mod program_test;
 pub(crate) mod programs;
 pub(crate) mod python;
 pub(crate) mod scenario_file;
+mod server_version;
 mod stored_run;
 pub(crate) mod subject;
 pub(crate) mod table_plan;

@@ -18,7 +18,9 @@ pub(super) fn unpack(built_in: &str) -> Result<PathBuf, CliError> {
             museum::NAME
         )));
     };
-    unpack_files(name, files, &format!("NAME --server {name}"))
+    let folder = unpack_files(name, files, &format!("NAME --server {name}"))?;
+    super::server_version::warn_of_other_version(name);
+    Ok(folder)
 }
 
 /// Returns a folder with the files. Its name depends on its content, so versions of quorate can share the cache, and no file is ever

@@ -2,6 +2,7 @@
 
 pub(crate) mod cell;
 pub(crate) mod emphasis;
+mod finding;
 mod guided;
 pub(crate) mod inputs;
 pub(crate) mod museum;

@@ -1,13 +1,13 @@
 //! Runs one seed, or many on all cores, and reports them. Results are processed in the order of their seeds, so they do not depend
 //! on the number of threads.
 
+use super::finding::Finding;
 use super::guided::run_guided;
 use super::inputs::{self, note_changes_since_shrinking, with_inputs};
 use super::playground;
 use super::reproduction::{Reproduction, latency_step};
 use super::verdicts::{unjudged_comparisons, write_junit};
-use crate::built_in::library::entry_path;
-use crate::built_in::museum;
+
 use crate::built_in::planted;
 use crate::built_in::version::with_commit;
 use crate::files::result_folder::NewResult;
@@ -64,26 +64,8 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
     }?;
     if !matches!(status, Status::Failed) && scenario.sets.is_empty() {
         note_changes_since_shrinking(scenario.path, &plan);
-        note_missed_finding(scenario.path, first_seed.saturating_add(flags.seeds.unwrap_or(1).into()));
     }
     Ok(status)
-}
-
-/// An entry of the museum is meant to fail, but which seeds do depends on the computer.
-fn note_missed_finding(path: &Path, next_seed: u64) {
-    let Some(entry) = museum::names().find(|name| entry_path(name).parent() == path.parent()).map(museum::Entry::named) else {
-        return;
-    };
-    let (mut text, name) = (String::new(), entry.argument());
-    let expected = format!(
-        "{name} should violate {} with {}, and has not here. Other files and variables give other runs, so search further seeds:",
-        entry.check, entry.fails_with
-    );
-    append_wrapped(&mut text, "note: ", &expected);
-    print_to_stderr(&format!(
-        "{text}  {} run {name} --allow-programs --seed {next_seed} --seeds 50 --fail-fast\n",
-        crate::terminal::program()
-    ));
 }
 
 /// Runs one seed, writes its files, and prints the report. `guide` is the search that found the run, if any.
@@ -125,7 +107,12 @@ pub(crate) fn run_one(
                 + &link()
         }
     };
-    print_report(flags, plan, &document, text, report.verdict).inspect(|_| warn(doubt))
+    let status = print_report(flags, plan, &document, text, report.verdict)?;
+    warn(doubt);
+    if let Some(finding) = Finding::of(scenario).filter(|finding| !finding.is_shown_by(&report)) {
+        finding.note_absence(report.verdict, seed.saturating_add(1));
+    }
+    Ok(status)
 }
 
 /// Formats the JSON report. If the failing run, given by seed and digest, is one of a program that does not repeat, the report
@@ -183,6 +170,7 @@ fn run_many(
         )));
     }
     unjudged_comparisons(plan).for_each(|(_, note)| print_to_stderr(&format!("note: {note}\n")));
+    let finding = Finding::of(scenario);
     let run = |index: u64| {
         let seed = first_seed + index;
         let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
@@ -191,12 +179,16 @@ fn run_many(
         if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
-        Ok((row_of(&report), history, report.outcome.additions().observations.marks().to_vec(), DiagnosisTally::of(&report)))
+        let reached = report.outcome.additions().observations.marks().to_vec();
+        let is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
+        Ok((row_of(&report), history, reached, DiagnosisTally::of(&report), is_finding))
     };
     let mut results = spill::accumulator(plan);
     let mut marks = MarkTally::default();
     let mut diagnoses = DiagnosisTally::default();
-    let add_run = |(result, history, reached, diagnosed): (RunRow, Option<String>, Vec<_>, _)| {
+    let mut is_found = false;
+    let add_run = |(result, history, reached, diagnosed, is_finding): (RunRow, Option<String>, Vec<_>, _, bool)| {
+        is_found |= is_finding;
         diagnoses.add(diagnosed);
         marks.add_run(&reached);
         if let Some(out) = &out {
@@ -230,7 +222,12 @@ fn run_many(
         }
     };
     let text_with_link = || text() + &playground::link_line(scenario, flags, plan, first_seed, summary.digest);
-    print_report(flags, plan, &document, text_with_link, summary.verdict).inspect(|_| warn(doubt))
+    let status = print_report(flags, plan, &document, text_with_link, summary.verdict)?;
+    warn(doubt);
+    if let Some(finding) = finding.filter(|_| !is_found) {
+        finding.note_absence(summary.verdict, first_seed.saturating_add(summary.seeds));
+    }
+    Ok(status)
 }
 
 /// Prints a report in the requested format, and returns the exit status.

@@ -18,11 +18,13 @@ pub(super) enum Field {
     Final,
     /// Identifies the operations of Porcupine, which are not events.
     ClientId,
+    /// Only compared with the order of the events.
+    Time,
 }
 
 /// The names of the fields in maps, in the order of [`Field`].
-const FIELD_NAMES: [&[u8]; 8] =
-    [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\"", b"\"final?\"", b"\"ClientId\""];
+const FIELD_NAMES: [&[u8]; 9] =
+    [b"\"process\"", b"\"type\"", b"\"f\"", b"\"value\"", b"\"index\"", b"\"key\"", b"\"final?\"", b"\"ClientId\"", b"\"time\""];
 
 /// The number of fields in a line of `history.txt`. A free-form error message may follow them.
 const FIELDS_PER_LINE: usize = 4;

@@ -30,6 +30,10 @@ pub(super) struct Pairing {
     pub(super) final_marks: FinalMarks,
     /// The names of the client operations that a nemesis invoked.
     pub(super) nemesis_operations: ChunkSet<String>,
+    /// The latest `time` of an invocation, and of a completion.
+    latest_times: [Option<i64>; 2],
+    /// The line of the first event whose `time` contradicts its position, and the number of such events.
+    pub(super) misplaced: Option<(u64, u64)>,
 }
 
 /// Whether the operations have keys, and where the events give them.
@@ -75,6 +79,8 @@ impl Default for Pairing {
             written_value: None,
             final_marks: FinalMarks::new(),
             nemesis_operations: ChunkSet::new(),
+            latest_times: [None; 2],
+            misplaced: None,
         }
     }
 }
@@ -133,11 +139,23 @@ impl Pairing {
                 None => return self.skip_named_process(event, process),
             },
         };
+        self.compare_time(event, line);
         match event.field(Field::Type) {
             "\"invoke\"" => self.handle_invocation(event, process, line),
             "\"ok\"" | "\"fail\"" | "\"info\"" => self.handle_completion(event, process),
             other => Err(format!("\"type\" is {}; it must be \"invoke\", \"ok\", \"fail\" or \"info\"", shorten(other))),
         }
+    }
+
+    /// Only the order between an invocation and a completion can change a verdict. An unknown outcome has no time.
+    fn compare_time(&mut self, event: &Event, line: u64) {
+        let kind = event.field(Field::Type);
+        let Some(time) = event.field(Field::Time).parse::<i64>().ok().filter(|_| kind != "\"info\"") else { return };
+        let own = usize::from(kind != "\"invoke\"");
+        if self.latest_times[1 - own].is_some_and(|latest| time < latest) {
+            self.misplaced.get_or_insert((line, 0)).1 += 1;
+        }
+        self.latest_times[own] = self.latest_times[own].max(Some(time));
     }
 
     /// Skips an event of a process that is not a number. Fails if the process acts like a client, because no verdict could be

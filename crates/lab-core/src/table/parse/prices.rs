@@ -73,7 +73,7 @@ type Row<'a> = [Cell<'a>; 3];
 fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Header, Vec<Row<'a>>, NumberFormat), Diagnostic> {
     let (mut header, mut index_columns) = (None, 0);
     let mut rows: Vec<Row<'a>> = Vec::new();
-    let separator = cells::for_each_row(text, Shape::Grid, warnings, |row| {
+    let separator = cells::for_each_row(text.into(), Shape::Grid, warnings, |row| {
         let row = cells::trimmed(row);
         let named = &row[cells::unnamed_columns(row)..];
         let has_only_names = || named.len() >= 3 && !named.iter().any(|cell| numbers::starts_with_digit(cell.text));

@@ -1,7 +1,7 @@
 //! Removes `#` comments from the lines of a table. Spreadsheets also write cells that start with `#`: error values such as
 //! `#N/A`, and `########` for a number that does not fit its column. Those must not vanish as comments.
 
-use super::{Diagnostic, Repeated};
+use super::{Cell, Diagnostic, Repeated};
 use crate::units::quoted;
 
 const SEPARATORS: [char; 5] = [',', ';', '\t', '|', '"'];
@@ -29,7 +29,7 @@ impl Comments {
             comment.split_at(comment.find(|c: char| c.is_whitespace() || SEPARATORS.contains(&c)).unwrap_or(comment.len()));
         let diagnostic = |message: String| Diagnostic::new(line_start + start..line_start + start + word.len(), message);
         if is_error_value(word, rest) {
-            return Err(diagnostic(format!("{word} is a spreadsheet error; replace it with a value, or remove the row")));
+            return Err(diagnostic(format!("{word} {SPREADSHEET_ERROR}")));
         }
         let is_whole_line = content.trim().trim_start_matches('"').is_empty();
         let is_hashes = word.len() > 1 && word.bytes().all(|byte| byte == b'#');
@@ -57,6 +57,18 @@ impl Comments {
     }
 }
 
+/// Where `#` is text, a cell still must not be what a spreadsheet writes in place of a value.
+pub(super) fn refuse_error_value(cell: &Cell<'_>) -> Result<(), Diagnostic> {
+    match cell.text.strip_prefix('#') {
+        Some(_) if is_error_value(cell.text, "") => Err(cell.diagnostic(format!("{} {SPREADSHEET_ERROR}", cell.text))),
+        Some(rest) if !rest.is_empty() && rest.bytes().all(|byte| byte == b'#') => {
+            Err(cell.diagnostic(format!("{} is not a value; {WIDEN}", quoted(cell.text))))
+        }
+        _ => Ok(()),
+    }
+}
+
+const SPREADSHEET_ERROR: &str = "is a spreadsheet error; replace it with a value, or remove the row";
 const WIDEN: &str = "widen its column in the spreadsheet, and export the file again";
 
 /// Finds the first `#` that is outside quotes, or at the start of a quoted cell.

@@ -3,14 +3,14 @@
 use super::comments::Comments;
 use super::dates::is_date;
 use super::numbers::{is_missing, is_unit, starts_like_number, words};
-use super::{Cell, Diagnostic, SPACES, Shape, first_records, logs, trimmed, visit_rows};
+use super::{Cell, Diagnostic, SPACES, Shape, Sheet, first_records, logs, trimmed, visit_rows};
 use crate::plan::ColumnUsage;
 
 /// The choice of columns and units looks at this many rows.
 const FIRST_ROWS: usize = 20;
 
 pub(crate) struct Records<'a> {
-    text: &'a str,
+    sheet: Sheet<'a>,
     /// `None` for a web server's log.
     shape: Option<Shape>,
     /// Not empty. Includes the header.
@@ -26,22 +26,22 @@ pub(crate) struct Records<'a> {
 
 impl<'a> Records<'a> {
     /// `example` is a header for the message about an empty file.
-    pub(crate) fn of_table(text: &'a str, example: &str) -> Result<Records<'a>, Diagnostic> {
-        if is_json(text) {
+    pub(crate) fn of_table(sheet: Sheet<'a>, example: &str) -> Result<Records<'a>, Diagnostic> {
+        if is_json(sheet.text) {
             let message = format!("this table cannot be JSON or JSON Lines; convert it to CSV with a header such as {example}");
             return Err(Diagnostic::new(0..0, message));
         }
         // In a single column, spaces and commas belong to the value, as in `gap (ms)` and `0,5`.
-        let shape = match first_records(text, Shape::Grid, 2) {
+        let shape = match first_records(sheet, Shape::Grid, 2) {
             Ok((rows, Some(SPACES))) if rows.iter().any(|row| row.len() == 1) => Shape::Column,
             _ => Shape::Grid,
         };
-        let (first_rows, separator) = first_records(text, shape, FIRST_ROWS)?;
+        let (first_rows, separator) = first_records(sheet, shape, FIRST_ROWS)?;
         if first_rows.is_empty() {
             return Err(Diagnostic::new(0..0, format!("the file is empty; start with a header such as {example}")));
         }
         Ok(Records {
-            text,
+            sheet,
             shape: Some(shape),
             first_rows,
             separator,
@@ -58,7 +58,7 @@ impl<'a> Records<'a> {
             let requests = text.lines().filter_map(|line| logs::split_request(text, line));
             let first_rows = [header].into_iter().chain(requests).take(FIRST_ROWS).map(Vec::from).collect();
             Records {
-                text,
+                sheet: text.into(),
                 shape: None,
                 first_rows,
                 separator: None,
@@ -127,7 +127,7 @@ impl<'a> Records<'a> {
         warnings: &mut Vec<Diagnostic>,
         mut visit: impl FnMut(&[Cell<'a>]) -> Result<(), Diagnostic>,
     ) -> Result<(), Diagnostic> {
-        let Some(shape) = self.shape else { return logs::for_each_request(self.text, warnings, visit) };
+        let Some(shape) = self.shape else { return logs::for_each_request(self.sheet.text, warnings, visit) };
         let (header, mut is_first, mut open_quote) = (self.first_row(), true, None);
         let comments = if self.has_free_text { Comments::between_words() } else { Comments::default() };
         let visit_record = |row: &[Cell<'a>]| {
@@ -144,14 +144,14 @@ impl<'a> Records<'a> {
             let opens_quote = row.last().filter(|cell| cell.text.starts_with('"') && !cell.text[1..].contains('"'));
             let earlier_quote = std::mem::replace(&mut open_quote, opens_quote.cloned());
             result.map_err(|error| match opens_quote.or(earlier_quote.as_ref()) {
-                Some(cell) => cell.diagnostic("this quoted cell continues on the next line; remove its line breaks"),
+                Some(cell) => cell.diagnostic("this quoted cell continues on the next line; add strict = true beside \"file\""),
                 None if is_units(row) => {
                     row[0].diagnostic("this row has only units; move them into the header, as in latency_ms")
                 }
                 None => error,
             })
         };
-        visit_rows(self.text, shape, comments, usize::MAX, warnings, visit_record).map(drop)
+        visit_rows(self.sheet, shape, comments, usize::MAX, warnings, visit_record).map(drop)
     }
 }
 

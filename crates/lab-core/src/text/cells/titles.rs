@@ -2,7 +2,8 @@
 
 use super::dates::is_date;
 use super::numbers::starts_like_number;
-use super::{Cell, Diagnostic, SPACES, Shape, first_records, offset_in};
+use super::records::is_json;
+use super::{Cell, Diagnostic, SPACES, Shape, Sheet, first_records, offset_in};
 
 /// A title has at most this many lines that are not empty.
 const TITLE_LINES_MAX: usize = 12;
@@ -19,27 +20,28 @@ struct Line<'a> {
 /// Calls `read` with the text, and if that fails, with the text below its title. Also returns the first line of a skipped title.
 /// A file that can be read as it is has no title.
 pub(super) fn read_below_title<'a, T>(
-    text: &'a str,
+    sheet: Sheet<'a>,
     warnings: &mut Vec<Diagnostic>,
-    mut read: impl FnMut(&'a str, &mut Vec<Diagnostic>) -> Result<T, Diagnostic>,
+    mut read: impl FnMut(Sheet<'a>, &mut Vec<Diagnostic>) -> Result<T, Diagnostic>,
 ) -> Result<(T, Option<&'a str>), Diagnostic> {
-    let error = match read(text, warnings) {
+    let error = match read(sheet, warnings) {
         Ok(content) => return Ok((content, None)),
+        Err(error) if is_json(sheet.text) => return Err(error),
         Err(error) => error,
     };
-    let lines = first_lines(text);
+    let (text, lines) = (sheet.text, first_lines(sheet));
     let start = offset_in(text, lines[first_line_of_table(&lines).ok_or(error)?].text);
     let shift = |found: Diagnostic| Diagnostic::new(start + found.span.start..start + found.span.end, found.message);
     let mut found = Vec::new();
-    let content = read(&text[start..], &mut found).map_err(shift)?;
+    let content = read(Sheet { text: &text[start..], ..sheet }, &mut found).map_err(shift)?;
     *warnings = found.into_iter().map(shift).collect();
     Ok((content, Some(lines[0].text.trim_matches(|c: char| c.is_whitespace() || ",;|\"".contains(c)))))
 }
 
-fn first_lines(text: &str) -> Vec<Line<'_>> {
+fn first_lines(sheet: Sheet<'_>) -> Vec<Line<'_>> {
     let (mut lines, mut follows_gap) = (Vec::new(), false);
-    for line in text.lines() {
-        let Ok((rows, separator)) = first_records(line, Shape::Grid, 1) else { break };
+    for line in sheet.text.lines() {
+        let Ok((rows, separator)) = first_records(Sheet { text: line, ..sheet }, Shape::Grid, 1) else { break };
         let Some(row) = rows.first() else {
             follows_gap = true;
             continue;

@@ -5,7 +5,7 @@ use crate::text::error::ParseResult;
 use crate::text::nodes::warn_of_gaps;
 use crate::text::schema::faults::FLAPPING;
 use crate::text::spanned_value::SpannedValue;
-use crate::text::targets::TargetParser;
+use crate::text::targets::{TargetParser, TargetSet};
 use quorate_engine::fault::Partition;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::{Nanos, format_duration};
@@ -55,9 +55,24 @@ fn parse_groups(value: &SpannedValue<'_>, targets: &mut TargetParser<'_>) -> Par
     if items.len() > GROUPS_MAX {
         return Err(value.problem(format!("a partition can have at most {GROUPS_MAX} groups, found {}", items.len())));
     }
-    let sets = items.iter().map(|item| targets.parse_set(item)).collect::<Result<_, _>>()?;
-    warn_of_gaps(value, &items, targets.cluster.count);
+    let sets: Vec<TargetSet> = items.iter().map(|item| targets.parse_set(item)).collect::<Result<_, _>>()?;
+    // Groups that are computed from parameters have been fitted to the size on purpose.
+    let is_computed =
+        items.iter().flat_map(SpannedValue::items).any(|part| part.text().is_ok_and(|text| part.contains_parameter(text)));
+    if !warn_of_gaps(value, &items, targets.cluster.count) && !is_computed {
+        warn_of_bridges(value, &sets, targets.cluster.all_nodes());
+    }
     targets.finish(value, sets).map(Partition::Groups)
+}
+
+/// Warns of nodes in no group, which reach all others. A dynamic target may be any of them.
+fn warn_of_bridges(value: &SpannedValue<'_>, sets: &[TargetSet], all_nodes: NodeSet) {
+    let unlisted = sets.iter().fold(all_nodes, |rest, set| rest.without(&set.nodes));
+    let dynamic_count: u64 = sets.iter().map(|set| set.distances.len()).sum();
+    if unlisted.len() > dynamic_count {
+        let problem = format!("no group lists the nodes {unlisted}, so they reach all groups and can pass messages on");
+        value.warn(&format!("{problem}; add them to a group, or write partial = [SET, SET] if that is meant"));
+    }
 }
 
 /// Parses `bridge`. The other nodes are split into a lower and an upper half, and the bridge node belongs to both groups.

@@ -53,7 +53,7 @@ impl BuiltInMatrix {
     }
 
     pub(super) fn measurements(&self) -> Measurements {
-        let parsed = parse_measurements(self.csv, None, None, &[], &mut Vec::new());
+        let parsed = parse_measurements(self.csv.into(), None, None, &[], &mut Vec::new());
         parsed.unwrap_or_else(|error| panic!("the built-in matrix {} is invalid: {}", self.name, error.message))
     }
 }

@@ -5,7 +5,8 @@ use super::pairs::PairLayout;
 use crate::plan::{ColumnUsage, Region};
 use crate::text::cells::latencies::{header_unit, names_round_trips};
 use crate::text::cells::numbers::{self, NumberFormat, time_unit, words};
-use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, SPACES, Shape, trimmed};
+use crate::text::cells::records::is_json;
+use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, SPACES, Shape, Sheet, trimmed};
 use crate::text::regions::{REGIONS_MAX, is_region_per_node, normalize_region_name};
 use crate::units::quoted;
 use quorate_engine::time::Nanos;
@@ -35,15 +36,19 @@ type Row<'a> = Vec<Cell<'a>>;
 
 /// `figures` and `column` are the keys of the scenario, and `regions` are the scenario's regions.
 pub(super) fn parse_measurements(
-    text: &str,
+    sheet: Sheet<'_>,
     figures: Option<ValueFormat>,
     column: Option<&ColumnChoice>,
     regions: &[Region],
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Measurements, Diagnostic> {
-    let mut measurements = match (PairLayout::detect(text), column) {
-        (Some(pairs), _) => pairs.read(text, figures, column, warnings)?,
-        (None, None) => read_square(text, figures, regions.len(), warnings)?,
+    if is_json(sheet.text) {
+        let message = "a matrix cannot be JSON; convert it to CSV with a row for each pair, and the header from,to,rtt_ms";
+        return Err(Diagnostic::new(0..0, message));
+    }
+    let mut measurements = match (PairLayout::detect(sheet), column) {
+        (Some(pairs), _) => pairs.read(sheet, figures, column, warnings)?,
+        (None, None) => read_square(sheet, figures, regions.len(), warnings).map_err(|error| suggest_pairs(sheet, error))?,
         (None, Some(_)) => {
             let message =
                 "\"column\" needs a file with a row for each pair; remove the key, or start with a header such as from,to,rtt_ms";
@@ -54,12 +59,13 @@ pub(super) fn parse_measurements(
     match_punctuated_labels(labels, regions);
     let names_regions = regions.iter().all(|region| labels.iter().any(|label| region.matches(label)));
     let is_by_position = is_region_per_node(regions) || numbers::is_counting(labels.iter().map(String::as_str));
-    if figures.is_some() && !names_regions && is_by_position {
+    let has_implied_regions = !regions.is_empty() && is_region_per_node(regions);
+    if (figures.is_some() || has_implied_regions) && !names_regions && is_by_position {
         if one_way.len() != regions.len() {
             let message =
                 format!("expected {} rows, one for each region of the scenario, found {}", regions.len(), one_way.len());
-            let advice =
-                is_region_per_node(regions).then(|| format!("; each place is a node, so write nodes = {}", one_way.len()));
+            let advice = is_region_per_node(regions)
+                .then(|| format!("; each place is a node, so write nodes = {}, or add [regions]", one_way.len()));
             return Err(Diagnostic::new(0..0, message + &advice.unwrap_or_default()));
         }
         *labels = regions.iter().map(|region| region.name.clone()).collect();
@@ -67,13 +73,23 @@ pub(super) fn parse_measurements(
     Ok(measurements)
 }
 
+/// Rows of three cells that begin with two addresses are rather pairs than a square.
+fn suggest_pairs(sheet: Sheet<'_>, mut error: Diagnostic) -> Diagnostic {
+    let is_place = |cell: &Cell<'_>| !numbers::is_missing(cell.text) && cell.text.matches(['.', ':']).count() > 1;
+    let is_pair = |row: &Row<'_>| row.len() == 3 && row[..2].iter().all(is_place);
+    if cells::first_records(sheet, Shape::Grid, 2).is_ok_and(|(rows, _)| !rows.is_empty() && rows.iter().all(is_pair)) {
+        error.message += "; if each row is a pair of places, add the header from, to, rtt_ms";
+    }
+    error
+}
+
 fn read_square(
-    text: &str,
+    sheet: Sheet<'_>,
     figures: Option<ValueFormat>,
     region_count: usize,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Measurements, Diagnostic> {
-    let (rows, separator) = read_rows(text, warnings)?;
+    let (rows, separator) = read_rows(sheet, warnings)?;
     let Some((first_row, other_rows)) = rows.split_first() else {
         return Err(Diagnostic::new(0..0, "the file is empty; start with a header such as rtt ms, eu, us"));
     };
@@ -88,9 +104,9 @@ fn read_square(
     Ok(Measurements { regions: table.labels, row_count: one_way.len(), one_way, format, pair_columns: None, repeats: None })
 }
 
-fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {
+fn read_rows<'a>(sheet: Sheet<'a>, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<Row<'a>>, Option<char>), Diagnostic> {
     let mut rows: Vec<Row<'a>> = Vec::new();
-    let separator = cells::for_each_row(text, Shape::Grid, warnings, |row| {
+    let separator = cells::for_each_row(sheet, Shape::Grid, warnings, |row| {
         // Labels add a row and a column.
         if rows.len() > REGIONS_MAX || trimmed(row).len() > REGIONS_MAX + 1 {
             return Err(row[0].diagnostic(format!("too many regions; keep at most {REGIONS_MAX} rows and columns of values")));
@@ -105,7 +121,7 @@ fn read_rows<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<(Vec<R
     }
     // If spaces separate the cells, they also split `rtt ms`.
     if let Some(header) = rows.first_mut().filter(|header| separator == Some(SPACES) && header.len() > 2) {
-        let corner = cells::joined(text, &header[..2]);
+        let corner = cells::joined(sheet.text, &header[..2]);
         if ValueFormat::parse(header[0].text).is_err() && ValueFormat::parse(corner.text).is_ok() {
             header.splice(..2, [corner]);
         }

@@ -4,7 +4,7 @@ use super::file::{Measurements, ValueFormat, is_name};
 use crate::text::cells::latencies::{find_latencies, has_word};
 use crate::text::cells::numbers::{NumberFormat, is_digits};
 use crate::text::cells::records::{Records, summary_warning};
-use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, Shape};
+use crate::text::cells::{self, Cell, ColumnChoice, Diagnostic, Repeated, Shape, Sheet};
 use crate::text::regions::{REGIONS_MAX, normalize_region_name};
 use crate::units::quoted;
 use quorate_engine::collections::{ChunkMap, CompactSort};
@@ -22,8 +22,8 @@ pub(super) struct PairLayout {
 
 impl PairLayout {
     /// `None` unless the header names senders and receivers, or the rows begin with two names. No row of a square does that.
-    pub(super) fn detect(text: &str) -> Option<PairLayout> {
-        let (rows, _) = cells::first_records(text, Shape::Grid, 3).ok()?;
+    pub(super) fn detect(sheet: Sheet<'_>) -> Option<PairLayout> {
+        let (rows, _) = cells::first_records(sheet, Shape::Grid, 3).ok()?;
         let (first_row, last_row) = (rows.first()?, rows.last()?);
         let position = |wanted: &[&str]| first_row.iter().position(|cell| has_word(cell.text, wanted));
         let named = position(&SENDER_WORDS).zip(position(&RECEIVER_WORDS)).filter(|(from, to)| from != to);
@@ -42,12 +42,12 @@ impl PairLayout {
     /// `figures` and `column` are the scenario's keys.
     pub(super) fn read(
         &self,
-        text: &str,
+        sheet: Sheet<'_>,
         figures: Option<ValueFormat>,
         column: Option<&ColumnChoice>,
         warnings: &mut Vec<Diagnostic>,
     ) -> Result<Measurements, Diagnostic> {
-        let mut records = Records::of_table(text, "from,to,rtt_ms")?;
+        let mut records = Records::of_table(sheet, "from,to,rtt_ms")?;
         (records.has_header, records.has_free_text) = (self.has_header, false);
         let column = find_latencies(&records, column, &[self.from, self.to])?;
         let format = self.format(&records.first_row()[column], figures)?;

@@ -26,8 +26,8 @@ pub(super) fn parse_outages<'a>(value: &SpannedValue<'a>, context: FaultContext<
     let (choices, clock_keys) = (OutageChoices::parse(value)?, ClockKeys::parse(value)?);
     let node_keys = NodeKeys::parse(value, context.cluster)?;
     let source = if value.is_table() { value.require("file")? } else { value.clone() };
-    let entries = source.read_file_or_rows(INCLUDED_BYTES_MAX, |text, warnings| {
-        let Rows { mut outages, labels, columns, count } = rows::read_rows(text, &choices, &clock_keys, warnings)?;
+    let entries = source.read_file_or_rows(value, INCLUDED_BYTES_MAX, |sheet, warnings| {
+        let Rows { mut outages, labels, columns, count } = rows::read_rows(sheet, &choices, &clock_keys, warnings)?;
         let assignment = node_keys.assign(&labels, context.cluster, warnings)?;
         outages.retain(|outage| !assignment.nodes[outage.label].is_empty());
         let span = to_run_time(&mut outages, &clock_keys)?;

@@ -77,6 +77,7 @@ impl NodeKeys {
                 names
             }
         };
+        warnings.extend(self.letter_case_warning(labels, &names));
         let mut node_of: HashMap<&str, u32> = HashMap::default();
         for (name, node) in names.iter().zip(0..) {
             if node_of.insert(name, node).is_some() {
@@ -88,6 +89,18 @@ impl NodeKeys {
         names.compact_sort_by_key(|(_, node)| *node);
         let nodes = found().map(|(_, node)| node.map_or_else(NodeSet::default, |node| NodeSet::range(node, node + 1))).collect();
         Ok(Assignment { nodes, names })
+    }
+
+    /// Warns of a label that differs from the name of a node only in its case, unless the scenario lists both.
+    fn letter_case_warning(&self, labels: &[Cell<'_>], names: &[&str]) -> Option<Diagnostic> {
+        let by_lowercase: HashMap<String, &str> = names.iter().map(|name| (name.to_lowercase(), *name)).collect();
+        let is_listed = |label: &str| matches!(self, NodeKeys::Names(_)) && names.contains(&label);
+        labels.iter().find_map(|label| {
+            let other =
+                by_lowercase.get(&label.text.to_lowercase()).filter(|other| **other != label.text && !is_listed(label.text))?;
+            let problem = format!("{} is not the node {}, because their case differs", quoted(label.text), quoted(other));
+            Some(label.diagnostic(format!("{problem}; spell them alike, or list both in \"names\"")))
+        })
     }
 }
 

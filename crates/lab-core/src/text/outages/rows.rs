@@ -7,7 +7,7 @@ use crate::text::cells::columns::{Choices, Column, Measure, Role, missing_column
 use crate::text::cells::fields::{Field, read_fields};
 use crate::text::cells::numbers::is_missing;
 use crate::text::cells::records::{Records, summary_warning};
-use crate::text::cells::{Cell, Diagnostic, Repeated};
+use crate::text::cells::{Cell, Diagnostic, Repeated, Sheet};
 use crate::text::error::ParseResult;
 use crate::text::spanned_value::SpannedValue;
 use crate::units::quoted;
@@ -149,12 +149,12 @@ impl OutageChoices {
 }
 
 pub(super) fn read_rows<'a>(
-    text: &'a str,
+    sheet: Sheet<'a>,
     choices: &OutageChoices,
     clock_keys: &ClockKeys,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Rows<'a>, Diagnostic> {
-    let mut records = Records::of_table(text, "node,start,end")?;
+    let mut records = Records::of_table(sheet, "node,start,end")?;
     records.has_header = choices.columns.has_header(&records, true) || records.starts_with_names();
     let columns = choices.find_columns(&records)?;
     let clock = clock_keys.detect(&records, &columns, true, warnings)?;

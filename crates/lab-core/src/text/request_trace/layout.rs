@@ -1,9 +1,9 @@
 //! Finds the columns of a trace, from the keys of the scenario and from the header.
 
 use super::OPERATION_WORDS;
-use crate::text::cells::Diagnostic;
 use crate::text::cells::columns::{Choices, Column, Measure, Role, find_split_time, missing_column, used_columns};
 use crate::text::cells::records::Records;
+use crate::text::cells::{Diagnostic, Sheet};
 use crate::text::error::ParseResult;
 use crate::text::schema::workload::GUESS;
 use crate::text::spanned_value::SpannedValue;
@@ -103,10 +103,10 @@ impl TraceChoices {
         own.or_else(|| usual().map(|(operation, _)| Some(*operation)))
     }
 
-    pub(super) fn layout<'a>(&self, text: &'a str, warnings: &mut Vec<Diagnostic>) -> Result<Layout<'a>, Diagnostic> {
+    pub(super) fn layout<'a>(&self, sheet: Sheet<'a>, warnings: &mut Vec<Diagnostic>) -> Result<Layout<'a>, Diagnostic> {
         // Numbers count the words of a log, as in any table.
-        let log = Records::of_access_log(text).filter(|_| !self.columns.has_numbers());
-        let mut records = log.map_or_else(|| Records::of_table(text, "time,operation,key"), Ok)?;
+        let log = Records::of_access_log(sheet.text).filter(|_| !self.columns.has_numbers());
+        let mut records = log.map_or_else(|| Records::of_table(sheet, "time,operation,key"), Ok)?;
         let (mut may_guess, has_pace) = (self.may_guess, |columns: &Columns| columns[TIME].or(columns[GAP]).is_some());
         let mut columns = self.find_columns(&mut records, may_guess)?;
         // A guess cannot spoil a trace that would be refused.

@@ -7,7 +7,7 @@ use crate::text::cells::clock::ClockKeys;
 use crate::text::cells::columns::used_columns;
 use crate::text::cells::fields::{Field, read_fields};
 use crate::text::cells::records::summary_warning;
-use crate::text::cells::{Cell, Diagnostic, Repeated};
+use crate::text::cells::{Cell, Diagnostic, Repeated, Sheet};
 use crate::units::quoted;
 use quorate_engine::time::Nanos;
 use quorate_engine::workload::{RecordedOperation, RequestTrace};
@@ -23,12 +23,12 @@ pub(super) struct Rows<'a> {
 }
 
 pub(super) fn read_rows<'a>(
-    text: &'a str,
+    sheet: Sheet<'a>,
     choices: &TraceChoices,
     clock_keys: &ClockKeys,
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<Rows<'a>, Diagnostic> {
-    let Layout { records, columns, may_guess } = choices.layout(text, warnings)?;
+    let Layout { records, columns, may_guess } = choices.layout(sheet, warnings)?;
     let clock = clock_keys.detect(&records, &columns, may_guess, warnings)?;
     let Reader { mut trace, key_names, unsorted, summaries, .. } =
         read_fields(&records, &columns, clock, warnings, |reader: &mut Reader<'a>, fields, row| {

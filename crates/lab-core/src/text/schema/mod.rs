@@ -157,6 +157,16 @@ const ALTERNATIVES: &[(&str, &str, &str)] = &[
     ("clients", "for", "write the time at which the clients stop, such as until = \"20s\""),
     ("clients", "duration", "write the time at which the clients stop, such as until = \"20s\""),
     ("clients", "reads", "write mix = { reads = \"90%\", updates = \"10%\" }"),
+    (
+        "operations",
+        "rate",
+        "for a steady load, replace this table by [[workload.clients]] with rate = \"5/s\" and mix = { updates = 1 }",
+    ),
+    (
+        "operations",
+        "think",
+        "for a closed loop, replace this table by [[workload.clients]] with think = \"10ms\" and mix = { updates = 1 }",
+    ),
     ("clients", "zipf", "write keys = { count = 1000, zipf = 0.99 }"),
     ("fault", "type", "the fault is a key, such as crash = 1 or partition = { isolate = 1 }"),
     ("fault", "kind", "the fault is a key, such as crash = 1 or partition = { isolate = 1 }"),

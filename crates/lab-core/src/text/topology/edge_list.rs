@@ -51,6 +51,8 @@ pub(super) struct Graph {
     pub(super) values: Vec<EdgeValues>,
     /// Whether the values apply in the direction of their edge only.
     pub(super) is_directed: bool,
+    /// The numbers of the nodes in ascending order, if the format declares them.
+    pub(super) declared: Vec<u32>,
 }
 
 impl Graph {
@@ -97,7 +99,7 @@ fn parse_rows(text: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vec<Edge>, D
     let mut edges = Vec::new();
     let mut offset_by_edge = HashMap::default();
     let (mut is_first_row, mut index_columns) = (true, 0);
-    cells::for_each_row(text, Shape::Pairs, warnings, |row| {
+    cells::for_each_row(text.into(), Shape::Pairs, warnings, |row| {
         let row = &row[..row.len().min(cells::trimmed(row).len().max(2))];
         if std::mem::take(&mut is_first_row) {
             let names = &row[cells::unnamed_columns(row)..];

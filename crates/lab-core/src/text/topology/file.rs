@@ -17,6 +17,9 @@ pub(super) fn parse_topology_file(
     warnings: &mut Vec<Diagnostic>,
 ) -> Result<(Topology, Vec<LinkEntry>), Diagnostic> {
     let mut graph = parse_graph(text, warnings)?;
+    if first == 0 {
+        warnings.extend(close_gaps(&mut graph, node_count));
+    }
     for edge in &mut graph.edges {
         let below_first = || format!("this node number is below first = {first}; write a lower \"first\"");
         let ends = edge.ends.0.checked_sub(first).zip(edge.ends.1.checked_sub(first));
@@ -28,7 +31,7 @@ pub(super) fn parse_topology_file(
             format!("; the file calls this node {}", u64::from(node) + u64::from(first))
         } else if *edge == graph.edges[0] && starts_with_node_and_edge_counts(&graph.distinct_edges()) {
             "; this line seems to contain the node and edge counts: remove it".to_string()
-        } else if graph.edges.iter().all(|edge| edge.ends.0.min(edge.ends.1) > 0) {
+        } else if graph.edges.iter().all(|edge| edge.ends.0.min(edge.ends.1) > 0 && edge.ends.0.max(edge.ends.1) <= node_count) {
             "; if the file numbers nodes from 1, add first = 1 to the scenario".to_string()
         } else {
             String::new()
@@ -37,6 +40,22 @@ pub(super) fn parse_topology_file(
         return Err(Diagnostic::new(edge.span.clone(), format!("{invalid}{hint}")));
     }
     Ok((Topology::Edges(graph.distinct_edges().into()), link_entries(&graph, node_count, warnings)?))
+}
+
+/// Numbers the declared nodes from 0 if only gaps between their numbers keep them from fitting the scenario.
+fn close_gaps(graph: &mut Graph, node_count: u32) -> Option<Diagnostic> {
+    let (lowest, highest) = (*graph.declared.first()?, *graph.declared.last()?);
+    let has_gaps = (highest - lowest) as usize >= graph.declared.len();
+    let exceeds = graph.edges.iter().any(|edge| edge.ends.0.max(edge.ends.1) >= node_count);
+    if !has_gaps || !exceeds || graph.declared.len() > node_count as usize {
+        return None;
+    }
+    let rank = |number: u32| graph.declared.partition_point(|other| *other < number) as u32;
+    for edge in &mut graph.edges {
+        edge.ends = (rank(edge.ends.0), rank(edge.ends.1));
+    }
+    let numbering = format!("{lowest} is n0, and {highest} is n{}", rank(highest));
+    Some(Diagnostic::new(0..0, format!("the numbers of the nodes have gaps, so the nodes count in ascending order: {numbering}")))
 }
 
 /// Returns one entry for each edge with a latency or loss, or a single entry if all edges are alike. A direction that a directed

@@ -4,7 +4,7 @@ use super::edge_list::{Edge, EdgeValues, Graph, parse_node};
 use crate::text::cells::numbers::{parse_duration_in, time_unit};
 use crate::text::cells::{Cell, Diagnostic, Repeated};
 use crate::units::{quoted, to_probability};
-use quorate_engine::collections::{HashMap, HashSet};
+use quorate_engine::collections::{ChunkSet, HashMap, HashSet};
 use quorate_engine::random::Probability;
 use quorate_engine::time::Nanos;
 
@@ -139,6 +139,8 @@ impl<'a> GraphBuilder<'a> {
             };
             edge.ends = (number(edge.ends.0)?, number(edge.ends.1)?);
         }
+        let numbers: ChunkSet<u32> = self.labels.iter().map(|(id, label)| label.filter(|_| uses_labels).unwrap_or(*id)).collect();
+        self.graph.declared = numbers.into_iter().collect();
         if let Some(first) = self.unused_keys.first() {
             let names: Vec<String> = self.unused_keys.iter().map(|key| quoted(key.text)).collect();
             let message = format!("ignored {}; only the latency and packet_loss of edges are read", names.join(", "));

@@ -1,11 +1,10 @@
 //! Admits only the requests of the page that the user opened. Other users of the machine lack the secret, other sites have another
 //! `Origin`, and a name that an attacker resolves to 127.0.0.1 has another `Host`.
 
+use super::connection::Head;
 use crate::terminal::CliError;
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use sha2::{Digest, Sha256};
-use std::io::Read;
-use tiny_http::{Method, Request};
 
 /// JSON needs two bytes for each quote and line end of a scenario.
 const BODY_BYTES_MAX: usize = 2 * SOURCE_BYTES_MAX;
@@ -30,21 +29,18 @@ impl Address {
     }
 
     /// Returns the rest of the path after the secret.
-    pub(super) fn admit(&self, request: &Request) -> Result<String, Rejection> {
-        let values = |name: &'static str| {
-            Vec::from_iter(request.headers().iter().filter(|header| header.field.equiv(name)).map(|header| header.value.as_str()))
-        };
+    pub(super) fn admit(&self, head: &Head) -> Result<String, Rejection> {
         let port = if self.port == 80 { String::new() } else { format!(":{}", self.port) };
-        let host = match values("Host")[..] {
+        let host = match head.values("Host")[..] {
             [host] if matches!(host.strip_suffix(&port), Some("127.0.0.1" | "localhost")) => host,
             _ => return Err(Rejection(403, "this is not the playground's host and port")),
         };
-        match values("Origin")[..] {
-            [] if *request.method() == Method::Get => {}
+        match head.values("Origin")[..] {
+            [] if head.method == "GET" => {}
             [origin] if origin.strip_prefix("http://") == Some(host) => {}
             _ => return Err(Rejection(403, "the request does not come from the playground's page")),
         }
-        match request.url().strip_prefix('/').and_then(|path| path.split_once('/')) {
+        match head.path.strip_prefix('/').and_then(|path| path.split_once('/')) {
             // The time that comparing hashes takes says nothing about the secret.
             Some((secret, name)) if Sha256::digest(secret) == Sha256::digest(&self.secret) => Ok(name.to_string()),
             _ => Err(Rejection(403, "open the whole address that the command has printed")),
@@ -52,12 +48,11 @@ impl Address {
     }
 }
 
-pub(super) fn read_body(request: &mut Request) -> Result<Vec<u8>, Rejection> {
-    let length = request.body_length().ok_or(Rejection(411, "the request must state its length"))?;
-    if length > BODY_BYTES_MAX {
-        return Err(Rejection(413, "the request is too large"));
-    }
-    let mut body = Vec::new();
-    request.as_reader().take(length as u64).read_to_end(&mut body).map_err(|_| Rejection(400, "the request is incomplete"))?;
-    Ok(body)
+pub(super) fn body_length(head: &Head) -> Result<usize, Rejection> {
+    let stated = match head.values("Content-Length")[..] {
+        [length] if head.values("Transfer-Encoding").is_empty() => length.parse::<u64>().ok(),
+        _ => None,
+    };
+    let length = stated.ok_or(Rejection(411, "the request must state its length"))?;
+    usize::try_from(length).ok().filter(|length| *length <= BODY_BYTES_MAX).ok_or(Rejection(413, "the request is too large"))
 }

@@ -3,6 +3,7 @@
 
 mod admission;
 mod confinement;
+mod connection;
 mod library;
 mod watch;
 mod worker;
@@ -14,20 +15,19 @@ use crate::loading::{Loader, scenario_file};
 use crate::running::playground::fragment;
 use crate::terminal::{CliError, Status, print, print_to_stderr};
 use admission::{Address, Rejection};
+use connection::{Connection, Head};
 use quorate_trace::internal::VIEWER_FILES;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
-use tiny_http::{Header, Method, Request, Response, Server};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 use watch::Watch;
 
 const PAGE_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
-const HEADERS: [(&str, &str); 4] = [
-    ("Cache-Control", "no-store"),
-    ("X-Content-Type-Options", "nosniff"),
-    ("X-Frame-Options", "DENY"),
-    ("Cross-Origin-Resource-Policy", "same-origin"),
-];
+/// Further connections wait until one of these ends. Each has a thread.
+const CONNECTIONS_MAX: usize = 128;
+const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 
 struct Site<'a> {
     address: Address,
@@ -35,6 +35,13 @@ struct Site<'a> {
     /// Taken at the start, because a rebuild unlinks the file of this process.
     executable: PathBuf,
     watch: Watch,
+}
+
+enum Answer {
+    /// The media type and the content.
+    File(&'static str, String),
+    /// The request for a worker.
+    Run(Vec<u8>),
 }
 
 pub(crate) fn serve(loader: &Loader, flags: &PlaygroundFlags) -> Result<Status, CliError> {
@@ -52,14 +59,26 @@ pub(crate) fn serve(loader: &Loader, flags: &PlaygroundFlags) -> Result<Status, 
         watch: Watch::default(),
     };
     site.file.into_iter().chain([&*site.executable]).for_each(|path| site.watch.add(path));
-    let server = Server::from_listener(listener, None).map_err(|error| cannot_listen(&error))?;
+
     print(&format!("{}{}{}\n", site.address.url(), if fields.is_empty() { "" } else { "#" }, fragment(&fields)))?;
     print_to_stderr("Open this address in a browser. Ctrl-C ends the playground.\n");
+    let open_count = &AtomicUsize::new(0);
     std::thread::scope(|scope| {
         loop {
-            let request = server.recv().map_err(|error| cannot_listen(&error))?;
-            // Without a thread, the request is dropped, which answers it with an error.
-            drop(std::thread::Builder::new().spawn_scoped(scope, move || site.respond(request)));
+            let has_room = open_count.load(Ordering::Relaxed) < CONNECTIONS_MAX;
+            // An error, such as a lack of descriptors, ends when other connections do.
+            let Some(Ok((stream, _))) = has_room.then(|| listener.accept()) else {
+                std::thread::sleep(ACCEPT_PAUSE);
+                continue;
+            };
+            open_count.fetch_add(1, Ordering::Relaxed);
+            let serve = move || {
+                site.serve(stream);
+                open_count.fetch_sub(1, Ordering::Relaxed);
+            };
+            if std::thread::Builder::new().spawn_scoped(scope, serve).is_err() {
+                open_count.fetch_sub(1, Ordering::Relaxed);
+            }
         }
     })
 }
@@ -85,28 +104,25 @@ fn opening_fields(flags: &PlaygroundFlags) -> Result<Vec<(&'static str, String)>
 }
 
 impl Site<'_> {
-    fn respond(&self, mut request: Request) {
-        let content = match (self.address.admit(&request), request.method()) {
-            (Ok(name), Method::Post) if name == "run" => match admission::read_body(&mut request) {
-                Ok(body) => return worker::relay(&self.executable, &body, &self.watch, &mut request.into_writer()),
-                Err(rejection) => Err(rejection),
-            },
-            (Ok(name), Method::Get) => {
-                self.content(&name).map(|text| (media_type(&name), text)).ok_or(Rejection(404, "no such file"))
-            }
-            (Ok(_), _) => Err(Rejection(405, "this method is not allowed")),
-            (Err(rejection), _) => Err(rejection),
+    fn serve(&self, stream: TcpStream) {
+        let Ok(mut connection) = Connection::new(stream) else { return };
+        let Some(head) = connection.read_head() else { return };
+        let (status, media_type, text) = match head.and_then(|head| self.answer(&head, &mut connection)) {
+            Ok(Answer::Run(request)) => return worker::relay(&self.executable, &request, &self.watch, &mut connection.stream),
+            Ok(Answer::File(media_type, text)) => (200, media_type, text),
+            Err(Rejection(status, reason)) => (status, "text/plain", format!("{reason}\n")),
         };
-        let (status, (media_type, text)) = match content {
-            Ok(content) => (200, content),
-            Err(Rejection(status, reason)) => (status, ("text/plain", format!("{reason}\n"))),
-        };
-        let mut response = Response::from_data(text).with_status_code(status);
-        for (name, value) in HEADERS.into_iter().chain([("Content-Type", &*format!("{media_type}; charset=utf-8"))]) {
-            response.add_header(Header::from_bytes(name, value).expect("the headers are ASCII"));
-        }
         // The page may have been closed.
-        drop(request.respond(response));
+        drop(connection.respond(status, media_type, &text));
+    }
+
+    fn answer(&self, head: &Head, connection: &mut Connection) -> Result<Answer, Rejection> {
+        let name = self.address.admit(head)?;
+        match head.method.as_str() {
+            "POST" if name == "run" => connection.read_body(admission::body_length(head)?).map(Answer::Run),
+            "GET" => self.content(&name).map(|text| Answer::File(media_type(&name), text)).ok_or(Rejection(404, "no such file")),
+            _ => Err(Rejection(405, "this method is not allowed")),
+        }
     }
 
     /// No name is ever looked up on disk.

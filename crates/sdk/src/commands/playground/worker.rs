@@ -41,7 +41,7 @@ pub(super) fn answer_request(loader: &Loader, flags: &PlaygroundFlags) -> Result
     Ok(Status::Held)
 }
 
-/// Writes the HTTP response itself, because `tiny_http` would hold back each message until a buffer is full.
+/// Sends each message of the worker as a chunk of the HTTP response.
 pub(super) fn relay(executable: &Path, request: &[u8], watch: &Watch, connection: &mut dyn Write) {
     const HEAD: &str =
         "HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n";

@@ -21,7 +21,7 @@ use crate::terminal::{
 use checkpoint::Checkpoint;
 use progress::Progress;
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::internal::entry_of;
+use quorate_lab::internal::{applying_named, entry_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::{self, one_line};
 use quorate_lab::run::{RunFailure, RunReport, trace_seed};
@@ -44,7 +44,8 @@ const CONTROLS_SHOWN: usize = 3;
 
 pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
-    let (mut plan, texts) = scenario.load_with_texts()?;
+    let (plan, texts) = scenario.load_with_texts()?;
+    let mut plan = applying_named(plan, flags.property.as_deref());
     plan.relocate_traces(|file| crate::built_in::library::portable_path(Path::new(file)));
     programs::require_repetition(&plan, "shrink")?;
     let runs_max = flags.runs.unwrap_or(if entry_of(&plan).capabilities.is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });

@@ -19,7 +19,7 @@ use std::path::Path;
 
 pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
-    let plan = scenario.load()?;
+    let plan = quorate_lab::internal::applying_named(scenario.load()?, flags.property.as_deref());
     crate::loading::programs::require_repetition(&plan, "why")?;
     let seed = flags.seed.unwrap_or(plan.seed);
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;

@@ -1,0 +1,50 @@
+//! Tests that what the user wrote takes effect, or is named.
+
+use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, words};
+
+const GOSSIP: &str = "schema = 2\nname = 's'\nduration = '5s'\nnodes = 4\nprotocol = 'gossip'\n";
+const UPDATE: &str = "workload.updates = { at = '1s', from = 0 }\n";
+
+fn folder(keys: &str) -> TestFolder {
+    TestFolder::with("s.toml", format!("{GOSSIP}{keys}"))
+}
+
+#[test]
+fn nodes_that_no_group_lists_are_named() {
+    let folder = folder("faults = [{ at = '1s', for = '1s', partition.groups = ['0..2', '2..4'] }]");
+    assert_eq!(folder.run(&words("validate s.toml")).stderr, "");
+    check(&folder.run(&words("validate s.toml --set nodes=9")), 0, &["no group lists the nodes 4..9"]);
+}
+
+#[test]
+fn a_rate_among_planned_operations_gets_one_error_with_the_form_that_works() {
+    let output = folder("workload.updates.rate = '5/s'").run(&words("validate s.toml"));
+    check(&output, 2, &["[[workload.clients]] with rate = \"5/s\" and mix = { updates = 1 }"]);
+    assert_eq!(output.stderr.matches("error:").count(), 1, "{}", output.stderr);
+    folder("[[workload.clients]]\nrate = '5/s'\nmix = { updates = 1 }").run(&words("validate s.toml")).success();
+}
+
+#[test]
+fn a_bound_that_the_user_names_is_applied() {
+    let folder = folder(&format!("{UPDATE}expect.cheap = 'messages.total <= 1 if unchanged'"));
+    folder.run(&words("run s.toml --set nodes=5")).success();
+    folder.run(&words("why s.toml --set nodes=5 --property cheap")).success();
+    folder.run(&words("shrink s.toml --set nodes=5 --property cheap --runs 20 --out small.toml")).success();
+    check(&folder.run(&words("run small.toml")), 1, &["messages.total"]);
+}
+
+#[test]
+fn a_history_whose_times_contradict_its_order_gets_a_note() {
+    let operation = |process: u32, name: &str, value: u32, time: u32| {
+        let event =
+            |kind: &str, time: u32| format!("{{:type :{kind} :f :{name} :value {value} :process {process} :time {time}}}\n");
+        event("invoke", time) + &event("ok", time + 1)
+    };
+    let report = |time_of_last: u32| {
+        let history = operation(0, "write", 1, 10) + &operation(0, "read", 1, 70) + &operation(1, "write", 2, time_of_last);
+        let output = TestFolder::with("h.edn", history).run(&words("history check h.edn"));
+        collapse_whitespace(&(output.stdout + &output.stderr))
+    };
+    assert_contains(&report(30), &["the times of 2 events contradict the order of the file, first on line 5"]);
+    assert!(!report(90).contains("contradict"));
+}

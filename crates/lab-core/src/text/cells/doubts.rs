@@ -1,0 +1,71 @@
+//! Finds the lines that RFC 4180 would read differently, in a file that does not say which rules it follows.
+
+use super::dates::is_date;
+use super::numbers::starts_like_number;
+use super::sheet::row_length;
+use super::{Diagnostic, Repeated, SPACES, offset_in, split_cells};
+
+const ADVICE: &str = "beside \"file\", add strict = true if so, or else strict = false";
+
+/// So many comments above the first row are judged.
+const EARLY_COMMENTS_MAX: usize = 1000;
+
+pub(super) struct Doubts<'a> {
+    text: &'a str,
+    /// The separator and the number of cells of the first row.
+    layout: Option<(Option<char>, usize)>,
+    early_comments: Vec<&'a str>,
+    comments: Repeated,
+    open_quotes: Repeated,
+}
+
+impl<'a> Doubts<'a> {
+    pub(super) fn new(text: &'a str) -> Doubts<'a> {
+        Doubts { text, layout: None, early_comments: Vec::new(), comments: Repeated::default(), open_quotes: Repeated::default() }
+    }
+
+    /// `content` is the line without its comment.
+    pub(super) fn add_line(&mut self, line: &'a str, content: &'a str) {
+        if content.contains('"')
+            && let Err(quote) = row_length(content)
+        {
+            let start = offset_in(self.text, line) + quote;
+            let message = || format!("this quoted cell ends with its line, but may go on in the next; {ADVICE}");
+            self.open_quotes.add(|| Diagnostic::new(start..start + 1, message()));
+        }
+        match self.layout {
+            _ if content.len() == line.len() => {}
+            Some(_) => self.judge_comment(line, content),
+            None if content.trim().is_empty() && self.early_comments.len() < EARLY_COMMENTS_MAX => self.early_comments.push(line),
+            None => {}
+        }
+    }
+
+    pub(super) fn set_first_row(&mut self, separator: Option<char>, width: usize) {
+        self.layout = Some((separator, width));
+        for line in std::mem::take(&mut self.early_comments) {
+            self.judge_comment(line, &line[..0]);
+        }
+    }
+
+    fn judge_comment(&mut self, line: &'a str, content: &'a str) {
+        let Some((separator, width)) = self.layout.filter(|(separator, _)| separator.is_some_and(|c| c != SPACES)) else {
+            return;
+        };
+        let cells_of = |part: &'a str| {
+            let mut cells = Vec::new();
+            split_cells(self.text, part, separator, &mut cells).map(|()| cells).unwrap_or_default()
+        };
+        let cells = cells_of(line);
+        let has_value = cells.iter().any(|cell| starts_like_number(cell.text) || is_date(cell.text));
+        if cells.len() == width && cells_of(content).len() < width && has_value {
+            let start = offset_in(self.text, line) + content.len();
+            let message = || format!("this is skipped as a comment, but may be cells of a row; {ADVICE}");
+            self.comments.add(|| Diagnostic::new(start..start + 1, message()));
+        }
+    }
+
+    pub(super) fn into_warnings(self) -> impl Iterator<Item = Diagnostic> {
+        [self.comments, self.open_quotes].into_iter().filter_map(Repeated::into_warning)
+    }
+}
