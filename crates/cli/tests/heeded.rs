@@ -48,3 +48,34 @@ fn a_history_whose_times_contradict_its_order_gets_a_note() {
     assert_contains(&report(30), &["the times of 2 events contradict the order of the file, first on line 5"]);
     assert!(!report(90).contains("contradict"));
 }
+
+const DRAWN_CRASH: &str = "{ at.uniform = ['1s', '2s'], for = '500ms', crash = 0 }";
+
+#[test]
+fn each_seed_draws_the_time_of_a_fault() {
+    let folder = folder(&format!("{UPDATE}faults = [{DRAWN_CRASH}, {{ at = '1.5s', crash = 1 }}]"));
+    folder.write("copy.toml", folder.run(&words("show s.toml")).stdout);
+    let start_in = |seed: u32| {
+        let report = folder.json(&words(&format!("run s.toml --seed {seed} --record {seed}.toml")));
+        assert_eq!(folder.json(&words(&format!("replay {seed}.toml")))["digest"], report["digest"]);
+        assert_eq!(folder.json(&words(&format!("run copy.toml --seed {seed}")))["digest"], report["digest"]);
+        let times = report["faults"].as_array().unwrap().iter().map(|fault| fault["at"].as_f64().unwrap());
+        let drawn: Vec<f64> = times.filter(|at| (at - 1.5).abs() > 1e-9).collect();
+        assert!((1.0..=2.0).contains(&drawn[0]) && (drawn[1] - drawn[0] - 0.5).abs() < 1e-9, "{drawn:?}");
+        drawn[0]
+    };
+    let starts: Vec<f64> = (1..=8).map(start_in).collect();
+    assert!(starts.iter().any(|at| *at < 1.5) && starts.iter().any(|at| *at > 1.5), "{starts:?}");
+}
+
+#[test]
+fn a_range_of_times_must_be_valid_for_all_seeds() {
+    for (faults, message) in [
+        (&*format!("{DRAWN_CRASH}, {{ at = '2.2s', pause = 0 }}"), "may end before or after the start of \"pause\" at 2.2s"),
+        ("{ at.uniform = ['1s', '4s'], for = '2s', crash = 0 }", "2s starting at 4s outlasts the run"),
+        ("{ at.uniform = ['1s', '2s'], until = '3s', crash = 0 }", "write how long it lasts"),
+        ("{ at.uniform = ['2s', '1s'], crash = 0 }", "write the earlier time first"),
+    ] {
+        check(&folder(&format!("faults = [{faults}]")).run(&words("validate s.toml")), 2, &[message]);
+    }
+}

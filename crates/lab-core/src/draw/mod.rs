@@ -57,16 +57,27 @@ pub(crate) fn format_value(value: &Value) -> String {
 }
 
 impl Plan {
-    /// The scenario that this seed runs: the plan itself, unless it has the key `draw`. The result draws nothing more.
+    /// The scenario that this seed runs: the plan itself, unless it has the key `draw`, or a range of times for a fault.
+    /// The result draws nothing more.
     ///
     /// The functions of [`crate::run`] call this themselves. Call it before [`Plan::setup`], or before you change the plan of one seed.
     pub fn for_seed(&self, seed: u64) -> Cow<'_, Plan> {
-        let Some(draws) = self.draws() else { return Cow::Borrowed(self) };
-        let mut written = self.clone();
-        written.set_draws(None);
-        let mut drawn = draw(draws, &written, seed).unwrap_or(written);
-        drawn.additions_mut().is_drawn = true;
-        Cow::Owned(drawn)
+        if !self.differs_by_seed() {
+            return Cow::Borrowed(self);
+        }
+        let mut plan = self.clone();
+        if let Some(draws) = self.draws() {
+            plan.set_draws(None);
+            plan = draw(draws, &plan, seed).unwrap_or(plan);
+            plan.additions_mut().is_drawn = true;
+        }
+        plan.fix_fault_times(|index, width| Dice::new(seed, &format!("faults[{index}].at.uniform")).between(0, width));
+        Cow::Owned(plan)
+    }
+
+    /// Whether [`Plan::for_seed`] has anything to draw.
+    pub(crate) fn differs_by_seed(&self) -> bool {
+        self.draws().is_some() || self.additions().fault_ranges.is_some()
     }
 }
 

@@ -1,6 +1,6 @@
 //! What a plan has gained since its release. A setting that the engine reads belongs in its `Settings` instead.
 
-use super::{DataFiles, SetAside, SharedBandwidths};
+use super::{DataFiles, FaultRanges, SetAside, SharedBandwidths};
 use crate::expect::{DerivedMetric, NamedMeasure, Proviso, RelativeBound};
 use quorate_harness::internal::Schema;
 
@@ -31,6 +31,7 @@ pub(crate) struct Additions {
     pub(crate) has_default_seeds: bool,
     /// Whether the plan is one seed of a scenario with `draw`.
     pub(crate) is_drawn: bool,
+    pub(crate) fault_ranges: Option<FaultRanges>,
 }
 
 /// What `check --against` compares.

@@ -8,6 +8,7 @@ mod branches;
 mod data_files;
 pub(crate) mod editing_session;
 mod engine_network;
+mod fault_times;
 pub(crate) mod faults;
 pub(crate) mod fresh_keys;
 mod measures;
@@ -23,6 +24,7 @@ pub(crate) use additions::{Additions, Gate};
 pub(crate) use branches::branch_off;
 pub(crate) use data_files::{ColumnUsage, DataContent, DataFile, DataFiles, Direction, DurationRange, Reading, Skipped};
 pub(crate) use engine_network::{DEFAULT_CLASS, InvalidLinks, LINKS_MAX, REGION_CLASSES, engine_network};
+pub(crate) use fault_times::{FaultRanges, TimelineEvent};
 pub(crate) use faults::is_of_machine;
 pub use faults::{FaultAction, FaultEntry, Flapping};
 pub(crate) use measures::default_interval;
@@ -286,7 +288,7 @@ impl Plan {
         }
     }
 
-    /// Builds the engine setup for the run with this seed. The key `draw` has no effect here; see [`Plan::for_seed`].
+    /// Builds the engine setup for the run with this seed. The key `draw` and ranges of times have no effect here; see [`Plan::for_seed`].
     pub fn setup(&self, seed: u64) -> Setup {
         let populations = self.populations_of(seed);
         Setup {

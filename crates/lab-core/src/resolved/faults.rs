@@ -2,7 +2,7 @@
 //! during the run.
 
 use super::{JsonTable, items_and_nodes_json, nodes_json};
-use crate::plan::{FaultAction, FaultEntry};
+use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::text::clocks::ppm_json;
 use crate::text::latency::random_duration_json;
 use crate::text::schema::faults::{BITS, DEGRADE, FLAPPING};
@@ -11,12 +11,21 @@ use quorate_engine::fault::{
     Behaviour, Degradation, DynamicTarget, Fault, Partition, TargetSelector, Trigger, TriggerEvent, UnsyncedTail,
 };
 use quorate_engine::id::NodeSet;
-use quorate_engine::time::format_duration;
+use quorate_engine::time::{Nanos, format_duration};
 use serde_json::{Value, json};
 
-pub(super) fn fault_json(entry: &FaultEntry, node_count: u32) -> Value {
+pub(super) fn faults_json(plan: &Plan) -> Vec<Value> {
+    plan.faults.iter().enumerate().map(|(index, entry)| fault_json(entry, plan.fault_range_width(index), plan.nodes)).collect()
+}
+
+fn fault_json(entry: &FaultEntry, range_width: Option<Nanos>, node_count: u32) -> Value {
+    let earliest = format_duration(entry.at.0);
+    let at = match range_width {
+        Some(width) => json!({ "uniform": [earliest, format_duration(entry.at.0 + width)] }),
+        None => earliest.into(),
+    };
     JsonTable::default()
-        .with("at", format_duration(entry.at.0))
+        .with("at", at)
         .with_some("when", entry.trigger.as_ref().map(trigger_json))
         .with_some("for", entry.duration.map(format_duration))
         .with(entry.action.name(), action_json(entry, node_count))

@@ -142,7 +142,7 @@ impl Plan {
             .with_groups("clocks", &self.clocks, self.nodes, |group| &group.nodes, |group| JsonTable(CLOCKS.write(group)))
             .with_some("initial", Initial::of(settings).map(steering::initial_json))
             .with_items("steps", NamedStep::all(settings).iter().map(steering::step_json))
-            .with("faults", self.faults.iter().map(|entry| faults::fault_json(entry, self.nodes)).collect::<Vec<_>>())
+            .with("faults", faults::faults_json(self))
             .with_some(
                 "nemesis",
                 self.nemesis.as_ref().map(|nemesis| nemesis::nemesis_json(nemesis, settings.nemesis.as_ref(), self.duration)),

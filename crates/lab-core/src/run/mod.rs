@@ -359,7 +359,7 @@ impl RunReport<'_> {
 
     /// If the plan draws, renders the report with the scenario that the seed has drawn.
     pub(crate) fn as_drawn<T>(&self, render: impl FnOnce(&RunReport<'_>) -> T) -> Option<T> {
-        self.plan.draws().map(|_| render(&self.clone().with_plan(&self.plan.for_seed(self.seed))))
+        self.plan.differs_by_seed().then(|| render(&self.clone().with_plan(&self.plan.for_seed(self.seed))))
     }
 
     pub(crate) fn sampled(&self) -> SampledRun<'_> {

@@ -104,7 +104,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         .extend(problems.optional(root, "outages", |value| super::outages::parse_outages(value, context)).unwrap_or_default());
     let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();
     let timeline_context = timeline::TimelineContext { nodes, has_clients, hosts: &hosts, disks: &disks };
-    let timeline = timeline::build_timeline(&parsed_faults, &timeline_context, problems);
+    let (timeline, fault_ranges) = timeline::build_timeline(&parsed_faults, &timeline_context, problems);
     let (nemesis, reactive_nemesis) = nemesis::parse_nemesis(root.get("nemesis"), context, problems).unzip();
     settings.nemesis = reactive_nemesis.flatten();
     settings.branches = problems.optional(root, "branches", |value| parse_branches(value, duration)).unwrap_or_default();
@@ -174,6 +174,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let mut plan = TOP_LEVEL.read_all(root, plan, problems);
     plan.additions_mut().schema = schema;
     plan.additions_mut().inputs = inputs;
+    plan.additions_mut().fault_ranges = fault_ranges;
     plan.additions_mut().gate = gate;
     plan.additions_mut().has_default_seeds = gate == Gate::Headlines && root.table_or_empty("ci").get("seeds").is_none();
     plan.additions_mut().shared_bandwidths = shared_bandwidths;

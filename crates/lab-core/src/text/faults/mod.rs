@@ -28,6 +28,8 @@ use trigger::parse_trigger;
 /// A parsed entry, together with the source values that later errors point at.
 pub(crate) struct ParsedFault<'a> {
     pub(crate) entry: FaultEntry,
+    /// How much later than `entry.at` a seed may start the fault.
+    pub(crate) range_width: Nanos,
     /// The value of `at`, or of `when` if `at` is absent.
     pub(crate) time_value: SpannedValue<'a>,
     /// The value of `for` or `until`, or else the whole entry.
@@ -63,19 +65,15 @@ fn parse_entry<'a>(index: u32, value: &SpannedValue<'a>, context: FaultContext<'
     let trigger = value.optional("when", |when| parse_trigger(when, cluster))?;
     let time_value = value.get("at").or(when.clone());
     let time_value = time_value.ok_or_else(|| value.problem("needs a time; write at = \"5s\", or \"when\" for a trigger"))?;
-    if let Some(at) = value.get("at").filter(SpannedValue::is_table) {
-        let help = "for random times, write [nemesis] crash = { every = { uniform = [\"1s\", \"3s\"] }, lasts = \"2s\" }; to try several, --vary faults.0.at=1s,1.05s";
-        return Err(at.problem("expected one time, such as \"2s\", found a table").with_help(help));
-    }
-    let at = value.optional("at", |at| at.time_before(run_duration))?.unwrap_or(Time::ZERO);
+    let [at, latest] = value.optional("at", |at| parse_time_range(at, run_duration))?.unwrap_or([Time::ZERO; 2]);
     let delay = trigger.as_ref().map_or(0, |trigger| trigger.delay);
-    let earliest_start = at.0.saturating_add(delay);
+    let earliest_start = latest.0.saturating_add(delay);
     if let Some(when) = &when
         && earliest_start >= run_duration
     {
         let (delay, end) = (format_duration(delay), format_duration(run_duration));
         let message = format!(
-            "the fault would start {delay} after an event at {at} or later, but the run ends at {end}; shorten the delay"
+            "the fault would start {delay} after an event at {latest} or later, but the run ends at {end}; shorten the delay"
         );
         return Err(when.problem_at("after", message));
     }
@@ -86,7 +84,21 @@ fn parse_entry<'a>(index: u32, value: &SpannedValue<'a>, context: FaultContext<'
     let action = parse_action(kind, index, &action_value, &mut targets, context)?;
     let entry = FaultEntry { at, trigger, duration, target: targets.target, flapping, action };
     let duration_value = value.lifetime_entry().map_or_else(|| value.clone(), |(_, value)| value);
-    Ok(ParsedFault { entry, time_value, duration_value, action_value })
+    Ok(ParsedFault { entry, range_width: latest.since(at), time_value, duration_value, action_value })
+}
+
+/// The earliest and the latest time that `at` allows.
+fn parse_time_range(at: &SpannedValue<'_>, run_duration: Nanos) -> ParseResult<[Time; 2]> {
+    if !at.is_table() {
+        return Ok([at.time_before(run_duration)?; 2]);
+    }
+    let range = at.require("uniform")?;
+    let [earliest, latest] = range.pair("[\"5s\", \"6s\"]")?;
+    let (earliest, latest) = (earliest.time_before(run_duration)?, latest.time_before(run_duration)?);
+    if earliest > latest {
+        return Err(range.problem(format!("{earliest} is after {latest}; write the earlier time first")));
+    }
+    Ok([earliest, latest])
 }
 
 fn fault_names() -> impl Iterator<Item = &'static str> {
@@ -126,6 +138,9 @@ fn parse_fault_duration(
     }
     if key == "until" && entry.get("when").is_some() {
         return Err(value.problem("a fault with \"when\" has no fixed start; write how long it lasts, such as for = \"2s\""));
+    }
+    if key == "until" && entry.get("at").is_some_and(|at| at.is_table()) {
+        return Err(value.problem("each seed draws the start of this fault; write how long it lasts, such as for = \"2s\""));
     }
     entry.lifetime(earliest_start, run_duration)
 }

@@ -46,8 +46,13 @@ pub(super) fn parse_outages<'a>(value: &SpannedValue<'a>, context: FaultContext<
         let content = DataContent::Outages { span, replayed: entries.len(), nodes, names: assignment.names };
         Ok((entries, Reading { rows: count, columns, content }))
     })?;
-    let with_source =
-        |entry| ParsedFault { entry, time_value: source.clone(), duration_value: source.clone(), action_value: source.clone() };
+    let with_source = |entry| ParsedFault {
+        entry,
+        range_width: 0,
+        time_value: source.clone(),
+        duration_value: source.clone(),
+        action_value: source.clone(),
+    };
     Ok(entries.into_iter().map(with_source).collect())
 }
 

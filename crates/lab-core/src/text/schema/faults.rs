@@ -8,9 +8,12 @@ use crate::plan::Flapping;
 use quorate_engine::fault::{Degradation, UnsyncedTail};
 use quorate_engine::latency::RandomDuration;
 
+const TIME_RANGE: &[Key] = &[key("uniform", types::DURATION_RANGE, "Each seed draws the time between these two.").required()];
+
 /// The keys of an entry of `[[faults]]`. An entry needs `at` or `when` and exactly one fault, and may have `for` or `until`.
 pub const FAULT: &[Key] = &[
-    key("at", types::DURATION, "Time of the fault. With `when`: time at which the trigger is armed. Default with `when`: \"0s\"."),
+    key("at", types::FAULT_TIME, "Time of the fault. With `when`: time at which the trigger is armed. Default with `when`: \"0s\".")
+    .value_or_table(TIME_RANGE),
     key("when", types::TRIGGER,
         "Event that triggers the fault: a replica states a fact, sends or handles a message, or forces a write.")
     .value_or_table(WHEN),

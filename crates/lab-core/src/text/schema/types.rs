@@ -103,7 +103,7 @@ macro_rules! choices {
 
 choices! {
     STOP_CONDITION: StopCondition = ["duration" => Duration, "converged" => Converged];
-        GATE: Gate = ["totals" => Totals, "headlines" => Headlines];
+    GATE: Gate = ["totals" => Totals, "headlines" => Headlines];
     TIE_BREAK: TieBreak = ["permuted" => Permuted, "source" => Source];
     ROUTING: Routing = ["fewest-hops" => FewestHops, "neighbours" => Neighbours];
     GROUP_LINKS: GroupLinks = ["mesh" => Mesh, "star" => Star];
@@ -197,6 +197,7 @@ types! {
     OPERATION_KIND = words!["updates", "transactions", "edits", "moves"];
 
     VARIANT = one_of![word!("right"), plain("a planted variant", ValueType::Variant)];
+    FAULT_TIME = one_of![DURATION, table("{ uniform = [\"5s\", \"6s\"] }")];
     SPARE_COUNT = one_of![INTEGER, word!("minority"), word!("none")];
     AFFECTED_COUNT = one_of![INTEGER, word!("minority"), word!("majority"), word!("all")];
     OCCURRENCE = one_of![INTEGER, word!("every")];

@@ -6,15 +6,16 @@
 //! trigger is armed. Later faults are not validated against its effects.
 
 mod overlaps;
+mod ranges;
 mod validator;
 
 use super::error::{ParseResult, Problems};
 use super::faults::ParsedFault;
-use crate::plan::{FaultAction, FaultEntry, Flapping};
-use quorate_engine::collections::CompactSort;
+use crate::plan::{FaultAction, FaultEntry, FaultRanges, Flapping, TimelineEvent};
+use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::setup::{DiskGroup, HostGroup, OverflowPolicy};
-use quorate_engine::time::{Nanos, Time};
+use quorate_engine::time::Nanos;
 use validator::TimelineValidator;
 
 /// The parts of the scenario that the timeline depends on.
@@ -33,10 +34,11 @@ pub(crate) fn build_timeline(
     entries: &[ParsedFault<'_>],
     context: &TimelineContext<'_>,
     problems: &mut Problems,
-) -> Vec<ScheduledFault> {
+) -> (Vec<ScheduledFault>, Option<FaultRanges>) {
     let events = collect_events(entries);
+    problems.record(ranges::require_fixed_order(entries, &events));
     let entries_by_start: Vec<&ParsedFault<'_>> =
-        events.iter().filter(|event| !event.is_end).map(|event| &entries[event.entry_index]).collect();
+        events.iter().filter(|event| event.is_start).map(|event| &entries[event.entry_index]).collect();
     let mut validator = TimelineValidator::new(&entries_by_start, context);
     // Nodes can stop without a fault: a host may crash when its inbox overflows, and most protocols halt when the disk is full.
     let disks_can_fill = context.disks.iter().any(|disks| disks.capacity_bytes.is_some());
@@ -46,35 +48,30 @@ pub(crate) fn build_timeline(
     let mut scheduled = Vec::new();
     for event in events {
         let faults = faults_for_event(&mut validator, entries, event);
-        scheduled.extend(problems.record(faults).unwrap_or_default());
+        scheduled.extend(problems.record(faults).unwrap_or_default().into_iter().map(|fault| (fault, event)));
         if scheduled.len() > TIMELINE_LENGTH_MAX {
             let message = format!("too many faults up to this entry; write at most {TIMELINE_LENGTH_MAX} starts and ends");
             problems.add(entries[event.entry_index].action_value.problem(message));
             break;
         }
     }
-    scheduled.compact_sort_by_key(|fault: &ScheduledFault| fault.at);
-    scheduled
-}
-
-/// The start or end of a fault entry.
-#[derive(Clone, Copy, PartialEq, Eq)]
-struct TimelineEvent {
-    at: Time,
-    is_end: bool,
-    entry_index: usize,
+    scheduled.compact_sort_by_key(|(fault, _)| fault.at);
+    let (timeline, origins) = scheduled.into_iter().unzip();
+    let widths = entries.iter().map(|parsed| parsed.range_width).enumerate();
+    let widths: ChunkMap<usize, Nanos> = widths.filter(|(_, width)| *width > 0).collect();
+    (timeline, (!widths.is_empty()).then_some(FaultRanges { widths, origins }))
 }
 
 /// Returns the starts and ends of all entries in timeline order. A triggered entry has no end event, because its time is unknown.
 fn collect_events(entries: &[ParsedFault<'_>]) -> Vec<TimelineEvent> {
     let mut events = Vec::with_capacity(entries.len());
     for (index, parsed) in entries.iter().enumerate() {
-        events.push(TimelineEvent { at: parsed.entry.at, is_end: false, entry_index: index });
+        events.push(TimelineEvent { at: parsed.entry.at, is_start: true, entry_index: index });
         if let Some(duration) = parsed.entry.duration.filter(|_| parsed.entry.trigger.is_none()) {
-            events.push(TimelineEvent { at: parsed.entry.at + duration, is_end: true, entry_index: index });
+            events.push(TimelineEvent { at: parsed.entry.at + duration, is_start: false, entry_index: index });
         }
     }
-    events.compact_sort_by_key(|event| (event.at, !event.is_end, event.entry_index));
+    events.compact_sort();
     events
 }
 
@@ -88,7 +85,7 @@ fn faults_for_event<'a>(
     let entry = &parsed.entry;
     let without_delay = |faults: Vec<Fault>| faults.into_iter().map(|fault| (0, fault)).collect::<Vec<_>>();
     let faults = match entry.trigger {
-        _ if event.is_end => without_delay(validator.end_fault(event.entry_index, parsed)?),
+        _ if !event.is_start => without_delay(validator.end_fault(event.entry_index, parsed)?),
         None => with_flapping(entry, without_delay(validator.apply(event.entry_index, parsed)?)),
         Some(_) => {
             let faults = validator.apply_triggered(parsed, possible_ends(entries, entry))?;
