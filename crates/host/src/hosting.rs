@@ -1,11 +1,12 @@
 //! The settings of a node that the released launches have no field for, and what the supervisor observes for the caller.
 
 use std::cell::RefCell;
+use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 
-use quorate_collections::ChunkSet;
+use quorate_collections::{ChunkMap, ChunkSet};
 
 use crate::{Launch, MachineLaunch, Process, supervisor};
 
@@ -14,6 +15,8 @@ use crate::{Launch, MachineLaunch, Process, supervisor};
 pub const SCENARIO_FOLDER: &str = "/up/up/up/up/scenario";
 /// Where portable programs see the folder that holds those of the nodes.
 pub const NODES_FOLDER: &str = "/nodes";
+/// The `PATH` of programs with fixed paths.
+pub const FIXED_PATH: &str = "/installed/bin";
 /// Portable programs do not see the scenario's folders of this name.
 pub const BYTECODE_FOLDER: &str = "__pycache__";
 
@@ -36,6 +39,27 @@ pub struct Portable {
     pub host_name: String,
     /// The name of the programs' user, who need not exist on the real computer.
     pub user: String,
+    /// With this, programs find each other in [`FIXED_PATH`], wherever they are installed.
+    pub installed: Option<Rc<InstalledPrograms>>,
+}
+
+/// The programs on the real `PATH`.
+pub struct InstalledPrograms {
+    /// Gives the absolute path for a name.
+    pub find: fn(&OsStr) -> Option<PathBuf>,
+    /// The folders of the real `PATH`.
+    pub folders: Vec<PathBuf>,
+    /// The programs that the node has looked up, by name.
+    pub used: RefCell<ChunkMap<OsString, Installation>>,
+}
+
+/// Where a program really is.
+#[derive(Clone)]
+pub struct Installation {
+    /// As on the `PATH`, but in a canonical folder.
+    pub program: PathBuf,
+    /// The canonical path, which differs if the program is a link.
+    pub target: PathBuf,
 }
 
 /// What the supervisor has noticed.

@@ -117,8 +117,7 @@ fn is_bare_shell_script(path: &Path) -> bool {
 /// Says what is wrong and what to do.
 pub fn locate(name: &str, folder: &Path) -> Result<PathBuf, String> {
     let local: PathBuf = folder.join(name).components().collect();
-    let search_path = std::env::var_os("PATH").filter(|_| !PLATFORM.has_separator(name)).unwrap_or_default();
-    let installed = std::env::split_paths(&search_path).filter(|folder| folder.is_absolute());
+    let installed = search_folders().into_iter().filter(|_| !PLATFORM.has_separator(name));
     let folders: Vec<PathBuf> = [folder.to_path_buf()].into_iter().chain(installed).collect();
     let files = PLATFORM.program_files(name, &folders);
     let shown = local.strip_prefix(".").unwrap_or(&local).display();
@@ -135,7 +134,12 @@ pub fn locate(name: &str, folder: &Path) -> Result<PathBuf, String> {
     }
 }
 
-fn is_executable(path: &Path) -> bool {
+/// The absolute folders on the `PATH`.
+pub(crate) fn search_folders() -> Vec<PathBuf> {
+    std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).filter(|folder| folder.is_absolute()).collect()
+}
+
+pub(crate) fn is_executable(path: &Path) -> bool {
     #[cfg(unix)]
     let has_permission = |metadata: &std::fs::Metadata| std::os::unix::fs::MetadataExt::mode(metadata) & 0o111 != 0;
     #[cfg(not(unix))]

@@ -17,6 +17,7 @@ mod diagnosis;
 mod disks;
 mod envelope;
 mod events;
+mod fixed_paths;
 mod folders;
 mod foresight;
 mod inputs;
@@ -67,6 +68,7 @@ pub use run::PROTOCOLS;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::compat::input_watch::with_inputs;
+    pub use crate::fixed_paths::FIXED_PATHS;
     pub use crate::folders::TemporaryFolder;
     pub use crate::inputs::{InputKind, Inputs, UNHASHED};
     pub use crate::options::has_machines;

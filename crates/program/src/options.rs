@@ -2,6 +2,7 @@
 
 use crate::compat::process_settings;
 use crate::disks::{self, DiskOptions};
+use crate::fixed_paths::FIXED_PATHS;
 use crate::integration::{self, has_tests};
 use crate::logging::Logging;
 use crate::operator::{self, has_fault_commands};
@@ -16,7 +17,7 @@ use quorate_engine::{NodeId, Roles};
 use quorate_harness::hosted::{COMMAND, FOLDER, PROBE, PROBE_EVERY, REAL_TIME, WORKLOAD};
 use quorate_harness::internal::improve_default;
 use quorate_harness::internal::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
-use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off};
+use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off, is_on};
 use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules, OptionValue, Value};
 use quorate_harness::registry::Job;
 use std::time::Duration;
@@ -93,7 +94,9 @@ pub(crate) const FIELDS: &[Field] = &[
     Field::integer("lines-per-second", 1, u32::MAX as u64, 50_000, "Lines that a node may write in one simulated second, to both streams."),
     Field::flag(REAL_TIME, false, "Whether the programs run freely, in real time. Such a run does not repeat."),
     Field::flag(PORTABLE, false,
-        "Whether programs see one fixed computer, so that a seed gives the same run with another user, folder, PATH or cache. Also brings inotify."),
+        "Whether programs see one fixed computer, so that a seed gives the same run with another user, folder or cache. Also brings inotify."),
+    Field::flag(FIXED_PATHS, false,
+        "Whether portable programs also see one fixed PATH, and what is installed on the real one in fixed folders."),
     Field::words(SERVER, "", "A server that runs beside `command`, which is then its client. Nodes become `machines`."),
     Field::words(FILES, "", "Files and folders in `folder` of which each node gets a copy before its first start."),
     Field::flag(MACHINES, false,
@@ -175,6 +178,7 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     improve_default(rules, START_SPREAD, OptionValue::Basic(Value::Duration(SECOND)));
     improve_default(rules, PORTABLE, OptionValue::Basic(Value::Flag(true)));
     rules.require(PORTABLE, is_off(REAL_TIME));
+    rules.require(FIXED_PATHS, is_on(PORTABLE).and(is_off(REAL_TIME)));
     rules.require("compute-limit", is_off(REAL_TIME));
     rules.require(
         MACHINES,
@@ -248,6 +252,7 @@ pub(crate) struct Options {
     pub(crate) lines_per_second_max: u64,
     pub(crate) is_real_time: bool,
     pub(crate) is_portable: bool,
+    pub(crate) has_fixed_paths: bool,
     pub(crate) are_programs_allowed: bool,
     pub(crate) logging: Vec<Logging>,
 }
@@ -269,6 +274,7 @@ impl Options {
         let has_machines = has_machines || has_fault_commands(values) || duties.iter().any(|node| !node.steps.is_empty());
         let operations = Operations::of_job(job)?;
         let (settings, folder) = (process_settings::settings().clone(), values.text(FOLDER));
+        let is_portable = values.flag(PORTABLE) && !values.flag(REAL_TIME);
         Ok(Options {
             duties,
             roles: job.setup.settings().roles.clone(),
@@ -298,7 +304,8 @@ impl Options {
             compute_limit: Duration::from_nanos(values.duration("compute-limit")),
             lines_per_second_max: values.integer("lines-per-second"),
             is_real_time: values.flag(REAL_TIME),
-            is_portable: values.flag(PORTABLE) && !values.flag(REAL_TIME),
+            is_portable,
+            has_fixed_paths: is_portable && values.flag(FIXED_PATHS),
             are_programs_allowed: settings.are_programs_allowed,
             logging: settings.logging,
         })

@@ -2,6 +2,7 @@
 
 use crate::abort::Abort;
 use crate::cluster::Shared;
+use crate::fixed_paths::{fix_variables, installed_programs, without_shim};
 use crate::roles::Words;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
@@ -23,6 +24,7 @@ impl Shared {
             shows_real_folder: self.options.shows_real_folder,
             host_name: self.name(node).to_string(),
             user: self.options.duties[node.index()].steps.user.words.first().map_or(DEFAULT_USER, String::as_str).to_string(),
+            installed: self.options.has_fixed_paths.then(installed_programs).map(Rc::new),
         };
         Hosting { portable: self.options.is_portable.then(portable).map(Rc::new), observations: self.observations.clone() }
     }
@@ -39,9 +41,15 @@ impl Shared {
 
     /// Every launch passes through here. `given` are the variables that the scenario names, which stay as they are.
     pub(crate) fn finish_launch(&self, mut launch: Launch, given: &Words) -> Launch {
+        if self.options.has_fixed_paths {
+            launch.program = without_shim(launch.program);
+        }
         if self.options.is_portable {
             let is_given = |name: &OsString| given.words.iter().any(|entry| entry.split('=').next() == name.to_str());
             let mut environment = fixed_environment(&launch);
+            if self.options.has_fixed_paths {
+                fix_variables(&mut environment, &launch.program);
+            }
             environment.extend(launch.environment.into_iter().filter(|(name, _)| is_given(name)));
             launch.environment = environment.into_iter().collect();
         }

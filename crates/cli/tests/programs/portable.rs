@@ -5,7 +5,9 @@ use crate::assertions::PYTHON;
 use crate::common::{Output, TestFolder, assert_contains, capture, executable};
 use std::process::Command;
 
-pub(crate) const TESTS: [(&str, fn()); 8] = [
+pub(crate) const TESTS: [(&str, fn()); 10] = [
+    ("a_recording_does_not_change_what_it_records", a_recording_does_not_change_what_it_records),
+    ("fixed_paths_hide_where_programs_are_installed", fixed_paths_hide_where_programs_are_installed),
     ("portable_programs_that_leave_the_scenario_see_real_paths", portable_programs_that_leave_the_scenario_see_real_paths),
     ("portable_programs_see_one_computer", portable_programs_see_one_computer),
     ("portable_calls_behave_as_in_linux", portable_calls_behave_as_in_linux),
@@ -70,6 +72,40 @@ fn portable_python_ignores_its_bytecode() {
     };
     let (plain, changed) = (digests(""), digests(&format!("{python} -m compileall -q .; PYTHONUNBUFFERED=1")));
     assert!(plain[0] == changed[0] && plain[1] != changed[1], "{plain:?} {changed:?}");
+}
+
+/// The script finds its library beside its folder, and starts Python through a shim.
+const INSTALL: &str = r#"
+mkdir -p "$2/tool/bin" "$2/pyenv/shims" "$2/pyenv/bin" && cd "$2"
+"$1" -m venv --without-pip venv
+echo 'NAME = "from-the-venv"' > "$(echo venv/lib/*/site-packages)/library.py"
+printf '#!/bin/sh\necho %s\n' "$PWD/venv/bin/python3" > pyenv/bin/pyenv
+printf '#!/bin/sh\nexit 1\n' > pyenv/shims/python3
+printf '#!/bin/sh\necho "$0 $PATH"; exec python3 "${0%%/*/*}/main.py"\n' > tool/bin/serve
+echo 'import library, os, sys, time; print(library.NAME, sys.executable, sys.base_prefix, id(object()), os.environ, flush=True); time.sleep(9)' > tool/main.py
+chmod +x pyenv/*/* tool/bin/*
+"#;
+
+fn fixed_paths_hide_where_programs_are_installed() {
+    let folder = TestFolder::with("install.sh", INSTALL);
+    folder.write("below/run.toml", format!("{HEADER}server = ['serve']\nfixed-paths = true\nstart-spread = '0s'"));
+    let observe = |place: &str| {
+        let path = format!("PATH=$PWD/{place}/tool/bin:$PWD/{place}/pyenv/shims:$PWD/{place}:$PATH");
+        let change = format!("sh install.sh {} {place}; VIRTUAL_ENV={place} {path}", *PYTHON);
+        run_after(&folder, &change, "trace below/run.toml --to logs").stdout
+    };
+    let seen = observe("a");
+    let python = "from-the-venv /installed/python3/bin/python3 /installed/python3.target ";
+    assert_contains(&seen, &["/installed/serve/bin/serve /installed/bin", python]);
+    assert_eq!(observe("another/folder/with/a/much/longer/name"), seen);
+}
+
+fn a_recording_does_not_change_what_it_records() {
+    let folder = TestFolder::with("server.sh", "echo listed $(ls ${0%/*}) only; exec sleep 9");
+    folder.write("run.toml", format!("{HEADER}server = ['sh', 'server.sh']\nfixed-paths = true\nstart-spread = '0s'"));
+    assert_says(&run_after(&folder, "", "run run.toml --record recording.toml"), 0, &[]);
+    assert_says(&run_after(&folder, "mkdir empty; PATH=$PATH:$PWD/empty", "replay recording.toml"), 0, &[]);
+    assert_says(&run_after(&folder, "", "trace recording.toml --to logs"), 0, &["listed run.toml server.sh only"]);
 }
 
 /// Each text names the functions of `linux.py` for one test. The tests run side by side.

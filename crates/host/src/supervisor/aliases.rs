@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
+use super::installations::Installations;
 use crate::hosting::{NODES_FOLDER, Portable, SCENARIO_FOLDER};
 
 /// To whom a file belongs.
@@ -22,6 +23,8 @@ pub(super) struct Aliases {
     nodes: [PathBuf; 2],
     scenario: [PathBuf; 2],
     renames_scenario: bool,
+    /// `None` without fixed paths.
+    pub(super) installations: Option<Installations>,
 }
 
 impl Aliases {
@@ -30,25 +33,31 @@ impl Aliases {
         let spellings = |path: &Path| path.canonicalize().map(|canonical| [canonical, path.to_path_buf()]);
         let scenario =
             spellings(&portable.scenario_folder).unwrap_or_else(|_| [(); 2].map(|()| portable.scenario_folder.clone()));
-        Ok(Aliases {
-            nodes: spellings(folder.parent().unwrap_or(folder))?,
-            scenario,
-            renames_scenario: !portable.shows_real_folder,
-        })
+        let nodes = spellings(folder.parent().unwrap_or(folder))?;
+        let installations = portable.installed.clone().map(|programs| Installations::new(programs, &nodes[0])).transpose()?;
+        Ok(Aliases { nodes, installations, scenario, renames_scenario: !portable.shows_real_folder })
     }
 
     /// Whether an absolute path begins with an alias.
-    pub(super) fn covers(path: &Path) -> bool {
-        [NODES_FOLDER, SCENARIO_FOLDER].iter().any(|alias| Path::new(alias).iter().nth(1) == path.iter().nth(1))
+    pub(super) fn covers(&self, path: &Path) -> bool {
+        self.is_installed(path)
+            || [NODES_FOLDER, SCENARIO_FOLDER].iter().any(|alias| Path::new(alias).iter().nth(1) == path.iter().nth(1))
     }
 
-    /// The real folder, if the whole path is an alias.
-    pub(super) fn target(&self, path: &Path) -> Option<&Path> {
+    fn is_installed(&self, path: &Path) -> bool {
+        self.installations.is_some() && Installations::covers(path)
+    }
+
+    /// The real path, if the whole path is an alias.
+    pub(super) fn target(&self, path: &Path) -> Option<PathBuf> {
+        if self.is_installed(path) {
+            return self.installations.as_ref()?.target(path);
+        }
         if path == Path::new(NODES_FOLDER) {
-            return Some(&self.nodes[0]);
+            return Some(self.nodes[0].clone());
         }
         let height = Path::new(SCENARIO_FOLDER).ancestors().position(|alias| alias == path)?;
-        self.scenario[0].ancestors().take(height + 1).last()
+        self.scenario[0].ancestors().take(height + 1).last().map(Path::to_path_buf)
     }
 
     /// Whether `..` leads from this real folder to the root, as it does from its alias.
@@ -69,15 +78,19 @@ impl Aliases {
             self.scenario[0].ancestors().skip(SCENARIO_FOLDER.matches('/').count()).filter(|folder| folder.parent().is_some());
         match path.strip_prefix(SCENARIO_FOLDER) {
             _ if !self.renames_scenario || path.starts_with(NODES_FOLDER) || within(&self.nodes, real).is_some() => false,
+            _ if self.is_installed(path) => false,
             Ok(rest) => climbs(rest),
-            _ if Aliases::covers(path) && self.target(path).is_some() => enters,
-            _ if Aliases::covers(path) || within(&self.scenario, path).is_some() => real.exists(),
+            _ if self.covers(path) && self.target(path).is_some() => enters,
+            _ if self.covers(path) || within(&self.scenario, path).is_some() => real.exists(),
             _ => higher.any(|folder| folder.join(path.strip_prefix("/").unwrap_or(path)).exists()) && !real.exists(),
         }
     }
 
     /// The path by which programs know a real one, if that differs.
     pub(super) fn shown(&self, real: &Path) -> Option<PathBuf> {
+        if let Some(alias) = self.installations.as_ref().and_then(|installations| installations.shown(real)) {
+            return Some(alias);
+        }
         [(NODES_FOLDER, &self.nodes), (SCENARIO_FOLDER, &self.scenario)]
             .into_iter()
             .take(1 + usize::from(self.renames_scenario))

@@ -21,6 +21,7 @@ mod file_times;
 mod files;
 mod filter;
 mod following;
+mod installations;
 mod job_control;
 mod lifecycle;
 mod machine;

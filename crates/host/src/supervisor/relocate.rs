@@ -3,6 +3,10 @@
 //! Before the first instruction, nothing but the stack refers to the program or its loader. Both move to fixed places, and the
 //! stack is built anew. An inaccessible mapping then covers all addresses at which the kernel may begin its search for free space.
 
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
+
 use libc::*;
 use linux_raw_sys::prctl::prctl_mm_map;
 
@@ -115,13 +119,22 @@ fn disguise_strings(strings: &[u8], stack: &mut StartStack, aliases: &Aliases, s
     let string_at = |pointer: u64| strings[(pointer - start) as usize..].split(|byte| *byte == 0).next().unwrap_or_default();
     // execve(2): the interpreter of a script gets this path as an argument.
     let executed = string_at(stack.value(AT_EXECFN));
+    let named = match starter {
+        Starter::Program { path } if !path.is_empty() => path,
+        _ => executed,
+    };
+    let named = Path::new(OsStr::from_bytes(named));
+    let alias = aliases.installations.as_ref().and_then(|installations| installations.started_as(named));
     let file_name = stack.auxiliary.iter_mut().filter(|[key, _]| *key == AT_EXECFN).map(|[_, pointer]| pointer);
     for pointer in stack.arguments.iter_mut().chain(&mut stack.environment).chain(file_name) {
         let string = string_at(std::mem::replace(pointer, start + disguised.len() as u64));
-        match starter {
-            Starter::Supervisor => disguised.extend(aliases.shown_in(string)),
-            Starter::Program { path } if string == executed && !path.is_empty() => disguised.extend(path),
-            Starter::Program { .. } => disguised.extend(string),
+        // A runtime looks for its libraries around its first argument, and would find none around a link on the fixed `PATH`.
+        let is_own_name = disguised.is_empty() && named.ends_with(OsStr::from_bytes(string));
+        match (starter, &alias) {
+            (_, Some(alias)) if string == executed || is_own_name => disguised.extend(alias.as_os_str().as_bytes()),
+            (Starter::Supervisor, _) => disguised.extend(aliases.shown_in(string)),
+            (Starter::Program { path }, _) if string == executed && !path.is_empty() => disguised.extend(path),
+            (Starter::Program { .. }, _) => disguised.extend(string),
         }
         disguised.push(0);
     }

@@ -7,6 +7,7 @@ use super::cache::{Entry, Traces, fingerprint};
 use super::tree::{Tree, digest};
 use crate::abort::{Abort, machine_error};
 use crate::cluster::Shared;
+use crate::command::search_folders;
 use crate::integration::Progress;
 use crate::launch::start_error;
 use crate::logging::print_note_once;
@@ -73,7 +74,7 @@ impl Shared {
             program,
             programs,
             arguments,
-            environment,
+            (environment, self.options.has_fixed_paths.then(search_folders)),
             files,
             temporary,
             disk,

@@ -8,7 +8,7 @@ use quorate_lab::internal::{count_with_noun, entry_of, recorded_inputs};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::simulate;
-use quorate_program::internal::{InputKind, Inputs, PORTABLE, UNHASHED};
+use quorate_program::internal::{FIXED_PATHS, InputKind, Inputs, PORTABLE, UNHASHED};
 use serde_json::Value;
 use std::path::Path;
 
@@ -95,6 +95,9 @@ pub(crate) fn describe_changes(plan: &Plan, before: &Inputs, now: &Inputs) -> St
     }
     if entry_of(plan).capabilities.starts_programs && !plan.options.flag(PORTABLE) {
         text += "With portable = true, paths, caches and limits would not change a run.\n";
+    }
+    if changes.iter().any(|change| change.name == "$PATH") && !plan.options.flag(FIXED_PATHS) {
+        text += "Record with fixed-paths = true, and the PATH will not change a run.\n";
     }
     text
 }

@@ -16,6 +16,7 @@ use crate::storage::DiskSettings;
 use crate::supervisor::Errno;
 use crate::supervisor::aliases::Aliases;
 use crate::supervisor::files::open_path;
+use crate::supervisor::installations::Installations;
 
 /// The folder within the machine's that stands for `/`.
 const ROOT: &str = ".root";
@@ -104,7 +105,10 @@ impl Layout {
     pub(super) fn admit(&mut self, launch: &Launch) {
         self.working_folders.extend(launch.folder.canonicalize().ok());
         if !self.mounts.is_empty() {
-            installed_paths(launch, &self.scenario_folder).iter().for_each(|path| self.exempt(path));
+            let mut paths = installed_paths(launch, &self.scenario_folder);
+            let installations = self.aliases.as_ref().and_then(|aliases| aliases.installations.as_ref());
+            paths.extend_from_slice(installations.map_or(&[], Installations::search_folders));
+            paths.iter().for_each(|path| self.exempt(path));
         }
     }
 
@@ -169,7 +173,7 @@ impl Layout {
             matches!(open_path(libc::AT_FDCWD, &text, 0, libc::RESOLVE_NO_SYMLINKS), Ok(_) | Err(Errno(libc::ENOENT)))
         };
         path.is_absolute()
-            && !(self.aliases.is_some() && Aliases::covers(path))
+            && !self.aliases.as_ref().is_some_and(|aliases| aliases.covers(path))
             && !bytes.split(|byte| *byte == b'/').any(|part| part == b"..")
             && self.mount_of(path).is_none_or(|(real, _)| real.is_none())
             && CString::new(bytes).is_ok_and(has_no_link)
@@ -207,8 +211,11 @@ impl Layout {
                     current.push(OsStr::from_bytes(name));
                     match alias.as_ref().and_then(|alias| self.aliases.as_ref()?.target(alias)) {
                         Some(target) => {
-                            (current, has_left) = (target.to_path_buf(), true);
-                            continue;
+                            (current, has_left) = (target, true);
+                            if !alias.as_deref().is_some_and(Installations::is_link) {
+                                continue;
+                            }
+                            alias = None;
                         }
                         None => alias = None,
                     }

@@ -37,6 +37,10 @@ pub(super) fn names(node: &Node, thread: usize) -> Answer {
 /// `None` if the file at this absolute path is as for programs that are not portable. A machine has its own files for names of hosts.
 pub(in crate::supervisor::calls) fn fixed_file(node: &Node, path: &Path) -> Option<View> {
     let portable = node.hosting.portable.as_ref()?;
+    let installations = node.aliases.as_ref().and_then(|aliases| aliases.installations.as_ref());
+    if let Some(text) = installations.and_then(|installations| installations.venv_settings(path)) {
+        return Some(View::Text(text));
+    }
     let users = || {
         let own = (user_id(portable) == ORDINARY_USER).then_some((portable.user.as_str(), ORDINARY_USER));
         STANDARD_USERS.into_iter().chain(own)

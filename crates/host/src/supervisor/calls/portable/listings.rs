@@ -30,7 +30,7 @@ pub(in crate::supervisor) struct Listing {
 }
 
 impl Listing {
-    fn of(path: &Path, folder: FileId, files: &mut Files) -> Result<Listing, Errno> {
+    fn of(path: &Path, folder: FileId, files: &mut Files, has_fixed_paths: bool) -> Result<Listing, Errno> {
         let mut entries: Vec<(OsString, FileId, u8)> = Vec::new();
         for entry in fs::read_dir(path)? {
             let entry = entry?;
@@ -39,6 +39,9 @@ impl Listing {
             entries.push((entry.file_name(), file, entry.file_type().map_or(DT_UNKNOWN, type_number)));
         }
         entries.retain(|(name, ..)| files.area != Area::Scenario || name != BYTECODE_FOLDER);
+        if has_fixed_paths && files.area == Area::Scenario {
+            entries.retain(|(name, ..)| !is_left_over(&path.join(name)));
+        }
         entries.compact_sort();
         let parent = path.join("..").metadata().map_or(folder, |parent| file_id(&parent));
         let dots = [(".".into(), folder, DT_DIR), ("..".into(), parent, DT_DIR)];
@@ -50,6 +53,16 @@ impl Listing {
             record
         };
         Ok(Listing { folder, records: (1..).zip(dots.into_iter().chain(entries)).map(record).collect() })
+    }
+}
+
+/// Whether this is an empty folder, a stored run or its diagram. Python lists the folder of its script, and a further name there
+/// would move its objects in memory. So a recording beside the scenario would change the run that it records.
+fn is_left_over(path: &Path) -> bool {
+    let lists_inputs = |text: String| text.lines().any(|line| line == "[inputs]") && text.contains("\n\"quorate\" = ");
+    match path.extension().and_then(|extension| extension.to_str()) {
+        Some("toml" | "svg") => fs::read_to_string(path.with_extension("toml")).is_ok_and(lists_inputs),
+        _ => path.read_dir().is_ok_and(|mut entries| entries.next().is_none()),
     }
 }
 
@@ -71,7 +84,8 @@ pub(super) fn read(node: &mut Node, thread: usize) -> Answer {
     let number = descriptor as c_int;
     let start = numbers(&tracee.describe(&format!("fdinfo/{number}")), "pos:", 10).next().unwrap_or(0) as usize;
     if start == 0 || node.task(thread).listings.get(&number).is_none_or(|listing| listing.folder != folder) {
-        let listing = Listing::of(&link(tracee, descriptor), folder, &mut node.files)?;
+        let has_fixed_paths = node.aliases.as_ref().is_some_and(|aliases| aliases.installations.is_some());
+        let listing = Listing::of(&link(tracee, descriptor), folder, &mut node.files, has_fixed_paths)?;
         node.task(thread).listings.insert(number, listing);
     }
     let rest = node.task(thread).listings[&number].records.get(start..).unwrap_or_default();
