@@ -14,6 +14,8 @@ fn nodes_that_no_group_lists_are_named() {
     let folder = folder("faults = [{ at = '1s', for = '1s', partition.groups = ['0..2', '2..4'] }]");
     assert_eq!(folder.run(&words("validate s.toml")).stderr, "");
     check(&folder.run(&words("validate s.toml --set nodes=9")), 0, &["no group lists the nodes 4..9"]);
+    let relative = "validate s.toml --set protocol=raft --set faults.0.partition.groups=['leader','leader+1']";
+    check(&folder.run(&words(relative)), 0, &["no group lists 2 of the nodes"]);
 }
 
 #[test]

@@ -97,6 +97,7 @@ fn no_row_vanishes_as_a_comment() {
         ("strict = false", tickets, "1 row over 7s", ""),
         ("", "# host,start,end\nhost,start,end\n# a remark\nn1,2,4 # another\n", "1 row over 4s", ""),
         ("", "host,start,note,end\nn0,1,x,2\nn1,2,issue #4,5\n", "2 rows over 2s", "may be cells of a row"),
+        ("", "start,end,node\n1,2,rack #1\n3,4,rack #2\n", "2 rows over 4s", "may be cells of a row"),
         ("", "start,colour,host,end\n2,#ff0000,n1,4\n6,#ffaa00,n0,7\n", "2 rows over 7s", ""),
         ("", "# Exported in May\nstart,colour,host,end\n2,#ff0000,n1,4\n", "1 row over 4s", ""),
         (
@@ -144,6 +145,8 @@ fn ping_counts_the_losses_of_all_sessions() {
     let windows = "Reply from 10.0.0.1: bytes=32 time=10ms TTL=64\n";
     let cases = [
         (format!("{start}{}", replies(1, &[2, 5, 10])), "3 rows", "ping lost 7 of 10 packets (70 %)"),
+        (replies(1, &[65534, 65535, 0, 1]), "4 rows", ""),
+        (format!("{windows}Destination host unreachable.\nSent = 2, Received = 2, Lost = 0 (0% loss)\n"), "1 row", "lost 1 of 2"),
         (replies(1, &[7, 9, 8]), "3 rows", ""),
         (replies(1, &[0, 1, 2]) + timeout, "3 rows", "ping lost 1 of 4 packets (25 %)"),
         (

@@ -58,7 +58,10 @@ impl<'a> Doubts<'a> {
         };
         let cells = cells_of(line);
         let has_value = cells.iter().any(|cell| starts_like_number(cell.text) || is_date(cell.text));
-        if cells.len() == width && cells_of(content).len() < width && has_value {
+        // In `1,2,rack #1`, the comment takes no cell away, but the end of one.
+        let is_glued = line[content.len()..].strip_prefix('#').is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
+        let cuts_last_cell = is_glued && cells.last().is_some_and(|cell| !cell.text.starts_with('#'));
+        if cells.len() == width && (cells_of(content).len() < width || cuts_last_cell) && has_value {
             let start = offset_in(self.text, line) + content.len();
             let message = || format!("this is skipped as a comment, but may be cells of a row; {ADVICE}");
             self.comments.add(|| Diagnostic::new(start..start + 1, message()));

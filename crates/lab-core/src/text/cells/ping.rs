@@ -8,6 +8,8 @@ use std::net::IpAddr;
 /// What ends the number of a round trip. Spanish Windows cuts `<1ms` short.
 const MILLISECONDS: [&str; 3] = ["ms", "мс", "m "];
 const LOSS_WORDS: [&str; 3] = ["timed out", "timeout", "unreachable"];
+/// A sequence number that falls by more than this has wrapped around, or belongs to a new session.
+const REORDERING_MAX: u64 = 100;
 
 /// The round trips, as numbers of milliseconds. `None` for a text that `ping` has not written.
 pub(crate) fn read_round_trips<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Option<Vec<Cell<'a>>> {
@@ -69,7 +71,12 @@ impl<'a> Reader<'a> {
             });
         }
         self.times.push(time);
-        if sequence_number(line).is_some_and(|number| self.session.answered.contains(&number)) {
+        if line.matches("seq=").count() > 1 {
+            self.skipped
+                .add(|| cell_in(self.text, line).diagnostic("this line has parts of several replies, and only one is read"));
+        }
+        if sequence_number(line).is_some_and(|number| self.session.answered.contains(&number) || self.session.is_far_past(number))
+        {
             self.end_session(None);
         }
         self.session.answered.extend(sequence_number(line));
@@ -88,6 +95,9 @@ impl<'a> Reader<'a> {
                 .add(|| cell_in(self.text, line).diagnostic("this reply has no round trip that can be read, and is skipped"));
             self.session.answered.extend(sequence_number(line));
         } else if let Some(number) = sequence_number(line) {
+            if self.session.is_far_past(number) {
+                self.end_session(None);
+            }
             self.session.unanswered.insert(number);
         } else if let Some(counts) = packet_counts(line).filter(|_| has_share) {
             self.end_session(Some(counts));
@@ -109,7 +119,8 @@ impl<'a> Reader<'a> {
         let session = std::mem::take(&mut self.session);
         let (sent, received) = counts.unwrap_or_else(|| session.counts());
         self.sent = self.sent.saturating_add(sent);
-        self.lost = self.lost.saturating_add(sent - received);
+        // Windows counts "Destination host unreachable" as received.
+        self.lost = self.lost.saturating_add(session.timeout_count.clamp(sent - received, sent));
         let between_replies = session.unknown.iter().filter(|(_, earlier)| *earlier < session.reply_count && counts.is_none());
         for (line, _) in between_replies {
             self.skipped
@@ -135,6 +146,10 @@ impl<'a> Reader<'a> {
 }
 
 impl Session<'_> {
+    fn is_far_past(&self, number: u64) -> bool {
+        self.answered.last().max(self.unanswered.last()).is_some_and(|highest| highest.saturating_sub(number) > REORDERING_MAX)
+    }
+
     /// The packets that were sent and received, as far as the lines before the statistics show them.
     fn counts(&self) -> (u64, u64) {
         let numbers = || self.answered.iter().chain(self.unanswered.iter()).copied();

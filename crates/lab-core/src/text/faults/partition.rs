@@ -70,7 +70,11 @@ fn warn_of_bridges(value: &SpannedValue<'_>, sets: &[TargetSet], all_nodes: Node
     let unlisted = sets.iter().fold(all_nodes, |rest, set| rest.without(&set.nodes));
     let dynamic_count: u64 = sets.iter().map(|set| set.distances.len()).sum();
     if unlisted.len() > dynamic_count {
-        let problem = format!("no group lists the nodes {unlisted}, so they reach all groups and can pass messages on");
+        let nodes = match dynamic_count {
+            0 => format!("the nodes {unlisted}"),
+            _ => format!("{} of the nodes", unlisted.len() - dynamic_count),
+        };
+        let problem = format!("no group lists {nodes}, so they reach all groups and can pass messages on");
         value.warn(&format!("{problem}; add them to a group, or write partial = [SET, SET] if that is meant"));
     }
 }
