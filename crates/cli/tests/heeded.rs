@@ -31,7 +31,7 @@ fn a_bound_that_the_user_names_is_applied() {
     let folder = folder(&format!("{UPDATE}expect.cheap = 'messages.total <= 1 if unchanged'"));
     folder.run(&words("run s.toml --set nodes=5")).success();
     folder.run(&words("why s.toml --set nodes=5 --property cheap")).success();
-    folder.run(&words("shrink s.toml --set nodes=5 --property cheap --runs 20 --out small.toml")).success();
+    check(&folder.run(&words("shrink s.toml --set nodes=5 --property cheap --runs 20 --out small.toml")), 0, &[]);
     check(&folder.run(&words("run small.toml")), 1, &["messages.total"]);
 }
 

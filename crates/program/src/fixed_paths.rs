@@ -19,8 +19,13 @@ const SELECTING_VARIABLES: &[&str] = &["VIRTUAL_ENV", "PYENV_", "RBENV_", "ASDF_
 const VERSION_MANAGERS: [&str; 6] = ["pyenv", "rbenv", "nodenv", "asdf", "mise", "volta"];
 
 pub(crate) fn installed_programs() -> InstalledPrograms {
-    let find = |name: &OsStr| find_in(search_folders(), name).map(without_shim);
     InstalledPrograms { find, folders: search_folders(), used: RefCell::default() }
+}
+
+/// A shell's `.` also finds a file that is not executable.
+fn find(name: &OsStr) -> Option<PathBuf> {
+    let any_file = || search_folders().into_iter().map(|folder| folder.join(name)).find(|path| path.is_file());
+    find_in(search_folders(), name).map(without_shim).or_else(any_file)
 }
 
 fn find_in(folders: impl IntoIterator<Item = PathBuf>, name: &OsStr) -> Option<PathBuf> {

@@ -81,9 +81,10 @@ mkdir -p "$2/tool/bin" "$2/pyenv/shims" "$2/pyenv/bin" && cd "$2"
 echo 'NAME = "from-the-venv"' > "$(echo venv/lib/*/site-packages)/library.py"
 printf '#!/bin/sh\necho %s\n' "$PWD/venv/bin/python3" > pyenv/bin/pyenv
 printf '#!/bin/sh\nexit 1\n' > pyenv/shims/python3
-printf '#!/bin/sh\necho "$0 $PATH"; exec python3 "${0%%/*/*}/main.py"\n' > tool/bin/serve
+printf '#!/bin/sh\n. greet.sh; exec python3 "${0%%/*/*}/main.py"\n' > tool/bin/serve
 echo 'import library, os, sys, time; print(library.NAME, sys.executable, sys.base_prefix, id(object()), os.environ, flush=True); time.sleep(9)' > tool/main.py
 chmod +x pyenv/*/* tool/bin/*
+echo 'echo "$0 $PATH"' > tool/bin/greet.sh
 "#;
 
 fn fixed_paths_hide_where_programs_are_installed() {

@@ -39,6 +39,11 @@ impl Trap {
         set_mode(PR_TSC_SIGSEGV);
         Trap(())
     }
+
+    /// Ends the thread's trap early, if it has one, so that it may start a process.
+    pub(super) fn lift() {
+        set_mode(PR_TSC_ENABLE);
+    }
 }
 
 impl Drop for Trap {

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::{fs, io};
 
+use super::counter::Trap;
 use crate::hosting::{FIXED_PATH, Installation, InstalledPrograms};
 
 const ROOT: &str = "/installed";
@@ -56,6 +57,8 @@ impl Installations {
         if let Some(known) = self.programs.used.borrow().get(name) {
             return Some(known.clone());
         }
+        // `find` may ask a version manager.
+        Trap::lift();
         let program = in_canonical_folder(&(self.programs.find)(name)?)?;
         let found = Installation { target: program.canonicalize().ok()?, program };
         self.programs.used.borrow_mut().insert(name.to_os_string(), found.clone());

@@ -41,12 +41,12 @@ impl Plan {
         assert_eq!(origins.len(), self.timeline.len(), "call Plan::for_seed before you change faults whose time is drawn");
         let delay_of = |index: usize| widths.get(&index).map_or(0, |width| draw(index, *width));
         for (index, entry) in self.faults.iter_mut().enumerate() {
-            entry.at = entry.at + delay_of(index);
+            entry.at += delay_of(index);
         }
         let mut timeline: Vec<_> = self.timeline.drain(..).zip(origins).collect();
         for (fault, origin) in &mut timeline {
             let delay = delay_of(origin.entry_index);
-            fault.at = fault.at + delay;
+            fault.at += delay;
             *origin = origin.delayed(delay);
         }
         timeline.compact_sort_by_key(|(fault, origin)| (fault.at, *origin));
