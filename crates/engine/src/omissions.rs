@@ -101,10 +101,11 @@ pub enum Limit {
     OneLeader,
     UnknownCauses,
     OverlappedUpdates,
+    Misdirected,
 }
 
 impl Limit {
-    pub const ALL: [Limit; 21] = {
+    pub const ALL: [Limit; 22] = {
         use Limit::*;
         [
             OmitsCutOff,
@@ -128,6 +129,7 @@ impl Limit {
             OneLeader,
             UnknownCauses,
             OverlappedUpdates,
+            Misdirected,
         ]
     };
 
@@ -150,6 +152,9 @@ impl Limit {
             }
             Limit::TooManyOverwrites => {
                 ("too-many-overwrites", "with too many overwrites to follow unasked; name spread(since = request) in [measures]")
+            }
+            Limit::Misdirected => {
+                ("misdirected", "not counting the time in which clients asked only nodes that were down or cut off")
             }
             Limit::PartlyServed => ("partly-served", "in which some operations still failed or hung after the first success"),
             Limit::HeldBack => ("held-back", "with a fault until the end, which may only hold back what counts as lost"),

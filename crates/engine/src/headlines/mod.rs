@@ -335,10 +335,11 @@ impl HeadlineMeter {
         self.count_time(end);
         let counts = |(outcome, note): &(&OperationOutcome, &OperationNote)| {
             let waits_at_connected_node = outcome.ended().is_none() && self.traffic.is_connected(outcome.to);
-            note.is_read != self.tally.has_updates && (note.is_at_connected_node || waits_at_connected_node)
+            note.is_at_connected_node || waits_at_connected_node
         };
-        let counted = operations.iter().zip(&self.notes).filter(counts).map(|(outcome, _)| outcome);
-        let outages = outages::find(&self.fault_times, counted, end);
+        let considered = || operations.iter().zip(&self.notes).filter(|(_, note)| note.is_read != self.tally.has_updates);
+        let mut outages = outages::find(&self.fault_times, considered().filter(counts).map(|(outcome, _)| outcome), end);
+        outages::note_misdirected(&mut outages, considered().filter(|pair| !counts(pair)).map(|(outcome, _)| outcome));
         self.leader.losses.retain(|loss| loss.until != Some(loss.from));
         let for_late_updates = self.late_updates.total();
         let (propagation, catch_up) = convergence.finish_headline_arrivals(operations).map(Into::into).unzip();

@@ -20,6 +20,8 @@ pub struct Outage {
     pub failed_until: Time,
     /// Whether operations went on failing after `served`, or one hung beyond it until the end.
     pub is_partly_served: bool,
+    /// Whether clients asked nodes that were down or cut off before `served`. That time is part of `pause`.
+    pub has_misdirected_requests: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -89,7 +91,14 @@ pub(super) fn find<'o>(faults: &[Time], operations: impl Iterator<Item = &'o Ope
     let first_open = first_open.filter(|requested| end.since(*requested) > latency_max);
     let outage = |&fault: &Time| {
         let (response, request) = first_successes[position(fault)];
-        let plain = Outage { fault, served: None, pause: 0, failed_until: fault, is_partly_served: false };
+        let plain = Outage {
+            fault,
+            served: None,
+            pause: 0,
+            failed_until: fault,
+            is_partly_served: false,
+            has_misdirected_requests: false,
+        };
         if response != Time::NEVER {
             let (first, success) = (position(fault), pasts[position(request)]);
             let pause = match success.last_failure.filter(|failure| *failure >= first) {
@@ -112,4 +121,18 @@ pub(super) fn find<'o>(faults: &[Time], operations: impl Iterator<Item = &'o Ope
         }
     };
     faults.iter().filter_map(outage).collect()
+}
+
+/// `operations` are those that [`find`] has not seen, because their nodes were not connected.
+pub(super) fn note_misdirected<'o>(outages: &mut [Outage], operations: impl Iterator<Item = &'o OperationOutcome>) {
+    if outages.is_empty() {
+        return;
+    }
+    let failed = operations.filter(|outcome| outcome.status != OperationStatus::Ok);
+    let mut requests: Vec<Time> = failed.filter_map(OperationOutcome::invoked).collect();
+    requests.compact_sort();
+    for outage in outages {
+        let first = requests.get(requests.partition_point(|request| *request < outage.fault));
+        outage.has_misdirected_requests = first.zip(outage.served).is_some_and(|(request, served)| *request < served);
+    }
 }

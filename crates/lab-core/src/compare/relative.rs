@@ -180,9 +180,9 @@ impl<'r> Sample<'r> {
     fn weigh_unfinished(&self, level: f64, result: &mut ComparisonVerdict) {
         let [before, after] = self.missing;
         if before + after > 0 {
-            result
-                .remarks
-                .push(format!("unfinished on one side only: {before} runs before, {after} after; they count until their end"));
+            result.remarks.push(format!(
+                "unfinished on one side only: {before} runs before, {after} after; in the change, they count until their end"
+            ));
         }
         if after > before && share_interval(after, before + after, level).low > 0.5 {
             (result.verdict, result.seeds_needed) = (VerdictStatus::Failed, None);

@@ -194,7 +194,14 @@ impl<'r> HeadlineRun<'r> {
         let bound = self.longest_possible_outage();
         let has_paused = bound - length_of(worst) > bound / NOTABLE_SHARE_DIVISOR;
         let is_partly_served = self.data.outages.iter().any(|outage| outage.is_partly_served);
-        let limit = is_partly_served.then_some(Limit::PartlyServed).or(has_paused.then_some(Limit::ClientsPaused));
+        let is_misdirected = |outage: &Outage| outage.has_misdirected_requests && length_of(outage) + outage.pause == bound;
+        let limit = if has_paused && self.data.outages.iter().any(is_misdirected) {
+            Some(Limit::Misdirected)
+        } else if is_partly_served {
+            Some(Limit::PartlyServed)
+        } else {
+            has_paused.then_some(Limit::ClientsPaused)
+        };
         HeadlineValue { qualifier: limit.map(Qualifier::Limited), ..HeadlineValue::of_time(longest) }
     }
 

@@ -202,6 +202,9 @@ impl<'r> HeadlineText<'r> {
             Some(Qualifier::Limited(Limit::ClientsPaused)) => {
                 format!("; clients paused, so the outage may have lasted {longest_possible}")
             }
+            Some(Qualifier::Limited(Limit::Misdirected)) => {
+                format!(" at connected nodes; clients also asked others, and got no success for {longest_possible}")
+            }
             Some(Qualifier::Limited(Limit::PartlyServed)) => "; some still failed or hung after that".to_string(),
             _ => String::new(),
         };
