@@ -16,7 +16,7 @@ from typing import Any
 
 from ._values import is_array, is_record
 from .actor import Actor, Fact, Metric, Mistake, Offer, Option
-from .operations import Operation, Request
+from .operations import CommitRequest, Operation, Propose, Request
 
 PLAIN_KINDS: tuple[type, ...] = (int, float, str, bytes, bool, tuple, list, set, frozenset, dict, type(None))
 HANDLERS = [name for name, value in vars(Actor).items() if inspect.isfunction(value)]
@@ -86,8 +86,9 @@ class Declaration:
         self.reject_slips()
         receivers = {one: kinds for one, kinds in zip(self.classes, annotations) if defines(one, "on_message")}
         own_messages = list(dict.fromkeys(kind for one, kinds in receivers.items() for kind in kinds or records_beside(one)))
-        # The annotation `Request` includes it, and the numbers of the other kinds are part of a run's digest.
-        own_messages = [kind for kind in own_messages if kind is not Operation or self.offers == "own"]
+        # The annotation `Request` includes these, and the numbers of the other kinds are part of a run's digest.
+        later: dict[type, str] = {Operation: "own", Propose: "consensus", CommitRequest: "atomic-commit"}
+        own_messages = [kind for kind in own_messages if later.get(kind, self.offers) == self.offers]
         messages = list(dict.fromkeys([*own_messages, *(() if all(receivers.values()) else PLAIN_KINDS)]))
         remedy = (
             "name it in the annotation of `message` in on_message"
@@ -116,7 +117,7 @@ class Declaration:
             "not_tolerated": self.listed("not_tolerated", str),
             "has_state": self.has_state,
             "declared_state": distinct(list(map(dashed, self.variables)), "variables"),
-            "tracks_updates": self.has_state and (self.offers == "broadcast" or self.defines("applied_requests")),
+            "tracks_updates": self.has_state and (self.offers in ("broadcast", "total-order") or self.defines("applied_requests")),
             "has_log": self.has_log,
             "has_summary": self.defines("summary"),
             "wants_synced": self.defines("on_synced"),

@@ -28,7 +28,7 @@ CLASSES_VARIABLE = "QUORATE_CLASSES"
 FRAMES_MAX = 8
 
 
-def load(name: str, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]]]:
+def load(name: str, invariants_file: str | None, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]]]:
     """`name` is `FILE:CLASS`, `FILE` or `CLASS`. Also returns the namespaces of the user's modules."""
     earlier_modules = set(sys.modules)
     if is_passed(name):
@@ -38,6 +38,8 @@ def load(name: str, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]]]:
         file, class_name = (file, class_name) if class_name.isidentifier() else (name, "")
         actor = find_class(vars(import_file(file)), file, class_name)
         messages = list(map(annotated_messages, classes_of_nodes(actor)))
+    if invariants_file is not None:
+        add_properties(actor, invariants_file)
     modules = [module for name, module in sys.modules.items() if name not in earlier_modules]
     namespaces = [vars(module) for module in modules if is_users(getattr(module, "__file__", None))]
     declaration, files = Declaration(actor, messages), {}
@@ -51,6 +53,20 @@ def load(name: str, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]]]:
         for claim in filter(never_fails, [*actor.invariants, *actor.eventually]):
             warn(f"{claim.__name__} can never fail: it returns True or None, and None holds; end it with `return False`")
     return declaration, list({id(namespace): namespace for namespace in namespaces}.values())
+
+
+def add_properties(actor: Any, file: str) -> None:
+    """Gives the class the `invariants` and `eventually` of the scenario's file, beside its own."""
+    if not os.path.isfile(file):
+        raise Invalid(f"there is no file {file}; the path of invariants starts where that of the class does")
+    namespace = vars(import_file(file))
+    if not namespace.get("invariants") and not namespace.get("eventually"):
+        raise Invalid(f"{file} lists no function; end it with a line such as invariants = [one_leader] or eventually = [all_agree]")
+    for setting in ("invariants", "eventually"):
+        own, added = getattr(actor, setting), namespace.get(setting, ())
+        if not isinstance(own, list | tuple) or not isinstance(added, list | tuple):
+            raise Invalid(f"{setting} must be a list or a tuple of functions, in the class and in {file}")
+        setattr(actor, setting, (*own, *added))
 
 
 def import_file(file: str) -> Any:

@@ -374,7 +374,7 @@ class Worker:
                     del self.invariants[index]
 
     def begin(self, _: int, settings: Any) -> None:
-        options, variant, roles, self.ctx.nodes, self.is_search, self.watches_globals, *rest = settings
+        options, variant, roles, self.ctx._region_of, self.ctx.nodes, self.is_search, self.watches_globals, *rest = settings
         self.output.is_quiet, is_compared, keeps_inputs, self.debugger.awaits_failure = rest
         self.keeps_inputs = keeps_inputs or self.is_search
         self.judge.watched_count = WATCHED_NODES if is_compared or self.is_search else 0
@@ -473,10 +473,10 @@ def main() -> None:
     pipes, output = Pipes(), Output()
     sys.stdout = sys.stderr = output
     guards = Guards()
-    folder, name, is_first = pipes.receive()
+    folder, name, invariants_file, is_first = pipes.receive()
     try:
         os.chdir(folder)
-        declaration, namespaces = load(name, warns=is_first)
+        declaration, namespaces = load(name, invariants_file, warns=is_first)
         shared, files = Globals(declaration.classes, namespaces), files_of(namespaces)
         variables = [(label, value) for (_, label), value in shared.variables()]
         code = checksum([], variables) if is_passed(name) else checksum(files, [])

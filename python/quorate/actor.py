@@ -11,7 +11,10 @@ if TYPE_CHECKING:
     from .context import Context
 
 #: The objects that a protocol can offer to clients.
-Offer = Literal["nothing", "register", "key-value", "lists", "counter", "set", "broadcast", "locks", "jobs", "own"]
+Offer = Literal[
+    "nothing", "register", "key-value", "lists", "counter", "set", "broadcast", "locks", "jobs", "own",
+    "consensus", "atomic-commit", "total-order",
+]  # fmt: skip
 
 #: A function of the nodes that are up, by their numbers. It fails by an assertion, or by returning False or the reason as a text.
 Property = Callable[[dict[int, Any]], bool | str | None] | Callable[[dict[int, Any], dict[int, Any]], bool | str | None]

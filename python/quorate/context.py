@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, overload
 
 from ._equality import Formless, encode_form
 from ._values import FORMAT, brief, encode, flatten, is_array
-from .operations import Acquire, CompareAndSet, Contains, Operation, Read, Release, Request, Transaction
+from .operations import Acquire, CompareAndSet, Contains, Operation, Propose, Read, Release, Request, Transaction
 
 if TYPE_CHECKING:
     from ._declaration import Declaration
@@ -24,8 +24,9 @@ if TYPE_CHECKING:
 SEND, BROADCAST, MULTICAST, REPLY, REFUSE, REDIRECT, SET_TIMER, CANCEL_TIMER, APPEND, SYNC, HALT, FACT, OBSERVE = range(13)
 STATE, APPLIED, CHOSE, ASK_CHOICE, ASK_FRACTION, ASK_CLOCKS, BECAME, VIOLATED, RAISED, REFUSED, ANSWER, EVENTUALLY = range(13, 25)
 HOLDS, RESEND, CHANGED, LEFT_OUT, ASK_INPUTS, ASK_TERMINAL, START_WAIT, FINISH_WAIT, CANCEL_WAIT = range(25, 34)
+DECIDE, VOTE, END_TRANSACTION, DELIVER = range(34, 38)
 
-# The inputs of an event are words: the restarts, the two clocks, and the next draws.
+# The inputs of an event are words: the restarts with the length of the inbox above them, the two clocks, and the next draws.
 WALL_CLOCK, MONOTONIC_CLOCK, FIRST_DRAW = 8, 16, 24
 unsigned_at, signed_at = struct.Struct("<Q").unpack_from, struct.Struct("<q").unpack_from
 
@@ -46,6 +47,7 @@ ANSWERS: dict[tuple[str, type], tuple[str, str]] = {
     ("counter", Read): ("the sum", "i"),
     ("set", Contains): ("True or False", "b"),
     ("broadcast", Read): ("the delivered messages", "[n"),
+    ("consensus", Propose): ("the chosen value", "n"),
     ("locks", Acquire): ("a token above 0, or None", "?p"),
     ("locks", Release): ("True or False", "b"),
 }
@@ -73,6 +75,7 @@ class Context:
         self._is_search = False
         self._roles: Mapping[str, Sequence[int]] = {}
         self._role_of: dict[int, str] = {}
+        self._region_of: Mapping[int, str] = {}
         self._neighbours: dict[int, Sequence[int] | None] = {}
         #: The id and the class of each request that a client has sent. On the paths of a search, an id may have several.
         self._requests: set[tuple[int, type]] = set()
@@ -107,11 +110,21 @@ class Context:
             raise ValueError(f"the scenario has no role {role!r}; add it under [roles], such as {role} = 0")
         return self._roles[role]
 
+    def region_of(self, node: int) -> str | None:
+        """The name of a node's region in the scenario, without its zone."""
+        return self._region_of.get(self._node(node))
+
+    @property
+    def inbox(self) -> int:
+        """The messages and requests that wait behind this event. Always 0 without `hosts.service`, and in a search."""
+        word: int = unsigned_at(self._inputs)[0]
+        return word >> 32
+
     @property
     def restarts(self) -> int:
         """How often this node has restarted."""
-        count: int = unsigned_at(self._inputs)[0]
-        return count
+        word: int = unsigned_at(self._inputs)[0]
+        return word & 0xFFFF_FFFF
 
     def send(self, to: int, message: Any) -> None:
         """Sends a copy of the message. One to the node itself is free, immediate and never lost."""
@@ -221,6 +234,39 @@ class Context:
     def redirect(self, request: Request, to: int) -> None:
         """Tells a client to ask another node."""
         self._effects.append((REDIRECT, self._operation(request), self._node(to)))
+
+    def decide(self, key: int, value: int) -> None:
+        """Announces this node's decision in an instance of consensus. Like a message, the announcement waits for `save`."""
+        if self._number(key) >> 32:
+            raise ValueError(f"{key} is no key of a request")
+        self._step("consensus", DECIDE, key, self._number(value))
+
+    def vote(self, transaction: int, yes: bool) -> None:
+        """Announces this node's vote on a transaction."""
+        self._step("atomic-commit", VOTE, transaction, bool(yes))
+
+    def commit(self, transaction: int) -> None:
+        """Announces that this node has committed a transaction."""
+        self._step("atomic-commit", END_TRANSACTION, transaction, True)
+
+    def abort(self, transaction: int) -> None:
+        """Announces that this node has aborted a transaction."""
+        self._step("atomic-commit", END_TRANSACTION, transaction, False)
+
+    def deliver(self, position: int, message: int) -> None:
+        """Announces that this node has delivered a message at a position of the total order, counted from 0."""
+        self._step("total-order", DELIVER, position, self._number(message))
+
+    def _step(self, offer: str, code: int, subject: int, content: int) -> None:
+        if self._declaration.offers != offer:
+            raise TypeError(f'this step needs offers = "{offer}", but the class offers {self._declaration.offers}')
+        self._effects.append((code, self._number(subject), content))
+
+    def _number(self, number: Any) -> int:
+        plain: int = flatten(number)
+        if not has_form(plain, "n"):
+            raise TypeError(f"a step takes whole numbers from 0, such as the fields of a request, not {brief(number)}")
+        return plain
 
     def fact(self, fact: Fact, /, **fields: Any) -> None:
         """Announces a fact that the class declares. No message is sent."""

@@ -113,3 +113,18 @@ class Operation(Request):
 
     type: str
     body: dict[str, Any] = field(hash=False)
+
+
+@dataclass(frozen=True)
+class Propose(Request):
+    """Proposes a value for one instance of consensus. Answer with the chosen value."""
+
+    key: int
+    value: int
+
+
+@dataclass(frozen=True)
+class CommitRequest(Request):
+    """Asks all nodes to commit a transaction. Reply if it commits, and refuse if it aborts."""
+
+    transaction: int

@@ -195,6 +195,11 @@ impl<'a, A: Actor> Context<'a, A> {
         self.roles().nodes_of(role)
     }
 
+    /// The name of a node's region in the scenario, without its zone.
+    pub fn region_of(&self, node: NodeId) -> Option<&'a str> {
+        self.run.settings.regions.iter().find(|(_, nodes)| nodes.contains(node)).map(|(name, _)| name.as_str())
+    }
+
     /// The number of messages and requests in this node's inbox, waiting or in service. The one that this handler handles has
     /// left the inbox. Always 0 on a host without a service time, and during exploration.
     pub fn inbox_len(&self) -> u32 {

@@ -54,6 +54,8 @@ pub struct Settings {
     pub added_options: BTreeMap<&'static str, u64>,
     /// The roles that actors read with [`crate::Context::roles`].
     pub roles: Roles,
+    /// The region of each group of nodes, for [`crate::Context::region_of`]. The zones of a region repeat its name.
+    pub regions: std::sync::Arc<[(String, NodeSet)]>,
     /// Further bounds of an exhaustive search, and its reductions. Runs ignore them.
     pub exploration: Option<Exploration>,
     /// The bounds that a scenario gives its search. The engine uses only those that are passed to [`crate::explore::explore`].

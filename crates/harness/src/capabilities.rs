@@ -57,6 +57,6 @@ impl Capabilities {
 
     /// Whether an option says where the code is, and not what it does.
     pub fn locates_code(&self, option: &str) -> bool {
-        self.has_outside_code && [crate::hosted::PYTHON, crate::hosted::FOLDER].contains(&option)
+        self.has_outside_code && [crate::hosted::PYTHON, crate::hosted::FOLDER, crate::internal::INVARIANTS].contains(&option)
     }
 }

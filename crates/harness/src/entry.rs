@@ -45,7 +45,7 @@ impl Entry {
         &self.declared.options
     }
 
-    /// The entry in a scenario with these options. A program gains the scenario's checks. It loses the fact that announces a leader,
+    /// The entry in a scenario with these options. A program or a class gains the scenario's checks. A program loses the fact that announces a leader,
     /// unless a command finds the leader: reports would otherwise count the whole run as time without one.
     #[must_use]
     pub fn for_options(self: Arc<Entry>, options: &Values) -> Arc<Entry> {
@@ -58,7 +58,8 @@ impl Entry {
             }
             _ => self.facts,
         };
-        if !self.capabilities.options_define_test && facts.len() == self.facts.len() {
+        let adds_checks = self.capabilities.has_outside_code && options.table_names(CHECK).next().is_some();
+        if !self.capabilities.options_define_test && !adds_checks && facts.len() == self.facts.len() {
             return self;
         }
         Arc::new(self.altered(options, facts))
@@ -67,7 +68,7 @@ impl Entry {
     /// The entry with these facts, whose own checks are those that the options declare.
     pub(crate) fn altered(&self, options: &Values, facts: &'static [FactKind]) -> Entry {
         let built_in = &self.checks[..self.checks.len() - self.own_checks.len()];
-        let is_own = |name: &&str| self.capabilities.options_define_test && built_in.iter().all(|check| check.name != *name);
+        let is_own = |name: &&str| self.capabilities.has_outside_code && built_in.iter().all(|check| check.name != *name);
         let own_checks: Vec<_> = options.table_names(CHECK).filter(is_own).map(|name| CheckInfo::new(name, OWN_CHECK)).collect();
         let protocol = compat::hosted::stored(self.protocol, [built_in, &own_checks].concat(), facts);
         Entry { protocol, own_checks, ..self.clone() }

@@ -21,6 +21,10 @@ pub use crate::measurements::units::without_repairs;
 pub use crate::options::reach::{declare_narrower_updates, fewer_copies, narrower_updates};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
 pub use crate::options::tuning::tunings;
+pub use crate::problems::kind::{Kind as ProblemKind, StepLog};
 pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};
 pub use crate::retransmission::reordering::{ReorderWindow, TOLERATE_REORDERING};
 pub use crate::retransmission::resends::{ADAPTIVE_RESEND, Resends};
+
+/// The option of a class in Python that names the file with the scenario's invariants.
+pub const INVARIANTS: &str = "invariants";

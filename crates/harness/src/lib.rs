@@ -51,6 +51,7 @@ pub mod options;
 pub mod outbox;
 pub mod parts;
 pub mod prelude;
+pub mod problems;
 mod reclaim_space;
 pub mod registry;
 pub mod retransmission;

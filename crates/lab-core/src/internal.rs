@@ -6,6 +6,7 @@ pub use experiments::*;
 
 pub use crate::arithmetic::list::split_list;
 pub use crate::compare::measured_runs::MeasuredRuns;
+pub use crate::describe::comparison::comparison_with_original;
 pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
 pub use crate::describe::starter::starter;
 use crate::expect::Expectation;
@@ -39,6 +40,7 @@ pub use crate::suggest::did_you_mean;
 pub use crate::table::counted::{CountedMessages, MeasuredPart};
 pub use crate::table::measured::{CellEstimate, MeasuredTable};
 use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, TableReport};
+pub use crate::text::python::{ClassTable, class_tables};
 pub use crate::text::short_keys::stands_for;
 use crate::text::{Errors, Source};
 pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};

@@ -10,6 +10,7 @@ use quorate_engine::nemesis::FaultModel;
 use quorate_engine::state::StateVariable;
 use quorate_harness::extension;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
+use quorate_harness::internal::ProblemKind;
 use quorate_harness::registry::{CheckInfo, ObservedMetrics, Protocol};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -33,6 +34,8 @@ pub(crate) struct Class {
     pub(crate) guarantees: Vec<CheckInfo>,
     /// The names of the checks that see every step: the invariants, and then those of conduct.
     pub(crate) monitored: Vec<&'static str>,
+    /// Those, and the checks of the steps of its problem.
+    pub(crate) searched: Vec<&'static str>,
     pub(crate) observed: Vec<ObservedMetrics>,
     pub(crate) fault_model: FaultModel,
     pub(crate) variables: &'static [StateVariable],
@@ -49,6 +52,16 @@ struct Source {
     folder: PathBuf,
     /// `FILE:CLASS`.
     class: String,
+    /// The file with the scenario's invariants.
+    invariants: Option<String>,
+}
+
+/// A class as a protocol.
+pub struct Loaded {
+    pub protocol: &'static Protocol,
+    pub files: &'static [PathBuf],
+    /// The class's own checks with the name of a built-in one, and whether that applies too. Empty after the first import.
+    pub namesakes: Vec<(&'static str, bool)>,
 }
 
 /// Imports `class`, which is written as `FILE:CLASS`, and returns it as a protocol called `name`, with its files. This runs them, so
@@ -66,21 +79,34 @@ pub fn load(name: &str, folder: &Path, class: &str) -> Result<(&'static Protocol
 /// Like [`load`].
 #[doc(hidden)]
 pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
+    load_with_invariants(name, folder, class, None).map(|loaded| (loaded.protocol, loaded.files))
+}
+
+/// Like [`load_as`]. The class gains the properties of the file `invariants`.
+///
+/// # Errors
+/// Like [`load`].
+pub fn load_with_invariants(
+    name: Option<&str>,
+    folder: &Path,
+    class: &str,
+    invariants: Option<&str>,
+) -> Result<Loaded, LoadError> {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     let folder =
         dunce::canonicalize(folder).map_err(|error| LoadError::Class(format!("cannot read {}: {error}", folder.display())))?;
-    let source = Source { folder, class: class.to_string() };
+    let source = Source { folder, class: class.to_string(), invariants: invariants.map(String::from) };
     let mut classes = lock(&CLASSES);
     if let Some(known) =
         classes.iter().find(|known| known.protocol.name == name.unwrap_or(&known.description.name) && known.source == source)
     {
-        return Ok((&known.protocol, &known.description.files));
+        return Ok(Loaded { protocol: &known.protocol, files: &known.description.files, namesakes: Vec::new() });
     }
     let (worker, reply) = source.import(false, true)?;
     let class = Box::leak(Box::new(Class::new(name, source, reply).map_err(LoadError::Class)?));
     class.release(worker);
     classes.push(class);
-    Ok((&class.protocol, &class.description.files))
+    Ok(Loaded { protocol: &class.protocol, files: &class.description.files, namesakes: class.description.namesakes() })
 }
 
 impl Source {
@@ -91,8 +117,13 @@ impl Source {
         let mut worker =
             Worker::start(is_silent).map_err(|error| LoadError::Machine(format!("cannot start {python}: {error}; {remedy}")))?;
         worker.set_limit(IMPORT_LIMIT);
-        let request =
-            frame_of(&[&Value::text(&self.folder.to_string_lossy()), &Value::text(&self.class), &Value::Bool(is_first)]);
+        let invariants = self.invariants.as_deref().map_or(Value::None, Value::text);
+        let request = frame_of(&[
+            &Value::text(&self.folder.to_string_lossy()),
+            &Value::text(&self.class),
+            &invariants,
+            &Value::Bool(is_first),
+        ]);
         let reply = worker.exchange(&request).map_err(|silence| match silence {
             Silence::TimedOut => LoadError::Class(format!("importing the file takes more than {}s", IMPORT_LIMIT.as_secs())),
             Silence::Ended(status) => {
@@ -115,19 +146,21 @@ impl Class {
             serde_json::from_str(&first_reply).map_err(|error| format!("the class declares an invalid value: {error}"))?;
         let description: &'static Description = Box::leak(Box::new(description));
         let observed = description.observed_metrics();
+        let problem = description.offers.problem();
+        let of_problem = problem.map_or(&[][..], ProblemKind::metrics).to_vec();
         let protocol = Protocol {
             name: intern(name.unwrap_or(&description.name)),
             family: "own",
             summary: &description.summary,
             source: intern(&format!("code with the checksum {:08x}", description.checksum)),
             catalogue: extension::ANSWERS,
-            options: description.fields().leak(),
+            options: description.fields(source.invariants.is_some()).leak(),
             variants: description.variants().leak(),
             checks: description.checks()?.leak(),
             kinds: description.kinds().leak(),
             records: description.has_log,
-            facts: description.fact_kinds().leak(),
-            metrics: [observed.concat(), description.stability_metrics().concat()].concat().leak(),
+            facts: description.fact_kinds()?.leak(),
+            metrics: [of_problem, observed.concat(), description.stability_metrics().concat()].concat().leak(),
             scenarios: &[],
             run: run::run,
             explore: run::explore,
@@ -136,11 +169,15 @@ impl Class {
             laws: None,
         };
         let invariants = description.invariants.iter().map(|invariant| invariant.name.as_str());
+        let monitored: Vec<&str> = invariants.chain(PYTHON_CONDUCT.map(|check| check.name)).collect();
+        let of_steps = problem.into_iter().flat_map(ProblemKind::monitored).copied().filter(|name| !monitored.contains(name));
+        let searched = monitored.iter().copied().chain(of_steps).collect();
         Ok(Class {
             protocol,
             description,
             guarantees: description.guarantees()?,
-            monitored: invariants.chain(PYTHON_CONDUCT.map(|check| check.name)).collect(),
+            searched,
+            monitored,
             observed,
             variables: crate::state::variables(description).leak(),
             fault_model: description.fault_model()?,

@@ -1,12 +1,12 @@
 //! What a class declares, as the worker states it in JSON (`_declaration.py`), and the parts of a registry entry that follow.
 
 use crate::objects::Offer;
-use quorate_check::checks::CHECKS;
+use quorate_check::checks::{CHECKS, Check};
 use quorate_engine::nemesis::{FaultClass, FaultModel};
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_engine::{FactKind, MessageKind, MessagePurpose};
-use quorate_harness::hosted::{FOLDER, PYTHON, PYTHON_CONDUCT, intern};
-use quorate_harness::internal::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
+use quorate_harness::hosted::{CHECK, FOLDER, PYTHON, PYTHON_CONDUCT, intern};
+use quorate_harness::internal::{INVARIANTS, OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT, ProblemKind};
 use quorate_harness::options::{Choice, Default, Field, FieldKind};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Nature, ObservedMetrics, Variant};
 use quorate_harness::run::{CONVERGES, DIGESTS_MATCH_STATES};
@@ -105,6 +105,8 @@ const LOCATION: [Field; 2] = [
     Field::text(FOLDER, ".", "The folder of that file, relative to the scenario."),
 ];
 
+const INVARIANTS_FILE: Field = Field::text(INVARIANTS, "", "A file in that folder with further `invariants` and `eventually`.");
+
 /// In the order of [`ObservedMetrics`].
 const STATISTICS: [(&str, &str); 8] = [
     ("", "mean"),
@@ -118,7 +120,7 @@ const STATISTICS: [(&str, &str); 8] = [
 ];
 
 impl Description {
-    pub(crate) fn fields(&'static self) -> Vec<Field> {
+    pub(crate) fn fields(&'static self, has_invariants_file: bool) -> Vec<Field> {
         let nanos = |seconds: &f64| (seconds * SECOND as f64).round() as Nanos;
         let field = |DeclaredOption { name, help, values }: &'static DeclaredOption| match values {
             OptionValues::Flag { default } => Field::flag(name, *default, help),
@@ -135,16 +137,47 @@ impl Description {
         };
         let operations =
             [OPERATION_BODY, OPERATION_WEIGHT, OPERATION_READ_ONLY].into_iter().filter(|_| self.offers == Offer::Own);
-        self.options.iter().map(field).chain(LOCATION).chain(operations).collect()
+        let checks =
+            crate::scenario_checks::FIELDS.into_iter().filter(|_| self.options.iter().all(|option| option.name != CHECK));
+        // Stored plans list every option, so those without the key must not gain it.
+        let invariants = has_invariants_file.then_some(INVARIANTS_FILE);
+        self.options.iter().map(field).chain(LOCATION).chain(invariants).chain(operations).chain(checks).collect()
     }
 
-    /// The checks of histories.
+    fn properties(&self) -> impl Iterator<Item = &Property> {
+        self.invariants.iter().chain(&self.eventually)
+    }
+
+    fn history_checks(&self) -> impl Iterator<Item = &'static Check> {
+        let (model, _) = self.offers.model_and_guarantees();
+        CHECKS.iter().filter(move |check| self.offers.has_history() && check.models.contains(&model))
+    }
+
+    fn problem_checks(&self) -> &'static [CheckInfo] {
+        self.offers.problem().map_or(&[], ProblemKind::checks)
+    }
+
+    /// The names of the built-in checks that can judge this class.
+    pub(crate) fn applicable_checks(&self) -> Vec<&'static str> {
+        let others = self.problem_checks().iter().copied().chain(self.has_state.then_some(CONVERGES)).chain(PYTHON_CONDUCT);
+        self.history_checks().map(|check| check.name).chain(others.map(|check| check.name)).collect()
+    }
+
+    /// The properties that have the name of a built-in check, each with whether that check can judge this class.
+    pub(crate) fn namesakes(&self) -> Vec<(&str, bool)> {
+        let of_problems = ProblemKind::ALL.into_iter().flat_map(ProblemKind::checks).map(|check| check.name);
+        let known: Vec<&str> = CHECKS.iter().map(|check| check.name).chain(of_problems).chain([CONVERGES.name]).collect();
+        let applicable = self.applicable_checks();
+        let names = self.properties().map(|own| own.name.as_str()).filter(|name| known.contains(name));
+        names.map(|name| (name, applicable.contains(&name))).collect()
+    }
+
+    /// The checks of histories: those that the class names, also as the name of a property.
     pub(crate) fn guarantees(&self) -> Result<Vec<CheckInfo>, String> {
-        let (model, usual) = self.offers.model_and_guarantees();
-        let suitable = || CHECKS.iter().filter(|check| self.offers.has_history() && check.models.contains(&model));
+        let (_, usual) = self.offers.model_and_guarantees();
         let find = |name: &str| {
-            let check = suitable().find(|check| check.name == name).ok_or_else(|| {
-                let names = suitable().map(|check| check.name).collect::<Vec<_>>().join(", ");
+            let check = self.history_checks().find(|check| check.name == name).ok_or_else(|| {
+                let names = self.history_checks().map(|check| check.name).collect::<Vec<_>>().join(", ");
                 match names.is_empty() {
                     true => "guarantees needs an object with a history; set offers, such as offers = \"register\"".to_string(),
                     false => format!("guarantees names {name:?}, but the checks of this object are: {names}"),
@@ -152,16 +185,27 @@ impl Description {
             })?;
             Ok(CheckInfo::new(check.name, check.summary))
         };
-        match &self.guarantees {
-            Some(names) => names.iter().map(|name| find(name)).collect(),
-            None => usual.iter().map(|name| find(name)).collect(),
+        let mut names =
+            self.guarantees.as_ref().map_or_else(|| usual.to_vec(), |names| names.iter().map(String::as_str).collect());
+        for check in self.history_checks() {
+            if !names.contains(&check.name) && self.properties().any(|own| own.name == check.name) {
+                names.push(check.name);
+            }
         }
+        names.into_iter().map(find).collect()
     }
 
     pub(crate) fn checks(&'static self) -> Result<Vec<CheckInfo>, String> {
         let mut checks = if self.has_state { vec![CONVERGES, DIGESTS_MATCH_STATES] } else { Vec::new() };
         checks.extend(self.guarantees()?);
-        checks.extend(self.invariants.iter().chain(&self.eventually).map(|own| CheckInfo::new(&own.name, &own.help)));
+        checks.extend(self.problem_checks());
+        // A property shares the entry of the built-in check whose name it has.
+        let shared: Vec<&str> = checks.iter().map(|check| check.name).filter(|name| *name != DIGESTS_MATCH_STATES.name).collect();
+        let namesakes = self.namesakes();
+        for Property { name, help, .. } in self.properties().filter(|own| !shared.contains(&own.name.as_str())) {
+            let is_namesake = namesakes.contains(&(name, false));
+            checks.push(CheckInfo::new(name, if is_namesake { intern(&format!("the class's own: {help}")) } else { help }));
+        }
         checks.extend(PYTHON_CONDUCT);
         for (index, check) in checks.iter().enumerate() {
             if check.name == "answered" || checks[..index].iter().any(|other| other.name == check.name) {
@@ -180,9 +224,14 @@ impl Description {
         self.messages.iter().map(|name| MessageKind { name, role: role(name) }).collect()
     }
 
-    pub(crate) fn fact_kinds(&'static self) -> Vec<FactKind> {
+    pub(crate) fn fact_kinds(&'static self) -> Result<Vec<FactKind>, String> {
         let leads = |fact: &DeclaredFact| fact.leadership == Some(Change::Begins);
-        self.facts.iter().map(|fact| FactKind { name: &fact.name, summary: &fact.story, leads: leads(fact) }).collect()
+        let steps = self.offers.problem().map_or(&[][..], ProblemKind::steps);
+        if let Some(step) = steps.iter().find(|step| self.facts.iter().any(|fact| fact.name == step.name)) {
+            return Err(format!("what the class offers already has the fact {}; remove or rename yours", step.name));
+        }
+        let own = self.facts.iter().map(|fact| FactKind { name: &fact.name, summary: &fact.story, leads: leads(fact) });
+        Ok(own.chain(steps.iter().copied()).collect())
     }
 
     pub(crate) fn observed_metrics(&self) -> Vec<ObservedMetrics> {

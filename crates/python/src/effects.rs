@@ -8,6 +8,7 @@ use crate::timers::Payload;
 use crate::value::Value;
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, OpId};
+use quorate_harness::problems::Step;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum WaitStep {
@@ -66,6 +67,8 @@ pub(crate) enum Outgoing {
     Reply(OpId, Response),
     Refuse(OpId),
     Redirect(OpId, NodeId),
+    /// A step counts only once it would survive a crash, so it waits for the disk as a message does.
+    Step(Step),
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -106,6 +109,7 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         Some([key, value]) => Some(Payload { key: normalised(key)?.digest(), value: unpack(value)? }),
         _ => Some(Payload { key: timer.digest(), value: timer.clone() }),
     };
+    let step = |step| Effect::Out(Outgoing::Step(step));
     let (code, fields) = fields.split_first()?;
     Some(match (code.as_number()?, fields) {
         (0, [to, kind, value]) => Effect::Out(Outgoing::Send(node(to)?, message(kind, value)?)),
@@ -148,6 +152,10 @@ fn read_effect(fields: &[Value], offer: Offer) -> Option<Effect> {
         (31, [metric, key]) => Effect::Wait(WaitStep::Start, index(metric)?, timer(key)?),
         (32, [metric, key]) => Effect::Wait(WaitStep::Finish, index(metric)?, timer(key)?),
         (33, [metric, key]) => Effect::Wait(WaitStep::Cancel, index(metric)?, timer(key)?),
+        (34, [key, value]) => step(Step::Decided { key: small(key)?, value: value.as_number()? }),
+        (35, [id, Value::Bool(yes)]) => step(Step::Voted { transaction: id.as_number()?, yes: *yes }),
+        (36, [id, Value::Bool(commit)]) => step(Step::Ended { transaction: id.as_number()?, commit: *commit }),
+        (37, [position, message]) => step(Step::Delivered { position: position.as_number()?, message: message.as_number()? }),
         _ => return None,
     })
 }

@@ -8,6 +8,8 @@ use crate::session::{Command, Notice, Shared};
 use crate::value::Value;
 use quorate_engine::internal::Datum;
 use quorate_engine::{Fact, Leadership, Monitor, NodeId, PropertyViolation};
+use quorate_harness::internal::StepLog;
+use quorate_harness::problems::{AsStep, Step};
 use std::fmt::{self, Debug, Formatter};
 use std::hash::{Hash, Hasher};
 
@@ -15,6 +17,8 @@ use std::hash::{Hash, Hasher};
 pub(crate) enum NodeFact {
     /// A fact that the class declares. `term` is set if the node becomes the leader.
     Stated { kind: usize, story: &'static str, fields: Content, term: Option<u64>, steps_down: bool },
+    /// A step of the problem that the class offers to solve.
+    Step { kind: usize, step: Step },
     /// A check has failed. `is_last` if that was a handler, after which the node's state means nothing.
     Failed { violation: PropertyViolation, is_last: bool },
     /// During a search, the node has a new state. Invariants need not hold until all nodes have started.
@@ -25,15 +29,22 @@ impl Debug for NodeFact {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             NodeFact::Stated { fields, .. } => fields.fmt(f),
+            NodeFact::Step { step, .. } => step.fmt(f),
             NodeFact::Failed { violation, .. } => write!(f, "Violates({})", violation.property),
             NodeFact::Became { state, .. } => write!(f, "Became({state})"),
         }
     }
 }
 
+impl AsStep for NodeFact {
+    fn as_step(&self) -> Option<Step> {
+        if let NodeFact::Step { step, .. } = self { Some(*step) } else { None }
+    }
+}
+
 impl Fact for NodeFact {
     fn kind(&self) -> Option<usize> {
-        if let NodeFact::Stated { kind, .. } = self { Some(*kind) } else { None }
+        if let NodeFact::Stated { kind, .. } | NodeFact::Step { kind, .. } = self { Some(*kind) } else { None }
     }
 
     fn summary(&self) -> &'static str {
@@ -41,12 +52,17 @@ impl Fact for NodeFact {
     }
 
     fn story(&self) -> Option<&'static str> {
-        Some(if let NodeFact::Stated { story, .. } = self { story } else { "" })
+        match self {
+            NodeFact::Stated { story, .. } => Some(story),
+            NodeFact::Step { step, .. } => step.story(),
+            _ => Some(""),
+        }
     }
 
     fn logged_fields(&self) -> Datum {
         match self {
             NodeFact::Stated { fields, .. } => fields.value.as_ref().into(),
+            NodeFact::Step { step, .. } => step.logged_fields(),
             NodeFact::Failed { violation, .. } => {
                 Datum::variant("Violates", vec![("check", Datum::Text(violation.property.to_string()))])
             }
@@ -55,7 +71,7 @@ impl Fact for NodeFact {
     }
 
     fn is_kept(&self) -> bool {
-        false
+        self.as_step().is_some()
     }
 
     fn leadership(&self) -> Option<Leadership> {
@@ -79,6 +95,7 @@ pub(crate) struct Invariants {
     /// down follow.
     states: Vec<Option<u32>>,
     liars: Vec<NodeId>,
+    steps: StepLog,
 }
 
 impl Invariants {
@@ -88,7 +105,7 @@ impl Invariants {
         let count =
             session.nodes as usize * if description.invariants.iter().any(|invariant| invariant.sees_down) { 2 } else { 1 };
         let states = if is_needed && session.is_search() { vec![None; count] } else { Vec::new() };
-        Invariants { session: is_needed.then(|| session.clone()), states, liars: Vec::new() }
+        Invariants { session: is_needed.then(|| session.clone()), states, liars: Vec::new(), steps: StepLog::new(session.nodes) }
     }
 
     fn forget(&mut self, node: NodeId, notice: Notice) {
@@ -108,6 +125,7 @@ impl Monitor<Node> for Invariants {
     fn fact(&mut self, session: &Shared, node: NodeId, fact: &NodeFact) -> Result<(), PropertyViolation> {
         match *fact {
             NodeFact::Failed { ref violation, .. } => Err(violation.clone()),
+            NodeFact::Step { step, .. } => self.steps.add(node, step),
             NodeFact::Became { state, is_checked } if !self.liars.contains(&node) => {
                 self.states[node.index()] = Some(state);
                 self.states.get_mut(session.nodes as usize + node.index()).into_iter().for_each(|down| *down = None);
@@ -123,6 +141,7 @@ impl Monitor<Node> for Invariants {
 
     fn byzantine(&mut self, node: NodeId) {
         self.liars.push(node);
+        self.steps.ignore(node);
         self.forget(node, Notice::Byzantine);
     }
 
@@ -137,7 +156,7 @@ impl Monitor<Node> for Invariants {
 
 impl PartialEq for Invariants {
     fn eq(&self, other: &Invariants) -> bool {
-        self.states == other.states
+        self.states == other.states && self.steps == other.steps
     }
 }
 
@@ -146,6 +165,7 @@ impl Eq for Invariants {}
 impl Hash for Invariants {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.states.hash(hasher);
+        self.steps.hash(hasher);
     }
 }
 

@@ -13,6 +13,7 @@ mod debugger;
 mod description;
 mod effects;
 mod facts;
+mod history;
 mod log;
 mod marshal;
 mod message;
@@ -20,6 +21,7 @@ mod node;
 mod objects;
 mod own;
 mod run;
+mod scenario_checks;
 mod session;
 mod state;
 mod timers;
@@ -33,6 +35,7 @@ pub use class::{LoadError, load};
 /// What quorate's own crates share. It is not offered, and may change in any release.
 #[doc(hidden)]
 pub mod internal {
+    pub use crate::class::{Loaded, load_with_invariants};
     pub use crate::debugger::debug_failures;
     pub use crate::worker::worker_ids;
 }

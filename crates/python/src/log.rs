@@ -1,6 +1,7 @@
 //! A node's log. After `ctx.save`, all that the node sends waits until the record is on disk.
 
 use crate::effects::Outgoing;
+use crate::facts::NodeFact;
 use crate::message::Content;
 use crate::node::Ctx;
 use std::collections::VecDeque;
@@ -63,5 +64,10 @@ fn send(ctx: &mut Ctx<'_>, outgoing: Outgoing) {
         Outgoing::Reply(operation, response) => ctx.reply(operation, response),
         Outgoing::Refuse(operation) => ctx.refuse(operation),
         Outgoing::Redirect(operation, to) => ctx.redirect(operation, to),
+        Outgoing::Step(step) => {
+            let description = ctx.options().class.description;
+            let index = description.offers.problem().and_then(|problem| problem.index_of(step));
+            ctx.fact(NodeFact::Step { kind: description.facts.len() + index.expect("the worker knows the offer"), step });
+        }
     }
 }

@@ -232,11 +232,12 @@ fn report_update(ctx: &mut Ctx<'_>, operation: OpId) {
     ctx.report_accepted(operation, update);
 }
 
-/// The number of restarts; unless a search ignores them, the clocks; and unless a script decides them, the next draws.
+/// The number of restarts and the length of the inbox; unless a search ignores them, the clocks; and unless a script decides them, the next draws.
 fn inputs(ctx: &mut Ctx<'_>) -> Value {
     let mode = ctx.options().mode.get();
     let mut bytes = Vec::with_capacity(8 * (3 + DRAWS_AHEAD));
-    bytes.extend_from_slice(&u64::from(ctx.restarts()).to_le_bytes());
+    bytes.extend_from_slice(&ctx.restarts().to_le_bytes());
+    bytes.extend_from_slice(&ctx.inbox_len().to_le_bytes());
     if !mode.is_search || mode.has_clocks {
         bytes.extend_from_slice(&ctx.wall_clock().to_le_bytes());
         bytes.extend_from_slice(&ctx.monotonic_clock().to_le_bytes());
@@ -374,7 +375,7 @@ impl Actor for Node {
     }
 
     fn monitored_properties(session: &Shared) -> &'static [&'static str] {
-        &session.class.monitored
+        &session.class.searched
     }
 
     fn new_monitor(session: &Shared) -> Invariants {

@@ -6,9 +6,11 @@ use crate::value::{Shape, Value};
 use quorate_check::history::{self, Answer, Call, Model, ValueTable};
 use quorate_engine::workload::ClientOperation;
 use quorate_engine::{OpId, Sink, Wire};
+use quorate_harness::internal::ProblemKind;
 use quorate_harness::machine::{self, Access};
 use quorate_harness::objects::{Broadcast, Counter, Jobs, KeyValue, Lists, Locks, Object, Register, Set};
 use quorate_harness::objects::{broadcast, job, register, set};
+use quorate_harness::problems::{self, AtomicCommit, Consensus, TotalOrder};
 use serde::Deserialize;
 use std::fmt::{self, Debug, Formatter};
 
@@ -103,13 +105,40 @@ macro_rules! objects {
     };
 }
 
-objects!(Register, KeyValue, Lists, Counter, Set, Broadcast, Locks, Jobs, Own);
+objects!(Register, KeyValue, Lists, Counter, Set, Broadcast, Locks, Jobs, Own, Consensus, AtomicCommit, TotalOrder);
 
 const NO_CLIENTS: &str = "the class has no clients; give it an object, such as offers = \"register\", or remove the operations";
 
 impl Offer {
     pub(crate) fn has_history(self) -> bool {
-        !matches!(self, Offer::Nothing | Offer::Jobs | Offer::Own)
+        !matches!(self, Offer::Nothing | Offer::Jobs | Offer::Own) && self.problem().is_none()
+    }
+
+    pub(crate) fn problem(self) -> Option<ProblemKind> {
+        match self {
+            Offer::Consensus => Some(ProblemKind::Consensus),
+            Offer::AtomicCommit => Some(ProblemKind::AtomicCommit),
+            Offer::TotalOrder => Some(ProblemKind::TotalOrder),
+            _ => None,
+        }
+    }
+
+    /// The names by which expressions know the requests.
+    pub(crate) fn request_types(self) -> &'static [&'static str] {
+        match self {
+            Offer::Nothing | Offer::Own => &[],
+            Offer::Register => &["read", "write"],
+            Offer::KeyValue => &["read", "write", "compare_and_set", "transaction"],
+            Offer::Lists => &["read", "write", "transaction"],
+            Offer::Counter => &["read", "add"],
+            Offer::Set => &["insert", "remove", "contains"],
+            Offer::Broadcast => &["read", "broadcast"],
+            Offer::Locks => &["acquire", "release"],
+            Offer::Jobs => &["job"],
+            Offer::Consensus => &["propose"],
+            Offer::AtomicCommit => &["commit_request"],
+            Offer::TotalOrder => &["broadcast"],
+        }
     }
 
     /// Converts the answer to a request of the class `request`. The worker has checked its type.
@@ -146,6 +175,9 @@ impl Offer {
             (Offer::Locks, _) => Response::Locks(if is_true { Machine::Done } else { Machine::NotHeld }),
             (Offer::Jobs, _) => Response::Jobs(job::Response::Done),
             (Offer::Own, _) => Response::Own(Content::new(answer.clone())),
+            (Offer::Consensus, _) => Response::Consensus(problems::Response::Chosen(answer.as_number()?)),
+            (Offer::AtomicCommit, _) => Response::AtomicCommit(problems::Response::Done),
+            (Offer::TotalOrder, _) => Response::TotalOrder(problems::Response::Done),
             (Offer::Nothing, _) => return None,
         })
     }
@@ -161,13 +193,28 @@ impl Request {
         }
     }
 
+    pub(crate) fn of_problem(&self) -> Option<problems::Request> {
+        let (Request::Consensus(request) | Request::AtomicCommit(request) | Request::TotalOrder(request)) = self else {
+            return None;
+        };
+        Some(*request)
+    }
+
     pub(crate) fn is_update(&self) -> bool {
         match self {
             Request::Register(request) => matches!(request, register::Request::Write(..)),
             Request::Set(request) => !matches!(request, set::Request::Contains(_)),
             Request::Broadcast(request) => matches!(request, broadcast::Request::Broadcast(_)),
             Request::Own(request) => !request.is_read,
-            _ => self.of_machine().is_some_and(machine::Request::may_change_state),
+            _ => self.of_problem().is_some() || self.of_machine().is_some_and(machine::Request::may_change_state),
+        }
+    }
+
+    /// Whether this answer promises that the replicas hold the request.
+    pub(crate) fn has_changed_state(&self, response: &Response) -> bool {
+        match (self, response) {
+            (Request::Consensus(proposal), Response::Consensus(answer)) => *answer == problems::Response::Chosen(proposal.value),
+            _ => self.is_update() && response.is_success(),
         }
     }
 
@@ -198,8 +245,16 @@ impl Request {
                 record("quorate.operations.Contains id element", &[small(element)])
             }
             (Request::Broadcast(broadcast::Request::Read), _) => read(&0),
-            (Request::Broadcast(broadcast::Request::Broadcast(message)), _) => {
-                record("quorate.operations.Broadcast id message", &[large(message)])
+            (
+                Request::Broadcast(broadcast::Request::Broadcast(message))
+                | Request::TotalOrder(problems::Request { value: message, .. }),
+                _,
+            ) => record("quorate.operations.Broadcast id message", &[large(message)]),
+            (Request::Consensus(proposal), _) => {
+                record("quorate.operations.Propose id key value", &[small(&proposal.key), large(&proposal.value)])
+            }
+            (Request::AtomicCommit(request), _) => {
+                record("quorate.operations.CommitRequest id transaction", &[large(&request.value)])
             }
             (Request::Own(request), _) => request.to_python(operation),
             (Request::Jobs(job), _) => record("quorate.operations.Job id key size", &[small(&job.key), large(&job.size)]),
@@ -225,6 +280,13 @@ impl Request {
 }
 
 impl Response {
+    pub(crate) fn of_problem(&self) -> Option<problems::Response> {
+        let (Response::Consensus(answer) | Response::AtomicCommit(answer) | Response::TotalOrder(answer)) = self else {
+            return None;
+        };
+        Some(*answer)
+    }
+
     /// Whether an update with this response has taken effect.
     pub(crate) fn is_success(&self) -> bool {
         use machine::Response::{Busy, Held, NotHeld};

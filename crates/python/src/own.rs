@@ -50,7 +50,7 @@ pub(crate) struct OwnRequest {
 }
 
 impl OwnRequest {
-    fn kind(&self) -> &str {
+    pub(crate) fn kind(&self) -> &str {
         self.body["type"].as_str().unwrap_or_default()
     }
 
@@ -96,6 +96,7 @@ fn to_python(json: &Json) -> Value {
 
 /// A table `operation.NAME`.
 struct Declared {
+    kind: String,
     body: Template,
     weight: u64,
     is_read: bool,
@@ -117,11 +118,17 @@ impl Operations {
                 body.extend(written);
             }
             let template = if body["type"].is_string() { Template::of_fields(&body) } else { Err(NEEDS_TYPE.to_string()) };
+            let kind = body["type"].as_str().unwrap_or_default().to_string();
             let body = template.map_err(|problem| OptionError::at(&format!("{OPERATION}.{name}.body"), problem))?;
-            Ok(Declared { body, weight: values.integer("weight"), is_read: values.flag("read-only") })
+            Ok(Declared { kind, body, weight: values.integer("weight"), is_read: values.flag("read-only") })
         };
         let declared = job.options.table_names(OPERATION).map(declare).collect::<Result<_, _>>()?;
         Ok(Operations { declared, listed: request_bodies(job.options).to_vec(), seed: job.setup.seed })
+    }
+
+    /// The types of all requests that clients may send.
+    pub(crate) fn kinds(&self) -> impl Iterator<Item = &str> {
+        self.declared.iter().map(|own| own.kind.as_str()).chain(self.listed.iter().filter_map(|body| body["type"].as_str()))
     }
 
     pub(crate) fn request(&self, number: u64, operation: &ClientOperation) -> Result<OwnRequest, String> {

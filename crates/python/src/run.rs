@@ -24,6 +24,7 @@ use quorate_harness::observed;
 use quorate_harness::options::{OptionError, OptionValue, Value};
 use quorate_harness::registry::{Job, JobError, Replayed, Report, Traced};
 use quorate_harness::run::{self, CONVERGES, Prepared, RunView};
+use quorate_program::internal::judge_expression;
 
 /// The declaration that all classes share. Its hooks ask the session for what others have as constants.
 struct Python;
@@ -50,7 +51,8 @@ impl Declaration for Python {
     }
 
     fn needs_past(check: &str) -> bool {
-        lock(&CLASSES).iter().any(|class| class.guarantees.iter().any(|guarantee| guarantee.name == check))
+        let is_of_present = check == CONVERGES.name || PYTHON_CONDUCT.iter().any(|conduct| conduct.name == check);
+        !is_of_present && lock(&CLASSES).iter().any(|class| class.description.applicable_checks().contains(&check))
     }
 
     fn writes_records(session: &Shared) -> bool {
@@ -80,6 +82,8 @@ impl Declaration for Python {
         }
         judge_updates(run, report);
         judge_guarantees(run, report);
+        judge_problem(run, report);
+        judge_expressions(run, report);
         judge_properties(run, report);
         measure_stability(run.options, report);
         observed::add_metrics(report, &[&run.options.class.observed]);
@@ -100,8 +104,7 @@ fn judge_updates(run: &RunView<'_, Node>, report: &mut Report) {
     }
     let updates = run.options.updates.borrow();
     let is_lost = |(operation, (request, response)): &(OpId, &(Request, Option<Response>))| {
-        request.is_update()
-            && response.as_ref().is_some_and(Response::is_success)
+        response.as_ref().is_some_and(|response| request.has_changed_state(response))
             && !updates.by_operation.contains_key(operation)
     };
     if let Some((operation, (request, _))) = (0..).map(OpId).zip(run.client_calls).find(is_lost) {
@@ -113,7 +116,8 @@ fn judge_updates(run: &RunView<'_, Node>, report: &mut Report) {
 }
 
 fn judge_guarantees(run: &RunView<'_, Node>, report: &mut Report) {
-    let guarantees = &run.options.class.guarantees;
+    let declared = run.options.class.guarantees.iter().map(|check| check.name);
+    let guarantees: Vec<&str> = declared.chain(run.options.checks.guarantees.iter().copied()).collect();
     if guarantees.is_empty() {
         return;
     }
@@ -123,13 +127,39 @@ fn judge_guarantees(run: &RunView<'_, Node>, report: &mut Report) {
     let lacks_reads =
         Cases::Reads.count(run.job, &report.outcome) == 0 && run.options.class.description.offers == Offer::Broadcast;
     for check in guarantees {
-        let finding = match judge_history(check.name, &history) {
+        let finding = match judge_history(check, &history) {
             finding if finding.status == Status::Undecided && lacks_reads => Cases::Reads.nothing_seen(),
             finding if finding.cases.is_some() || finding.status == Status::NotJudged => finding,
             finding if finding.status == Status::Held && answers == 0 => Cases::Answers.nothing_seen(),
             finding => finding.with_cases(answers),
         };
-        report.judge(*check, finding);
+        report.judge(check, finding);
+    }
+}
+
+fn judge_problem(run: &RunView<'_, Node>, report: &mut Report) {
+    let Some(problem) = run.options.class.description.offers.problem() else { return };
+    let convert = |(request, response): &(Request, Option<Response>)| {
+        (request.of_problem().expect("the offer makes the requests"), response.as_ref().and_then(Response::of_problem))
+    };
+    problem.report(run, &Vec::from_iter(run.client_calls.iter().map(convert)), report);
+}
+
+fn judge_expressions(run: &RunView<'_, Node>, report: &mut Report) {
+    let expressions = &run.options.checks.expressions;
+    if expressions.is_empty() {
+        return;
+    }
+    let entries = crate::history::entries(run.client_calls, &report.outcome);
+    for (name, expression) in expressions {
+        report.judge(*name, judge_expression(expression, &entries, &report.outcome, false));
+    }
+}
+
+/// If a built-in check has the property's name, both must hold.
+fn add_property(report: &mut Report, name: &'static str, finding: Finding) {
+    if report.finding(name).is_none_or(|built_in| finding.is_refuted() && !built_in.is_refuted()) {
+        report.judge(name, finding);
     }
 }
 
@@ -148,7 +178,10 @@ fn judge_properties(run: &RunView<'_, Node>, report: &mut Report) {
         monitored(property, &report.outcome).or_else(at_end).with_cases(steps)
     };
     let (invariants, conduct) = class.monitored.split_at(class.description.invariants.len());
-    invariants.iter().for_each(|property| report.judge(*property, judge(property, report)));
+    for property in invariants {
+        let finding = judge(property, report);
+        add_property(report, property, finding);
+    }
     let verdicts =
         at_end.iter().filter_map(|effect| if let Effect::Eventually(evidence) = effect { Some(evidence) } else { None });
     let mut verdicts = verdicts.map(|evidence| evidence.as_ref().map(|evidence| format!("at the end: {evidence}")));
@@ -158,7 +191,7 @@ fn judge_properties(run: &RunView<'_, Node>, report: &mut Report) {
             Some(evidence) => Finding::stalled_if(evidence).with_cases(1),
             None => Finding::not_judged("the check has raised an exception"),
         };
-        report.judge(property.name.as_str(), finding);
+        add_property(report, &property.name, finding);
     }
     conduct.iter().for_each(|property| report.judge(*property, judge(property, report)));
     let is_conduct = |property: &str| PYTHON_CONDUCT.iter().any(|check| check.name == property);
@@ -166,10 +199,11 @@ fn judge_properties(run: &RunView<'_, Node>, report: &mut Report) {
     report.outcome.ended = failure.at + 1;
     report.outcome.convergence.replicated = false;
     report.outcome.messages_to_convergence = None;
-    for check in class.protocol.checks.iter().filter(|check| !is_conduct(check.name)) {
-        let is_kept = |finding: &Finding| finding.is_refuted() && invariants.contains(&check.name);
+    let checks: Vec<&str> = report.checks.iter().map(|check| check.name).filter(|name| !is_conduct(name)).collect();
+    for check in checks {
+        let is_kept = |finding: &Finding| finding.is_refuted() && class.searched.contains(&check);
         report.revise(
-            *check,
+            check,
             |finding| if is_kept(&finding) { finding } else { Finding::nothing_seen("a handler has ended the run") },
         );
     }

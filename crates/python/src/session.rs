@@ -6,6 +6,7 @@ use crate::class::{Class, LoadError};
 use crate::debugger;
 use crate::effects::{self, Effect, Question};
 use crate::own::Operations;
+use crate::scenario_checks::ScenarioChecks;
 use crate::timers::TimerNames;
 use crate::value::{Collection, Value};
 use crate::worker::{Silence, Worker, frame_of};
@@ -82,6 +83,7 @@ pub(crate) struct Session {
     pub(crate) agreement: RefCell<Agreement>,
     pub(crate) timers: RefCell<TimerNames>,
     pub(crate) operations: Operations,
+    pub(crate) checks: ScenarioChecks,
     pub(crate) supervisor: Option<SupervisorRef>,
     /// Held from the first prompt of the debugger to the end of the run.
     terminal: RefCell<Option<MutexGuard<'static, ()>>>,
@@ -94,8 +96,8 @@ pub(crate) struct Session {
     /// When the eventual property with an index began or ceased to hold.
     pub(crate) property_changes: RefCell<Vec<(Time, usize, bool)>>,
     seed: u64,
-    /// The options, the planted mistake and the roles.
-    settings: [Value; 3],
+    /// The options, the planted mistake, the roles and the region of each node.
+    settings: [Value; 4],
     /// A run that only validates the scenario prints nothing.
     is_trial: bool,
     link: RefCell<Link>,
@@ -153,6 +155,9 @@ impl Options for Shared {
         let roles = job.setup.settings().roles.iter();
         let roles =
             roles.map(|(role, nodes)| (Value::text(role), Value::tuple(nodes.iter().map(|node| Value::Int(node.0.into())))));
+        let regions = job.setup.settings().regions.iter();
+        let regions = regions.flat_map(|(name, nodes)| nodes.iter().map(|node| (Value::Int(node.0.into()), Value::text(name))));
+        let operations = Operations::of_job(job, class.protocol.options)?;
         Ok(Shared(Rc::new(Session {
             class,
             nodes: job.setup.nodes,
@@ -160,7 +165,8 @@ impl Options for Shared {
             event: Cell::new((Time::ZERO, NodeId(0), "on_start")),
             agreement: RefCell::default(),
             timers: RefCell::default(),
-            operations: Operations::of_job(job, class.protocol.options)?,
+            checks: ScenarioChecks::of_job(job, class, &operations)?,
+            operations,
             supervisor: job.setup.settings().exploration.as_ref().and_then(|exploration| exploration.supervisor.clone()),
             terminal: RefCell::default(),
             updates: RefCell::default(),
@@ -169,7 +175,12 @@ impl Options for Shared {
             own_event_count: Cell::new(0),
             property_changes: RefCell::default(),
             seed: job.setup.seed,
-            settings: [Value::Dict(options.collect()), Value::text(job.variant), Value::Dict(roles.collect())],
+            settings: [
+                Value::Dict(options.collect()),
+                Value::text(job.variant),
+                Value::Dict(roles.collect()),
+                Value::Dict(regions.collect()),
+            ],
             is_trial: job.setup.duration <= 1,
             link: RefCell::default(),
             notices: RefCell::default(),

@@ -42,7 +42,7 @@ pub use compat::bundle::install_bundle;
 #[doc(hidden)]
 pub use flags::check_command_line;
 pub use quorate_harness::registry::{Footprint, Registry};
-pub use quorate_test::{derived, library, objects, prelude};
+pub use quorate_test::{derived, library, objects, prelude, problems};
 use terminal::CliError;
 pub use testing::{ScenarioRun, ScenarioTest, scenario};
 // The prelude has the types in the signatures of hooks. These crates have the types of their fields.

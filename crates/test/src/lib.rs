@@ -13,7 +13,7 @@ mod loading;
 mod scenario_run;
 mod scenario_test;
 
-pub use quorate_harness::{derived, library, objects, prelude};
+pub use quorate_harness::{derived, library, objects, prelude, problems};
 pub use scenario_run::ScenarioRun;
 pub use scenario_test::{ScenarioTest, scenario};
 pub use {quorate_check as checkers, quorate_engine as engine, quorate_harness as harness, serde_json};

@@ -2,6 +2,7 @@
 //! metrics and the key schema. Also generates the JSON Schema and scenario templates. The command-line
 //! layer formats the output.
 
+pub(crate) mod comparison;
 pub(crate) mod defaults;
 mod example;
 mod find;

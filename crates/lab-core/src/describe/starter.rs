@@ -55,7 +55,7 @@ pub fn starter(template: &Template<'_>, examples: &[&[u8]]) -> Result<String, Er
 }
 
 /// `None` if the base has an error, or is an example with a warning.
-fn load(template: &Template<'_>, base: &Base) -> Option<Plan> {
+pub(super) fn load(template: &Template<'_>, base: &Base) -> Option<Plan> {
     let text = render(template, base, 0, "");
     let source = Source { name: "the new scenario".to_string(), bytes: text.as_bytes() };
     let plan = parse_with(template.registry, &source, &[], &Files::default()).ok()?;
@@ -69,7 +69,7 @@ fn names_own_events(plan: &Plan) -> bool {
 }
 
 /// Returns the lines of `[expect]`, unless a trial run fails or an example is large.
-fn try_out(plan: &Plan, base: &Base) -> Option<String> {
+pub(super) fn try_out(plan: &Plan, base: &Base) -> Option<String> {
     let is_headline = |name: &str| headlines::of_protocol(plan.protocol.0).any(|headline| headline.name == name);
     let mut worst = BOUNDS.map(|(_, measure)| is_headline(measure).then_some(0.0));
     for seed in plan.seed..plan.seed + SEEDS_TRIED {

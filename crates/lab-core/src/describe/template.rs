@@ -91,6 +91,18 @@ impl Base {
         bases
     }
 
+    /// Steady updates, during which the leader or another node crashes.
+    pub(super) fn crash(has_leader: bool) -> Base {
+        let head = "summary = \"One of five nodes is down for three seconds.\"\nduration = \"20s\"\nnodes = 5\n";
+        let node = if has_leader { "\"leader\"" } else { "4" };
+        let world = format!(
+            "[network]\nlatency = {{ uniform = [\"5ms\", \"15ms\"] }}\n\n\
+             [[faults]]\nat = {{ uniform = [\"4s\", \"5s\"] }}\nfor = \"3s\"\ncrash = {node}\n\n\
+             [[workload.clients]]\ncount = 5\nat = \"1s\"\nuntil = \"10s\"\nrate = \"20/s\"\ntimeout = \"1s\"\nmix = {{ updates = 1 }}\nkeys = 100\n"
+        );
+        Base { head: head.to_string(), options: Map::new(), world, is_example: false, has_places: false }
+    }
+
     fn partition(workload: &str) -> Base {
         let head =
             "summary = \"A partition cuts off two of five replicas for ten seconds.\"\nseed = 1\nduration = \"30s\"\nnodes = 5\n";

@@ -50,7 +50,7 @@ pub(crate) mod own_requests;
 mod parameters;
 pub(crate) mod protocol;
 pub(crate) mod proviso;
-mod python;
+pub(crate) mod python;
 pub(crate) mod regions;
 pub(crate) mod request_trace;
 mod roles;

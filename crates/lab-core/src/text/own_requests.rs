@@ -85,7 +85,9 @@ pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice,
 /// A check that the scenario asks for is expected: it cannot hold by judging nothing, and no lasting fault excuses it.
 pub(super) fn expect_own_checks(plan: &mut Plan) {
     let probed = plan.has_probes().then_some(CONVERGES.name);
-    let own: Vec<&'static str> = probed.into_iter().chain(plan.entry().own_checks.iter().map(|check| check.name)).collect();
+    let demanded = plan.options.table_names(quorate_harness::hosted::CHECK).filter(|_| plan.checksum_of_class().is_some());
+    let own = probed.into_iter().chain(plan.entry().own_checks.iter().map(|check| check.name));
+    let own: Vec<&'static str> = own.chain(demanded).collect();
     for check in own {
         if plan.expectations.iter().all(|expectation| expectation.claim.check() != Some(check)) {
             let mut names = (1..).map(|number| if number == 1 { check.to_string() } else { format!("{check}-{number}") });

@@ -25,7 +25,7 @@ use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, pr
 use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Additions, Ci, Gate, Plan, ProtocolRef, engine_network};
+use crate::plan::{Additions, Ci, Gate, Plan, ProtocolRef, Region, engine_network};
 use quorate_engine::internal::{Bottlenecks, Initial, NamedStep, Writes};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::time::Nanos;
@@ -84,6 +84,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let settings = settings::add_protocol_settings(settings, root, &cluster, problems);
     let window = root.get("window").map(|window| WINDOW.read_all(&window, Default::default(), problems));
     let mut settings = settings.with_window(window).with_roles(roles.clone());
+    settings.regions = regions.iter().map(|zone| (Region::region_part(&zone.name).to_string(), zone.nodes.clone())).collect();
     let hosts = parse_hosts(root.get("hosts"), &cluster, &mut settings, problems);
     let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
     let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);

@@ -10,6 +10,7 @@ use crate::judge::{Run, check_of};
 use crate::options::FIELDS;
 use crate::run::CHECKS;
 use quorate_engine::OpId;
+use quorate_engine::outcome::Outcome;
 use quorate_harness::hosted::{CHECK, COMMAND, WORKLOAD};
 use quorate_harness::judge::Finding;
 use quorate_harness::options::OptionError;
@@ -81,18 +82,23 @@ impl OwnCheck {
             }
         };
         let is_listed = shared.options.operations.has_listed() && !run.setup.populations.iter().any(is_generated);
-        let refused = entries.iter().filter(|entry| entry["outcome"] == history::FAILED).count();
-        Ok(match expression.judge(entries) {
-            // A right program may refuse all of the few requests of a shrunk run.
-            Ok(0) | Err(Failure::Empty(_)) if is_listed && refused > 0 => Finding::default().with_cases(refused),
-            Ok(0) => Finding::nothing_seen("no operation is of the types, outcomes and conditions that the expression names"),
-            Ok(cases) => Finding::default().with_cases(cases),
-            Err(Failure::Empty(reason)) => Finding::nothing_seen(reason),
-            Err(Failure::Invalid(reason)) => Finding::undecided(reason),
-            Err(Failure::False(evidence, ids)) => {
-                let operations = ids.into_iter().map(|id| OpId(id as u32));
-                operations.fold(Finding::violated(evidence), |finding, id| finding.about(id).on(run.outcome.responder(id)))
-            }
-        })
+        Ok(judge_expression(expression, entries, run.outcome, is_listed))
+    }
+}
+
+/// `is_listed` says whether the scenario spells out each request.
+pub fn judge_expression(expression: &Expression, entries: &[Value], outcome: &Outcome, is_listed: bool) -> Finding {
+    let refused = entries.iter().filter(|entry| entry["outcome"] == history::FAILED).count();
+    match expression.judge(entries) {
+        // A right program may refuse all of the few requests of a shrunk run.
+        Ok(0) | Err(Failure::Empty(_)) if is_listed && refused > 0 => Finding::default().with_cases(refused),
+        Ok(0) => Finding::nothing_seen("no operation is of the types, outcomes and conditions that the expression names"),
+        Ok(cases) => Finding::default().with_cases(cases),
+        Err(Failure::Empty(reason)) => Finding::nothing_seen(reason),
+        Err(Failure::Invalid(reason)) => Finding::undecided(reason),
+        Err(Failure::False(evidence, ids)) => {
+            let operations = ids.into_iter().map(|id| OpId(id as u32));
+            operations.fold(Finding::violated(evidence), |finding, id| finding.about(id).on(outcome.responder(id)))
+        }
     }
 }

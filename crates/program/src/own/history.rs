@@ -3,7 +3,7 @@
 use super::operations::can_be_listed;
 use crate::judge::Run;
 use crate::workloads::Response;
-use quorate_engine::outcome::OperationStatus;
+use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::SECOND;
 use quorate_engine::{OpId, Time};
 use serde_json::{Value, json};
@@ -12,36 +12,59 @@ pub(super) const OK: &str = "ok";
 pub(super) const FAILED: &str = "failed";
 pub(super) const UNKNOWN: &str = "unknown";
 
+/// The parts of an entry that depend on the kind of node.
+pub struct Exchange {
+    pub kind: String,
+    pub node: String,
+    /// `None` if the outcome is unknown.
+    pub has_succeeded: Option<bool>,
+    pub request: Value,
+    pub reply: Value,
+}
+
 /// One object for each operation that a client has started, in the order of their starts.
-pub(super) fn entries(run: &Run<'_>) -> Vec<Value> {
+pub fn history_entries(run: &Outcome, exchange_of: impl Fn(OpId) -> Exchange) -> Vec<Value> {
     let seconds = |time: Time| time.0 as f64 / SECOND as f64;
-    let outcomes = &run.outcome.operations;
+    let outcomes = &run.operations;
     let mut ids: Vec<usize> = (0..outcomes.len()).filter(|id| outcomes[*id].invoked().is_some()).collect();
     ids.sort_by_key(|id| (outcomes[*id].invoked(), *id));
     let entry = |id: usize| {
-        let (outcome, (request, response), operation) = (&outcomes[id], &run.calls[id], OpId(id as u32));
-        let result = match (outcome.status, response) {
-            (OperationStatus::Refused, _) | (OperationStatus::Ok, Some(Response::Mismatch)) => FAILED,
-            (OperationStatus::Ok, Some(response)) if *response != Response::Indefinite => OK,
-            _ => UNKNOWN,
-        };
-        let reply = match response {
-            Some(Response::Body(body)) if result == OK => Some(body),
-            _ => run.state.clients.errors.get(&operation).filter(|_| outcome.completed().is_some() || result == UNKNOWN),
-        };
+        let (outcome, exchange) = (&outcomes[id], exchange_of(OpId(id as u32)));
         json!({
             "id": id,
-            "type": request.operation_name(),
+            "type": exchange.kind,
             "client": format!("c{}", outcome.client),
-            "node": run.options.node_names[run.outcome.responder(operation).index()],
+            "node": exchange.node,
             "start": outcome.invoked().map(seconds),
-            "end": outcome.completed().filter(|_| result != UNKNOWN).map(seconds),
-            "outcome": result,
-            "request": request.body,
-            "reply": reply.map(|body| reply_fields(body)),
+            "end": exchange.has_succeeded.and(outcome.completed()).map(seconds),
+            "outcome": exchange.has_succeeded.map_or(UNKNOWN, |has_succeeded| if has_succeeded { OK } else { FAILED }),
+            "request": exchange.request,
+            "reply": exchange.reply,
         })
     };
     ids.into_iter().map(entry).collect()
+}
+
+pub(super) fn entries(run: &Run<'_>) -> Vec<Value> {
+    history_entries(run.outcome, |operation| {
+        let (outcome, (request, response)) = (&run.outcome.operations[operation.index()], &run.calls[operation.index()]);
+        let has_succeeded = match (outcome.status, response) {
+            (OperationStatus::Refused, _) | (OperationStatus::Ok, Some(Response::Mismatch)) => Some(false),
+            (OperationStatus::Ok, Some(response)) if *response != Response::Indefinite => Some(true),
+            _ => None,
+        };
+        let reply = match response {
+            Some(Response::Body(body)) if has_succeeded == Some(true) => Some(body),
+            _ => run.state.clients.errors.get(&operation).filter(|_| outcome.completed().is_some() || has_succeeded.is_none()),
+        };
+        Exchange {
+            kind: request.operation_name().to_string(),
+            node: run.options.node_names[run.outcome.responder(operation).index()].clone(),
+            has_succeeded,
+            request: request.body.clone(),
+            reply: reply.map(|body| reply_fields(body)).unwrap_or_default(),
+        }
+    })
 }
 
 /// A reply without the numbers of messages. Null if it has a number that no float can hold.

@@ -1,10 +1,10 @@
 //! What a scenario states itself instead of taking it from a built-in workload: operations, checks, and the state that must converge.
 
 mod checker;
-mod checks;
+pub(crate) mod checks;
 mod convergence;
-mod expression;
-mod history;
+pub(crate) mod expression;
+pub(crate) mod history;
 mod operations;
 mod propagation;
 

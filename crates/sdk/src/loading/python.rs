@@ -1,14 +1,16 @@
 //! Imports the protocols in Python that scenarios name, so that they can be parsed like those of the registry.
 
 use crate::files::protect_input;
-use crate::terminal::{CliError, SourceTexts};
+use crate::terminal::{CliError, SourceTexts, print_to_stderr};
 use quorate_harness::hosted::PYTHON;
 use quorate_harness::registry::{Protocol, Registry};
+use quorate_lab::internal::{ClassTable, class_tables};
 use quorate_lab::report::escape;
-use quorate_lab::text::{Override, PathBase, PythonTable, locate_error, python_tables};
+use quorate_lab::text::{Override, PathBase, locate_error};
 use quorate_python::LoadError;
+use quorate_python::internal::{Loaded, load_with_invariants};
 use std::borrow::Cow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 const NEEDS_PERMISSION: &str = "this runs code in Python; if you trust it, pass --allow-programs";
 
@@ -25,7 +27,7 @@ impl<'a> Bases<'a> {
         Bases { scenario: file.parent().unwrap_or(Path::new("")), of_override: &|_| Path::new("") }
     }
 
-    pub(crate) fn of(self, table: &PythonTable) -> &'a Path {
+    pub(crate) fn of(self, table: &ClassTable) -> &'a Path {
         match table.base {
             PathBase::Scenario => self.scenario,
             PathBase::Working => (self.of_override)(&table.class),
@@ -40,7 +42,7 @@ pub(crate) fn with_chosen_class<'r, 'a>(
     overrides: &[Override],
     bases: Bases<'a>,
 ) -> Result<(Cow<'r, Registry>, Option<&'a Path>), CliError> {
-    let tables = python_tables(registry, &texts.source(), overrides);
+    let tables = class_tables(registry, &texts.source(), overrides);
     let tables = tables.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let Some(table) = tables.iter().find(|table| table.is_chosen) else { return Ok((Cow::Borrowed(registry), None)) };
     let protocol = import_table(table, texts, overrides, bases)?;
@@ -49,12 +51,12 @@ pub(crate) fn with_chosen_class<'r, 'a>(
 
 /// The classes of all tables of a scenario. An invalid scenario has none.
 pub(crate) fn all_classes(registry: &Registry, texts: &SourceTexts, file: &Path) -> Result<Vec<&'static Protocol>, CliError> {
-    let tables = python_tables(registry, &texts.source(), &[]).unwrap_or_default();
+    let tables = class_tables(registry, &texts.source(), &[]).unwrap_or_default();
     tables.iter().map(|table| import_table(table, texts, &[], Bases::beside(file))).collect()
 }
 
 fn import_table(
-    table: &PythonTable,
+    table: &ClassTable,
     texts: &SourceTexts,
     overrides: &[Override],
     bases: Bases<'_>,
@@ -65,7 +67,7 @@ fn import_table(
         .filter(|file| matches!(table.base, PathBase::Working) && table.folder == "." && !folder.join(file).exists())
     {
         Some(file) => Err(CliError::Input(format!("there is no file {file}; a path in --set starts at the working directory"))),
-        None => import(Some(&table.name), &folder, &table.class),
+        None => import(Some(&table.name), &folder, &table.class, table.invariants.as_deref()).map(|loaded| loaded.protocol),
     };
     imported.map_err(|error| match error {
         CliError::Input(problem) if !problem.contains('\n') => {
@@ -80,23 +82,19 @@ fn import_table(
 }
 
 /// `class` is `FILE:CLASS`, relative to `folder`. Without a name, the protocol is named after its class.
-pub(crate) fn import(name: Option<&str>, folder: &Path, class: &str) -> Result<&'static Protocol, CliError> {
-    import_with_files(name, folder, class).map(|(protocol, _)| protocol)
-}
-
-pub(crate) fn import_with_files(
-    name: Option<&str>,
-    folder: &Path,
-    class: &str,
-) -> Result<(&'static Protocol, &'static [PathBuf]), CliError> {
+pub(crate) fn import(name: Option<&str>, folder: &Path, class: &str, invariants: Option<&str>) -> Result<Loaded, CliError> {
     // Only the class knows its options, so even a command that runs no scenario must import it.
     if !quorate_program::are_programs_allowed() {
         return Err(CliError::Input(NEEDS_PERMISSION.to_string()));
     }
-    let (protocol, files) = quorate_python::load_as(name, folder, class).map_err(|error| match error {
+    let loaded = load_with_invariants(name, folder, class, invariants).map_err(|error| match error {
         LoadError::Class(problem) => CliError::Input(escape::log(&problem).into_owned()),
         LoadError::Machine(problem) => CliError::System(problem),
     })?;
-    files.iter().try_for_each(|file| protect_input(file))?;
-    Ok((protocol, files))
+    loaded.files.iter().try_for_each(|file| protect_input(file))?;
+    for (check, applies) in &loaded.namesakes {
+        let consequence = if *applies { "is judged too, and both must hold" } else { "does not apply to what it offers" };
+        print_to_stderr(&format!("note: {check} is the class's own check; the built-in one {consequence}\n"));
+    }
+    Ok(loaded)
 }

@@ -19,7 +19,7 @@ use serde_json::Value as Json;
 use std::ops::Range;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Expression {
+pub struct Expression {
     text: String,
     root: Term,
 }
@@ -72,7 +72,10 @@ fn is_name_of(name: &str, kind: &str) -> bool {
 
 impl Expression {
     /// Names must be among the `kinds` of request. Without them, names are the fields of one reply.
-    pub(super) fn parse(text: &str, kinds: Option<&ChunkSet<&str>>) -> Result<Expression, String> {
+    ///
+    /// # Errors
+    /// Says what is wrong with the text.
+    pub fn parse(text: &str, kinds: Option<&ChunkSet<&str>>) -> Result<Expression, String> {
         Ok(Expression { text: text.to_string(), root: parse::parse(text, kinds)? })
     }
 

@@ -97,7 +97,7 @@ fn is_scenario_file(path: &Path) -> bool {
 fn classes_named(registry: &Registry, name: &str) -> Result<Vec<&'static Protocol>, CliError> {
     let file = Path::new(name.rsplit_once(':').filter(|(file, _)| file.ends_with(".py")).map_or(name, |(file, _)| file));
     if file.extension().is_some_and(|extension| extension == "py") {
-        return Ok(vec![python::import(None, Path::new(""), name)?]);
+        return Ok(vec![python::import(None, Path::new(""), name, None)?.protocol]);
     }
     if is_scenario_file(file) { python::all_classes(registry, &SourceTexts::read(file)?, file) } else { Ok(Vec::new()) }
 }

@@ -3,14 +3,15 @@
 
 use crate::built_in::library::{self, display_name};
 use crate::flags::PlaygroundFlags;
-use crate::loading::python::{Bases, import_with_files};
+use crate::loading::python::{Bases, import};
 use crate::loading::{Loader, Parser, Permission, scenario_file};
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_harness::hosted::FOLDER;
 use quorate_harness::options::OptionValue;
 use quorate_lab::internal::entry_of;
+use quorate_lab::internal::{ClassTable, class_tables};
 use quorate_lab::plan::Plan;
-use quorate_lab::text::{BUILT_IN_PREFIX, Override, PathBase, PythonTable, python_tables, required_files};
+use quorate_lab::text::{BUILT_IN_PREFIX, Override, PathBase, required_files};
 use quorate_playground::internal::{Host, Refusal, Request};
 use std::path::{Path, PathBuf};
 
@@ -96,17 +97,22 @@ impl<'a> Confinement<'a> {
 
     fn admit_class(&self, texts: &SourceTexts, overrides: &[Override]) -> Result<(), CliError> {
         let tables =
-            |texts: &SourceTexts, overrides| python_tables(&self.loader.registry, &texts.source(), overrides).unwrap_or_default();
+            |texts: &SourceTexts, overrides| class_tables(&self.loader.registry, &texts.source(), overrides).unwrap_or_default();
         let Some(chosen) = tables(texts, overrides).into_iter().find(|table| table.is_chosen) else { return Ok(()) };
-        let is_same =
-            |named: &PythonTable| (&named.class, &named.folder, named.base) == (&chosen.class, &chosen.folder, chosen.base);
+        let is_same = |named: &ClassTable| {
+            (&named.class, &named.invariants, &named.folder, named.base)
+                == (&chosen.class, &chosen.invariants, &chosen.folder, chosen.base)
+        };
         if !tables(&self.named.0, &self.named.1).iter().any(is_same) {
             return Err(refusal(&format!("the class {}", chosen.class)));
         }
         // A file that cannot be imported is the one that the user will save next.
         let folder = Bases::beside(&self.path).of(&chosen).join(&chosen.folder);
         chosen.class.rsplit_once(':').iter().for_each(|(file, _)| (self.watch)(&folder.join(file)));
-        import_with_files(Some(&chosen.name), &folder, &chosen.class)?.1.iter().for_each(|file| (self.watch)(file));
+        import(Some(&chosen.name), &folder, &chosen.class, chosen.invariants.as_deref())?
+            .files
+            .iter()
+            .for_each(|file| (self.watch)(file));
         Ok(())
     }
 }

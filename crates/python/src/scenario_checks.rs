@@ -1,0 +1,59 @@
+//! The tables `check.NAME`, with which a scenario judges a class whatever that declares.
+
+use crate::class::Class;
+use crate::own::Operations;
+use quorate_harness::hosted::CHECK;
+use quorate_harness::options::{Field, OptionError};
+use quorate_harness::registry::Job;
+use quorate_program::internal::Expression;
+
+pub(crate) const FIELDS: [Field; 2] = [
+    Field::text(
+        "check.NAME.expression",
+        "",
+        "A condition on the requests and answers of the run, such as len(set(propose.reply)) <= 1.",
+    ),
+    Field::flag(
+        "check.NAME.built-in",
+        false,
+        "Demands the built-in check of this name, so that the class can neither omit nor replace it.",
+    ),
+];
+
+#[derive(Default)]
+pub(crate) struct ScenarioChecks {
+    pub(crate) expressions: Vec<(&'static str, Expression)>,
+    /// The checks of the history that the scenario demands, and the class omits.
+    pub(crate) guarantees: Vec<&'static str>,
+}
+
+impl ScenarioChecks {
+    pub(crate) fn of_job(job: &Job<'_>, class: &Class, operations: &Operations) -> Result<ScenarioChecks, OptionError> {
+        let mut checks = ScenarioChecks::default();
+        let offer = class.description.offers;
+        for name in job.options.table_names(CHECK) {
+            let error = |message: String| OptionError::at(&format!("{CHECK}.{name}"), message);
+            let values = job.options.of_table(class.protocol.options, CHECK, name);
+            let built_in = class.description.applicable_checks();
+            let is_declared = class.protocol.checks.iter().any(|check| check.name == name);
+            match (values.text("expression").as_str(), values.flag("built-in")) {
+                ("", true) if !built_in.contains(&name) => {
+                    let names = built_in.join(", ");
+                    return Err(error(format!("no built-in check {name} applies to what the class offers, but only: {names}")));
+                }
+                ("", true) => checks.guarantees.extend((!is_declared).then_some(name)),
+                ("", false) | (_, true) => {
+                    return Err(error("a check needs either an expression or built-in = true".to_string()));
+                }
+                _ if is_declared || built_in.contains(&name) || name == "answered" => {
+                    return Err(error(format!("the class already has a check {name}; choose another name")));
+                }
+                (text, false) => {
+                    let kinds = operations.kinds().chain(offer.request_types().iter().copied()).collect();
+                    checks.expressions.push((name, Expression::parse(text, Some(&kinds)).map_err(error)?));
+                }
+            }
+        }
+        Ok(checks)
+    }
+}
