@@ -35,3 +35,8 @@ pub(crate) fn with_commit(mut document: Value) -> Value {
     }
     document
 }
+
+/// A version without its last number. Within a series, only corrections change runs.
+pub(crate) fn series(version: &str) -> &str {
+    version.rsplit_once('.').map_or(version, |(series, _)| series)
+}

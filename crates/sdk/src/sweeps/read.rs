@@ -7,6 +7,7 @@ use super::part::{self, Part, PartError};
 #[cfg(feature = "parquet")]
 use super::part_rows::PartRows;
 use super::{resume_command, scenario_copy};
+use crate::built_in::version::series;
 use crate::loading::Loader;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, print_to_stderr};
@@ -42,7 +43,7 @@ impl Results {
         let results = Results::open_unchecked(loader, path)?;
         results.check_completeness()?;
         let (stored, own) = (&results.manifest.quorate, env!("CARGO_PKG_VERSION"));
-        if stored != own {
+        if series(stored) != series(own) {
             let path = path.to_text();
             print_to_stderr(&format!(
                 "note: quorate {stored} computed {path}; its runs may differ if version {own} replays them\n"

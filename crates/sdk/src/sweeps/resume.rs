@@ -6,6 +6,7 @@ use super::folder::Folder;
 use super::part::Part;
 use super::scenario_copy;
 use crate::built_in::library;
+use crate::built_in::version::series;
 use crate::loading::Loader;
 use crate::loading::programs::code_of;
 use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
@@ -67,9 +68,9 @@ impl<'f> Earlier<'f> {
     /// Returns the sweep with the columns and parts of the folder. `adds_runs` says whether any part is left to run.
     ///
     /// # Errors
-    /// If the stored rows may differ from those of `sweep`, or if runs would be added to those of another version.
+    /// If the stored rows may differ from those of `sweep`, or if runs would be added to those of another series of versions.
     pub(crate) fn resume(&self, sweep: Sweep, adds_runs: bool, pool: &rayon::ThreadPool) -> Result<Sweep, CliError> {
-        if adds_runs && self.manifest.quorate != sweep.manifest.quorate {
+        if adds_runs && series(&self.manifest.quorate) != series(&sweep.manifest.quorate) {
             return Err(self.refusal(&format!("this is version {}, whose results may differ", sweep.manifest.quorate)));
         }
         let sweep = match (&self.plans, &sweep.manifest) {
