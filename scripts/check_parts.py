@@ -291,6 +291,11 @@ PARTS = [
         (LINUX,),
     ),
     Part(
+        "copies",
+        "Checks that the crates of `new --from` build, and have the results of their originals.",
+        ['scripts/check-copies "$QUORATE"'],
+    ),
+    Part(
         "trace-page",
         "Tests the HTML of `report` and `trace` in Chromium.",
         ['scripts/check-trace-page "$QUORATE" "$OUT"'],

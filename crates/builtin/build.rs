@@ -1,4 +1,4 @@
-//! Embeds the repository's scenarios, tables and lessons in the binary, so that they are available after installation. Also records the
+//! Embeds the repository's scenarios, tables and lessons, and the families that `new --from` copies. Also records the
 //! source commit and its repository, so that results and generated crates can name them.
 
 mod working_tree;
@@ -31,11 +31,30 @@ fn main() -> io::Result<()> {
             }
         }
     }
+    for link in fs::read_dir(package_folder.join("sources"))? {
+        files.extend(family_files(&link?.path())?);
+    }
     // The command finds a file by binary search.
     files.sort();
     let entry = |(name, path): &(String, String)| format!("    ({name:?}, include_bytes!({path:?})),\n");
     let code = format!("&[\n{}]\n", files.iter().map(entry).collect::<String>());
     fs::write(PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR")).join("files.rs"), code)
+}
+
+/// The names end in `.in`, so that none is taken for a scenario.
+fn family_files(link: &Path) -> io::Result<Vec<(String, String)>> {
+    let family = link.file_name().expect("the link is in a folder").to_string_lossy();
+    // A link that git has checked out as a plain file contains the path of its target.
+    let folder = if link.is_dir() { link.to_path_buf() } else { link.with_file_name(fs::read_to_string(link)?) };
+    let folder = folder.canonicalize()?;
+    println!("cargo::rerun-if-changed={}", folder.display());
+    let mut paths = Vec::new();
+    collect_files(&folder, &mut paths)?;
+    let entry = |path: &PathBuf| {
+        let name = path.strip_prefix(&folder).expect("the file is in the folder").to_string_lossy().replace('\\', "/");
+        (format!("sources/{family}/{name}.in"), path.display().to_string())
+    };
+    Ok(paths.iter().map(entry).collect())
 }
 
 /// Collects all files below a folder except the schemas, which the command generates itself.

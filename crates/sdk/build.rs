@@ -6,7 +6,7 @@ use std::process::Command;
 use std::{env, fs};
 
 /// Sets the variables `QUORATE_EXAMPLE`, `QUORATE_PYTHON_EXAMPLES`, `QUORATE_COMMIT`, `QUORATE_CACHE` and `QUORATE_REPOSITORY`,
-/// and writes `servers.rs`, `museum.rs`, `libraries.rs` and `page.rs`.
+/// and writes `servers.rs`, `museum.rs`, `libraries.rs`, `baselines.rs` and `page.rs`.
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let package_folder = PathBuf::from(env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets CARGO_MANIFEST_DIR"));
@@ -16,7 +16,7 @@ fn main() {
     let examples = if package_folder.join("template/python").is_dir() { "template/python" } else { "../../examples/python" };
     println!("cargo::rustc-env=QUORATE_PYTHON_EXAMPLES={}", package_folder.join(examples).display());
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    for name in ["servers", "museum", "libraries"] {
+    for name in ["servers", "museum", "libraries", "baselines"] {
         let parent = if package_folder.join("template").join(name).is_dir() { "template" } else { "../../examples" };
         println!("cargo::rerun-if-changed={parent}/{name}");
         let source = embed_folders(&package_folder.join(parent).join(name));

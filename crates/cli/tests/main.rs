@@ -10,6 +10,7 @@ mod check;
 mod command;
 mod common;
 mod comparison;
+mod copies;
 mod course;
 mod data_files;
 mod editing_traces;

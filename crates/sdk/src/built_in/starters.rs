@@ -13,6 +13,9 @@ const STARTERS: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/servers.r
 /// Those of `quorate new --library`, from `examples/libraries`.
 pub(crate) const LIBRARIES: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/libraries.rs"));
 
+/// The models of `quorate new --from --protocol-in python`, from `examples/baselines`.
+pub(crate) const BASELINES: &[(&str, Files)] = include!(concat!(env!("OUT_DIR"), "/baselines.rs"));
+
 macro_rules! crate_files {
     ($library:literal: $($path:literal),+) => {
         ($library, &[$(($path, include_str!(concat!("../../template/crates/", $library, "/", $path)))),+])

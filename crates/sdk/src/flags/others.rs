@@ -56,7 +56,7 @@ pub(crate) struct NewFlags {
     #[arg(value_name = "NAME")]
     pub(crate) name: String,
     /// Protocol to simulate (see quorate list protocols).
-    #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present_any = ["crate", "language", "protocol_in", "exercise", "server", "library"], conflicts_with = "crate")]
+    #[arg(long, value_name = "P", hide_possible_values = true, required_unless_present_any = ["from", "crate", "language", "protocol_in", "exercise", "server", "library"], conflicts_with = "crate")]
     pub(crate) protocol: Option<String>,
     /// With --protocol: list every option, check and planted mistake, instead of a scenario that fits one screen.
     #[arg(long, requires = "protocol", conflicts_with_all = ["crate", "language", "protocol_in", "exercise", "server", "library"])]
@@ -70,6 +70,9 @@ pub(crate) struct NewFlags {
     /// Create a protocol of your own instead, in this language: a folder NAME with an example, a scenario and tests.
     #[arg(long, value_enum, value_name = "LANGUAGE", conflicts_with_all = ["protocol", "crate", "language", "out"])]
     pub(crate) protocol_in: Option<ProtocolLanguage>,
+    /// Start from a copy of this built-in protocol, with a scenario that compares the two: its source with --crate, or a short model with --protocol-in python.
+    #[arg(long, value_name = "P", conflicts_with_all = ["protocol", "language", "exercise", "server", "library", "out"])]
+    pub(crate) from: Option<String>,
     /// Create an exercise of the course instead: a folder NAME with a protocol in Python that fails its scenario.
     #[arg(long, value_enum, conflicts_with_all = ["protocol", "crate", "language", "protocol_in", "out"])]
     pub(crate) exercise: Option<Exercise>,

@@ -1,5 +1,6 @@
 //! `quorate new`: writes a commented scenario, a node to test, a test of a server, or an example protocol in Rust or Python.
 
+mod copy;
 mod new_crate;
 mod new_program;
 mod new_python;
@@ -21,6 +22,10 @@ use std::path::{Path, absolute};
 
 /// Writes a starter for a protocol or, with `--crate`, a new crate.
 pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<Status, CliError> {
+    if let Some(original) = &flags.from {
+        let language = flags.protocol_in.or(flags.is_crate.then_some(ProtocolLanguage::Rust));
+        return copy::new_copy(registry, &flags.name, original, language).map(|()| Status::Held);
+    }
     if flags.protocol_in == Some(ProtocolLanguage::Python) || flags.exercise.is_some() {
         return new_python(&flags.name, flags.exercise).map(|()| Status::Held);
     }

@@ -66,6 +66,16 @@ pub(super) fn new_library_crate(name: &str, files: Files) -> Result<(), CliError
     Ok(())
 }
 
+/// The keys of a dependency on exactly this version of the crate in `crates/FOLDER`.
+pub(super) fn pinned_source(folder: &str) -> String {
+    let folder = origin().folder.map(|sdk| Path::new(sdk).with_file_name(folder).to_string_lossy().into_owned());
+    Origin { folder: folder.as_deref(), ..origin() }.pinned_source()
+}
+
+pub(super) fn warn_of_origin(name: &str) {
+    warn_of_dependency(name, &origin().dependency());
+}
+
 fn warn_of_dependency(name: &str, dependency: &Dependency) {
     if !dependency.warning.is_empty() {
         print_to_stderr(&format!("warning: {name}/Cargo.toml: {}\n", dependency.warning.join("\n  ")));
@@ -113,6 +123,11 @@ edition = \"2024\"
 [dependencies]
 {comment}quorate = {{ package = \"quorate-sdk\", {source} }}
 
+{PROFILE}"
+    )
+}
+
+pub(super) const PROFILE: &str = "\
 # Tests simulate hundreds of runs, so the simulator is optimised. Other dependencies are not, so that they compile faster.
 [profile.dev]
 opt-level = 1
@@ -122,6 +137,4 @@ package.\"*\".opt-level = 0
 package.quorate-check.opt-level = 1
 package.quorate-collections.opt-level = 1
 package.quorate-engine.opt-level = 1
-"
-    )
-}
+";

@@ -21,6 +21,12 @@ pub(super) struct Dependency {
 }
 
 impl Origin<'_> {
+    pub(super) fn pinned_source(self) -> String {
+        let version = format!("version = \"={}\"", self.version);
+        let is_release = self.is_from_registry || self.repository.is_empty() && self.folder.is_none();
+        if is_release { version } else { format!("{version}, {}", self.dependency().source) }
+    }
+
     pub(super) fn dependency(self) -> Dependency {
         let commit = self.commit.trim_end_matches("-modified");
         let (is_modified, has_repository) = (commit != self.commit, !self.repository.is_empty());
