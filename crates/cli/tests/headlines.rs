@@ -193,7 +193,7 @@ fn a_pause_of_the_clients_is_no_outage() {
 #[test]
 fn clients_that_ask_only_a_crashed_node_have_not_paused() {
     let folder = five_nodes(
-        "faults = [{ at = '1010ms', for = '1s', crash = 0 }]\nfirst-leader = 0\n\
+        "faults = [{ at = '1050ms', for = '1s', crash = 0 }]\nfirst-leader = 0\n\
          workload.updates = { at = '500ms', from = 0, count = 25, every = '100ms', timeout = '1s' }",
     );
     assert_eq!(report(&folder, "--set duration=4s")["qualifiers"]["failover.time"]["is"], "misdirected");

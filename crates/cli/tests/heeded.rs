@@ -32,7 +32,9 @@ fn a_bound_that_the_user_names_is_applied() {
     folder.run(&words("run s.toml --set nodes=5")).success();
     folder.run(&words("why s.toml --set nodes=5 --property cheap")).success();
     check(&folder.run(&words("shrink s.toml --set nodes=5 --property cheap --runs 20 --out small.toml")), 0, &[]);
-    check(&folder.run(&words("run small.toml")), 1, &["messages.total"]);
+    let small = folder.run(&words("run small.toml"));
+    check(&small, 1, &[]);
+    assert_contains(&small.stdout, &["expected messages.total <= 1"]);
 }
 
 #[test]
