@@ -31,6 +31,16 @@ fn a_schedule_reproduces_the_recorded_run() {
     }
 }
 
+/// In these seeds, the preset aims at the leader of a protocol that has none, and at a node that has left for a while.
+#[test]
+fn faults_of_the_preset_without_a_victim_can_be_written_out() {
+    for (file, seed) in [("locks/lease-swarm.toml", 12), ("load/services-connections-swarm.toml", 15)] {
+        let plan = load_plan(&scenarios_folder().join(file), &[]);
+        let schedule = write_out(&plan, seed, ScheduleScope::Run).unwrap();
+        assert_eq!(simulate(&schedule, seed).unwrap().digest, simulate(&plan, seed).unwrap().digest);
+    }
+}
+
 /// Writing out such a run once panicked, and with it `shrink` and `--record`.
 #[test]
 fn random_faults_of_absent_nodes_can_be_written_out() {

@@ -4,7 +4,7 @@
 use crate::plan::{FaultAction, FaultEntry, Plan, is_of_machine};
 use crate::text::ending_fault;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::fault::{Fault, ScheduledFault};
+use quorate_engine::fault::{Fault, ScheduledFault, TargetSelector};
 use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::setup::Setup;
@@ -26,8 +26,17 @@ pub(crate) fn to_entries(plan: &Plan, seed: u64, outcome: &Outcome) -> Vec<Fault
     let (triggered, preset): (Vec<_>, Vec<_>) = added.partition(|fault| fault.trigger.is_some());
     let timed = [plan.nemesis_faults(seed, plan.branches()), preset].into_iter().flat_map(|faults| timed_entries(faults, &setup));
     let departures = final_departures(&setup);
+    let timed = timed.filter(|entry| can_find_target(entry, plan));
     let timed = timed.filter_map(|entry| without_departed_nodes(entry, &departures));
     timed.chain(triggered.chunks_exact(2).map(|pair| triggered_entry(&pair[0], &pair[1]))).collect()
+}
+
+/// The preset draws from the facts of the actor, of which a protocol may lack some. A scenario may not name those.
+fn can_find_target(entry: &FaultEntry, plan: &Plan) -> bool {
+    match entry.target.as_ref().map(|target| target.selector) {
+        Some(TargetSelector::LastToState(name)) => plan.protocol.facts.iter().any(|fact| fact.name == name),
+        Some(TargetSelector::TriggeringNode) | None => true,
+    }
 }
 
 /// The nodes that leave at a fixed time and never join again, with those times.

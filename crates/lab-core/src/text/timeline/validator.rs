@@ -7,7 +7,7 @@ use crate::text::error::ParseResult;
 use crate::text::faults::ParsedFault;
 use crate::text::intervals::Intervals;
 use Condition::{In, NotIn};
-use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::{Fault, Partition, UnsyncedTail};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::time::Time;
@@ -164,10 +164,13 @@ impl<'a> TimelineValidator<'a> {
         }
         let joins = entries_by_start.iter().filter_map(|parsed| match &parsed.entry.action {
             FaultAction::Single(Fault::Join(set)) => Some((parsed.entry.at, set.clone())),
+            FaultAction::Single(Fault::Leave(set)) => Some((parsed.entry.at + parsed.entry.duration?, set.clone())),
             _ => None,
         });
+        let mut joins: Vec<_> = joins.collect();
+        joins.compact_sort_by_key(|(at, _)| *at);
         TimelineValidator {
-            joins: joins.collect(),
+            joins,
             nodes,
             has_clients,
             in_state,
