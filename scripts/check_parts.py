@@ -182,7 +182,7 @@ PARTS = [
     Part(
         "instructions",
         "Makes a release build, and compares its instructions for a seed of ten scenarios with the recorded figures, "
-        "and those of six commands with plainer ones.",
+        "and those of seven commands with plainer ones.",
         [
             'cargo build --release --locked && scripts/check-instructions "$TARGET/release/quorate"',
             'scripts/check-work "$TARGET/release/quorate"',

@@ -22,4 +22,5 @@ fn why_tries_fewer_other_seeds_of_a_long_run() {
     };
     assert_eq!(seeds("--set nodes=5"), 20);
     assert!(seeds("--set nodes=400") < 5);
+    assert_eq!(seeds("--set nodes=1000"), 0);
 }

@@ -118,20 +118,26 @@ impl Failure {
             plan.expectations[index] = condition;
             found
         };
-        Ok((Failure::observe(&plan, seed, property, is_bound)?, plan))
+        // A replaced expectation has no verdict yet.
+        let report = if plan.expectations == report.plan.expectations { report } else { run(&plan, seed)? };
+        let failure = Failure::of_report(&plan, &report, property, is_bound);
+        Ok((failure, plan))
     }
 
     /// Records how the property fails in this run.
     pub(super) fn observe(plan: &Plan, seed: u64, property: String, is_bound: bool) -> Result<Failure, RunFailure> {
-        let report = run(plan, seed)?;
+        Ok(Failure::of_report(plan, &run(plan, seed)?, property, is_bound))
+    }
+
+    fn of_report(plan: &Plan, report: &RunReport<'_>, property: String, is_bound: bool) -> Failure {
         let check = check_of(plan, &property);
         let mut violations = report.outcome.violations.iter();
         let is_timed = violations.any(|violation| violation.broken.property == check && violation.at < report.outcome.ended);
         let is_liveness = report.outcome.findings().iter().any(|finding| finding.check == check && finding.is_liveness);
         let mut failure = Failure {
-            symptom: symptom(&report, &property, is_bound),
-            missing: missing_reasons(&report, &property),
-            is_excused: is_excused(&report, &property),
+            symptom: symptom(report, &property, is_bound),
+            missing: missing_reasons(report, &property),
+            is_excused: is_excused(report, &property),
             property,
             is_bound,
             depends_on_end: is_bound || !is_timed,
@@ -142,12 +148,12 @@ impl Failure {
             event_count: report.outcome.events,
         };
         if failure.may_be_cut_off(plan)
-            && let Ok(longer) = run(&failure.lengthened(plan), seed)
+            && let Ok(longer) = run(&failure.lengthened(plan), report.seed)
         {
             failure.is_cut_off = failure.symptom_in(&longer) == Symptom::Holds;
-            failure.late_answers = unanswered(&report).saturating_sub(unanswered(&longer));
+            failure.late_answers = unanswered(report).saturating_sub(unanswered(&longer));
         }
-        Ok(failure)
+        failure
     }
 
     /// Whether more time at the end could undo the failure. The checks of programs judge only reads that came late enough.

@@ -81,10 +81,9 @@ impl LeaveOneOut {
 
     /// Tries fewer other seeds if runs are long. Without faults they have nothing to compare, and so get a small budget.
     pub(crate) fn within_budget(self) -> LeaveOneOut {
-        const OTHER_SEEDS_MIN: u64 = 2;
-        let events_max: u64 = if self.reduced_plans.is_empty() { 50_000 } else { 50_000_000 };
+        let (events_max, seeds_min) = if self.reduced_plans.is_empty() { (50_000, 0) } else { (50_000_000, 2) };
         let events_per_seed = self.failure.event_count.max(1) * (self.reduced_plans.len() as u64 + 1);
-        let affordable = (events_max / events_per_seed).max(OTHER_SEEDS_MIN);
+        let affordable = (events_max / events_per_seed).max(seeds_min);
         LeaveOneOut { other_seed_count: self.other_seed_count.min(affordable), ..self }
     }
 
@@ -106,6 +105,10 @@ impl LeaveOneOut {
 
     /// Like [`LeaveOneOut::fails`], but tells a run that holds from one that cannot decide the property.
     pub fn recurrence(&self, index: u64) -> Recurrence {
+        // The failing seed runs again only as the control for the runs without a fault.
+        if index == 0 && self.reduced_plans.is_empty() {
+            return Recurrence::Fails;
+        }
         let (scenario_index, seed_index) = (index / (self.other_seed_count + 1), index % (self.other_seed_count + 1));
         let plan = match scenario_index.checked_sub(1) {
             None => Some(&self.all_faults),

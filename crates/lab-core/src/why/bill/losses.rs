@@ -12,8 +12,12 @@ const EVENTS_MAX: usize = 200_000;
 
 impl Bill<'_> {
     /// A sentence about the messages that were lost during the longest wait, to or from a node at which it waited for a timer.
-    /// Runs the seed again if there is such a node.
+    /// Runs the seed again if there is such a node, and the run lost any message.
     pub fn describe_losses(&self) -> Option<String> {
+        let ledger = &self.words.run.outcome.ledger;
+        if ledger.classes().all(|class| ledger.over(class).lost() == 0) {
+            return None;
+        }
         let timers = || self.path.iter().filter(|item| item.delay == Delay::Timer);
         let (waiting, until): (ChunkSet<_>, _) = (timers().map(|item| item.node).collect(), timers().next_back()?.until);
         let selection = TraceSelection { from: self.longest.from, until, nodes: None, events_max: EVENTS_MAX };

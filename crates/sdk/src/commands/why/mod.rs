@@ -51,7 +51,8 @@ pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Statu
     if let Some((bill, key, value)) = bill::explain_bound(scenario, flags, &plan, influences.seed, &influences.property)? {
         document[key] = value;
         text = match influences.faults.is_empty() {
-            true if influences.seeds == 0 => bill,
+            true if flags.seeds == Some(0) => bill,
+            true if influences.seeds == 0 => format!("{bill}\nThe run is long, so other seeds are tried only with --seeds N.\n"),
             true => format!("{bill}\nOther seeds that fail: {} of {}.\n", influences.failures.in_others, influences.seeds),
             false => format!("{bill}\n{text}"),
         };
