@@ -42,7 +42,7 @@ impl RunSummary<'_> {
     pub(super) fn draws_fact(&self) -> Option<(&'static str, String)> {
         self.plan.draws()?;
         let sentence = match self.first_failed_seed.map(|seed| (seed, self.plan.for_seed(seed))) {
-            Some((seed, plan)) if plan.drawn_values().is_empty() => format!("nothing by seed {seed}"),
+            Some((seed, plan)) if plan.drawn_values().is_empty() => format!("the failing seed {seed} changed no key"),
             Some((seed, plan)) => format!("by seed {seed}: {}", abbreviate(plan.drawn_values())),
             None => self.describe_undrawn_keys()?,
         };
