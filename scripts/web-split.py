@@ -41,7 +41,7 @@ RARE_FUNCTIONS = [
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
     r"quorate_lab_core\d+text\d+matrix4file\d+parse_measurements",
     r"quorate_lab_core\d+text\d+samples\d+parse_sample_file",
-    r"^_RNC.*quorate_lab_core\d+text\d+(request_trace\d+parse_trace|outages\d+parse_outages)",
+    r"^_RINv\w{0,40}quorate_lab_core4text5cells6source10read_sheet",
     # Steering, bills, and lies about fields.
     r"quorate_lab_core\d+steering5steer",
     r"^_RNvM\w{0,40}quorate_engine\d+(waits8recorder|falsify4liar)",
@@ -64,6 +64,11 @@ RARE_FUNCTIONS = [
     r"^_RNv\w{0,40}quorate_lab_core4text15editing_session5parse$",
     r"^_RNvM\w{0,40}quorate_engine5world9byzantine.*(deliver_to|send|reply)_byzantine",
     r"quorate_lab_core6compat4plan.*8Attached.*Debug3fmt",
+    # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
+    r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
+    r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
+    # Recorded runs.
+    r"^_RNvM\w{0,40}quorate_engine6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]
 # The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/compat/inquiry.rs. That call returns before
 # it reaches the functions that really replay.
@@ -127,7 +132,7 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
     assert all(functions & asked for functions in functions_of.values()), "a protocol has none of INQUIRY_FUNCTIONS"
     inquiries = {protocol: reachable(module, functions & asked, excluded=unasked) for protocol, functions in functions_of.items()}
     needs = {
-        protocol: reachable(module, functions, excluded=in_core) | inquiries[protocol] for protocol, functions in entry_points.items()
+        protocol: reachable(module, functions, excluded=in_core | rare) | inquiries[protocol] for protocol, functions in entry_points.items()
     }
     spans_by_users = defaultdict(set)
     for span in sorted(set().union(*needs.values())):
