@@ -76,7 +76,10 @@ def convergence(tables: Tables) -> Values:
     values: Values = dict.fromkeys(NAMES)
     values["updates.lost"] = sum(any(stands_for[u] - held for held in holdings) for u in promised)
     values["convergence.coverage"] = mean([u in held for held in holdings for u in promised])
-    since = agreed_since(tables, promised)
+    # Until they were overwritten, earlier updates were due too. That shows if only one replica is live.
+    ancestors = reachable(replicas.overwrote, promised)
+    once_promised = {u for u in ancestors if reachable(replicas.overwrote, {u}) & acknowledged}
+    since = agreed_since(tables, once_promised)
     if since is None:
         return values
     last_update = max((u.at_ns for u in tables.updates if u.event == "begin"), default=0)
