@@ -247,14 +247,40 @@ fn progress_names_who_waits() {
             500..521,
         ),
         ("faults=[{at='200ms',crash=2}]", "held: the 2 live replicas have converged", 520..600),
-        ("faults=[{at='200ms',crash='0..2'}]", "failed: no leader has been available since 200ms", 200..201),
+        ("faults=[{at='200ms',crash='0..2'}]", "failed: no leader has been available since 200ms; n0 and n1 are down", 200..201),
         ("duration=530ms", "limited: n1 and n2 each lack 1 update when the run ends", 500..521),
     ] {
         assert!(at_ms.contains(&(check_mark("progress", "raft/by-hand", &[set], expected).unwrap() / 1_000_000)), "{set}");
     }
+    let cut = ["faults=[{at='50ms',partition.isolate=0}]"];
+    check_mark("progress", "paxos/by-hand", &cut, "limited: 1 operation got no result; n0 is cut off");
     // n2 makes two of the six updates.
     let cut = ["faults=[{at='1ms',partition.isolate=2}]"];
     check_mark("progress", "crdt/book-cart", &cut, "limited: n0, n1 and n2 each lack at least 2 updates while n2 is cut off");
+}
+
+#[test]
+fn a_later_fault_is_not_taken_for_the_cause() {
+    let lost_update = ("crdt/by-hand", "steps=[{lose='operations',to=2,count=1}]");
+    let lost_decisions = ("commit/by-hand", "steps=[{lose='all',from=3,to=1,at='115ms'}]");
+    let lost_answers = ("paxos/by-hand", "steps=[{lose='accepted'}]");
+    for ((scenario, steps), fault, expected) in [
+        (lost_update, "at='510ms',crash=1", "limited: n2 lacks 1 update while n1 is down;"),
+        (
+            lost_update,
+            "at='3s',partition.isolate=2",
+            "limited: n2 lacks 1 update while it is cut off, but the problem began earlier, at 100ms",
+        ),
+        (
+            lost_decisions,
+            "at='1s',crash=0",
+            "failed: 1 participant is blocked and holds its locks while n0 is down, but the problem began earlier, at 110ms",
+        ),
+        (lost_update, "at='3s',crash=1},{at='4s',for='1ms',crash=2", "limited: n2 lacks 1 update while n1 is down;"),
+        (lost_answers, "at='4s',crash=2", "limited: 1 operation got no result; n2 is down, but the problem began earlier"),
+    ] {
+        check_mark("progress", scenario, &[steps, &format!("faults=[{{{fault}}}]")], expected);
+    }
 }
 
 #[test]

@@ -21,8 +21,7 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
     if let Some(check) = ending.violated {
         return (Statement::new(Grade::NotJudged, format!("the violation of {check} ended the run"), Some(ending.at)), false);
     }
-    let down = down_nodes(outcome.faults());
-    if down.len() == u64::from(outcome.faults().node_count()) {
+    if down_nodes(outcome.faults()).len() == u64::from(outcome.faults().node_count()) {
         let last_crash = outcome.faults().lasting(Impairment::DOWN).map(|episode| episode.period.from).max();
         return (Statement::new(Grade::Failed, "every node is down at the end".to_string(), last_crash), false);
     }
@@ -37,10 +36,10 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
     let of_nodes = [describe_doubts(outcome), describe_leader(outcome), replicas];
     let has_waiting_nodes = of_nodes.iter().flatten().any(|clause| clause.grade < Grade::Held);
     let mut operations = describe_operations(outcome);
-    if let Some(clause) =
-        operations.as_mut().filter(|clause| clause.grade < Grade::Held && !has_waiting_nodes && !down.is_empty())
-    {
-        clause.text += &format!("; {} {} down", name_nodes(&down), if down.len() == 1 { "is" } else { "are" });
+    if let Some(clause) = operations.as_mut().filter(|clause| clause.grade < Grade::Held && !has_waiting_nodes) {
+        let unsuccessful = outcome.operations.iter().filter(|operation| operation.status != OperationStatus::Ok);
+        let since = unsuccessful.filter_map(|operation| operation.invoked()).min();
+        clause.text += &blame_lasting_faults(outcome, "; ", &NodeSet::default(), since);
     }
     let others = [stall.map(|finding| describe_stall(run, finding)), operations];
     let mut clauses: Vec<&Statement> = Vec::new();
@@ -74,9 +73,10 @@ fn is_overdue(outcome: &Outcome, since: Time) -> bool {
 }
 
 fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
-    let (all, fault) = (&outcome.additions().doubts, describe_lasting_faults(outcome.faults(), &NodeSet::default()));
+    let all = &outcome.additions().doubts;
     let open = Vec::from_iter(all.iter().filter(|doubt| doubt.until.is_none()));
-    let can_block = !fault.is_empty() || outcome.stopped == StopReason::Quiet;
+    let has_lasting_fault = describe_lasting_faults(outcome.faults(), &NodeSet::default()).is_some();
+    let can_block = has_lasting_fault || outcome.stopped == StopReason::Quiet;
     let longest = all.iter().filter_map(|doubt| Some(doubt.until?.since(doubt.since))).max();
     // A wait may well end if a longer one has.
     let may_end = |doubt: &Doubt| outcome.stopped != StopReason::Quiet && longest >= Some(outcome.end().since(doubt.since));
@@ -92,7 +92,8 @@ fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
             true => ["is blocked and holds its locks", "are blocked and hold their locks"],
             false => ["is in doubt", "are in doubt"],
         };
-        return state(Grade::Failed, &blocked, verbs, &fault);
+        let since = blocked.iter().map(|doubt| doubt.since).min();
+        return state(Grade::Failed, &blocked, verbs, &blame_lasting_faults(outcome, " while ", &NodeSet::default(), since));
     }
     if !open.is_empty() {
         return state(Grade::Limited, &open, ["is", "are"], " still in doubt when the run ends");
@@ -107,7 +108,8 @@ fn describe_leader(outcome: &Outcome) -> Option<Statement> {
     let last_loss = additions.headlines.as_ref().and_then(|headlines| headlines.leader_losses.last());
     if let Some(loss) = last_loss.filter(|loss| loss.until.is_none() && outcome.leaderless.recovery.is_none()) {
         let grade = if is_overdue(outcome, loss.from) { Grade::Failed } else { Grade::Limited };
-        let text = format!("no leader has been available since {}", format_nanos(loss.from.0));
+        let fault = blame_lasting_faults(outcome, "; ", &NodeSet::default(), Some(loss.from));
+        let text = format!("no leader has been available since {}{fault}", format_nanos(loss.from.0));
         return Some(Statement::new(grade, text, Some(loss.from)));
     }
     let [.., (_, old), (at, new)] = additions.leader_changes[..] else { return None };
@@ -134,7 +136,10 @@ fn describe_replicas(outcome: &Outcome) -> Option<Statement> {
         states => format!("the live replicas are in {states} different states"),
     };
     let since = lags.iter().map(|lag| lag.since).min().unwrap_or(last_update);
-    let fault = describe_lasting_faults(outcome.faults(), &lagging);
+    // A node that has restarted may have held the update in between.
+    let has_restart = outcome.faults().outages().any(|(_, period)| since < period.until && period.until != Time::NEVER);
+    let lagging_since = (!lags.is_empty() && !has_restart).then_some(since);
+    let fault = blame_lasting_faults(outcome, " while ", &lagging, lagging_since);
     let (grade, circumstance) = match outcome.stopped {
         _ if outcome.faults().obstacle().is_some() => (Grade::Limited, fault.as_str()),
         _ if !is_overdue(outcome, since) && convergence.lost == 0 => (Grade::Held, " when the run ends"),
@@ -195,8 +200,22 @@ fn down_nodes(faults: &FaultTimeline) -> NodeSet {
     faults.lasting(Impairment::DOWN).filter_map(|episode| episode.node).collect()
 }
 
-/// As in " while n3 is down", or empty. `subject` has the nodes that the sentence has just named.
-fn describe_lasting_faults(faults: &FaultTimeline, subject: &NodeSet) -> String {
+/// As in " while n3 is down", or empty. A reader takes these faults for the cause, so this says if the problem is much older.
+fn blame_lasting_faults(outcome: &Outcome, conjunction: &str, subject: &NodeSet, since: Option<Time>) -> String {
+    let faults = outcome.faults();
+    let Some(description) = describe_lasting_faults(faults, subject) else { return String::new() };
+    let lasting = faults.lasting(Impairment::OBSTACLES).chain(faults.lasting(Impairment::DOWN));
+    let first_start = lasting.map(|episode| episode.period.from).min();
+    match since.zip(first_start) {
+        Some((since, start)) if is_long_wait(outcome, since, start) => {
+            format!("{conjunction}{description}, but the problem began earlier, at {}", format_nanos(since.0))
+        }
+        _ => format!("{conjunction}{description}"),
+    }
+}
+
+/// As in "n3 is down". `subject` has the nodes that the sentence has just named.
+fn describe_lasting_faults(faults: &FaultTimeline, subject: &NodeSet) -> Option<String> {
     let state = |nodes: &NodeSet, state: &str| match (nodes == subject, nodes.len()) {
         (true, 1) => format!("it is {state}"),
         (true, _) => format!("they are {state}"),
@@ -208,7 +227,7 @@ fn describe_lasting_faults(faults: &FaultTimeline, subject: &NodeSet) -> String 
     };
     let down = down_nodes(faults);
     let clauses = Vec::from_iter(obstacle.into_iter().chain((!down.is_empty()).then(|| state(&down, "down"))));
-    if clauses.is_empty() { String::new() } else { format!(" while {}", join_with_and(&clauses)) }
+    (!clauses.is_empty()).then(|| join_with_and(&clauses))
 }
 
 /// The smaller side, if the only lasting partition splits all nodes in two.
