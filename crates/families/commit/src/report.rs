@@ -80,6 +80,8 @@ impl Costs {
             notable_doubts: Vec::new(),
         };
         let (mut in_doubt_since, mut locked_since) = (ChunkMap::new(), ChunkMap::new());
+        // The heuristic decisions whose participants have not learned the real one.
+        let mut open_guesses = ChunkMap::new();
         for ((time, node, fact), depth) in run.facts.iter().zip(run.causal_depths) {
             let mut unlock =
                 |tx| locked_since.remove(&(tx, *node)).into_iter().for_each(|since| costs.locked.add(since, Some(*time)));
@@ -112,13 +114,22 @@ impl Costs {
                         let (last_time, max_depth) = timeline.ended.unwrap_or_default();
                         timeline.ended = Some((last_time.max(time.0), max_depth.max(*depth)));
                     }
+                    open_guesses.remove(&(tx, *node));
                     unlock(tx);
                 }
-                Fact::HeuristicDecision { tx, .. } => unlock(tx),
-                Fact::HeuristicDamage(_) => costs.wrong_guess_count += 1,
+                Fact::HeuristicDecision { tx, commit } => {
+                    open_guesses.insert((tx, *node), commit);
+                    unlock(tx);
+                }
+                Fact::HeuristicDamage(tx) => {
+                    open_guesses.remove(&(tx, *node));
+                    costs.wrong_guess_count += 1;
+                }
                 Fact::Precommitted(_) | Fact::TimedOut(_) | Fact::Restarted | Fact::Recovered { .. } => {}
             }
         }
+        let decision_on = |tx: &TxId| costs.transactions.get(tx).and_then(|timeline| timeline.is_committed);
+        costs.wrong_guess_count += open_guesses.iter().filter(|((tx, _), guess)| decision_on(tx) == Some(!**guess)).count();
         for (&(tx, node), since) in &in_doubt_since {
             costs.in_doubt.add(*since, None);
             // Any other lock ends with a timeout or a crash.
