@@ -31,6 +31,15 @@ fn a_crashed_coordinator_blocks_all_participants() {
     assert_eq!(value_of("stage", r#"commit/by-hand --set 'faults=[{ at = "115ms", crash = 3 }]'"#), "prepared");
 }
 
+#[test]
+fn a_wrong_guess_counts_even_if_its_participant_never_learns_the_decision() {
+    for (guess, period, expected) in [("abort", "", "1"), ("abort", r#", for = "2s""#, "1"), ("commit", "", "0")] {
+        let cut = format!(r#"faults=[{{ at = "125ms", partition.isolate = 1{period} }}]"#);
+        let arguments = format!("commit/by-hand --set '{cut}' --set heuristic={guess} --set heuristic-after=1s");
+        assert_eq!(value_of("commit.damaged", &arguments), expected, "{arguments}");
+    }
+}
+
 fn text_of(command: &str) -> String {
     collapse_whitespace(&TestFolder::new().run_line(command).success())
 }
@@ -42,6 +51,14 @@ fn a_missing_vote_aborts_and_a_retry_is_named() {
     assert!(plain.contains("aborted at n0, n1, n2") && !plain.contains("retried"), "{plain}");
     let retried = text_of(&format!("{command} --set retries=3"));
     assert_contains(&retried, &["committed at n0, n1, n2", "the protocol retried it", "retries = 0"]);
+}
+
+#[test]
+fn a_search_names_the_retry_that_hides_an_abort() {
+    let command = "explore commit/by-hand --set n=1 --outcomes 'state(stage, node = 0)' --timers 1 --crashes 0";
+    let plain = text_of(command);
+    assert!(plain.contains("(1) aborted (2) committed") && !plain.contains("retried"), "{plain}");
+    assert_contains(&text_of(&format!("{command} --set retries=3")), &["take 1 value", "the protocol retried it", "retries = 0"]);
 }
 
 #[test]

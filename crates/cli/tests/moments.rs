@@ -100,6 +100,35 @@ fn a_list_is_not_complete_if_the_own_run_has_more_or_values_last_no_time() {
 }
 
 #[test]
+fn a_list_of_final_values_is_complete_only_if_seeds_find_no_other() {
+    let simultaneous = "order/by-hand --set nodes=3 --set network.latency=0s --outcomes delivered \
+        --set 'workload.updates=[{at=\"100ms\",from=0},{at=\"100ms\",from=1}]'";
+    let late_write = "gossip/by-hand --set nodes=2 --outcomes data.0 \
+        --set 'workload.updates=[{at=\"50ms\",from=1,value=9},{at=\"500ms\",from=0,value=7}]'";
+    for (question, remedy, reason) in [
+        (simultaneous, "--timers 0 --set network.client-latency=1ms", "the same time start in only one order"),
+        (late_write, "--timers 1", "own run has values that no path reaches"),
+    ] {
+        let folder = TestFolder::new();
+        let narrow = ask(&folder, &format!("explore {question} --timers 0"));
+        assert_eq!(narrow["complete"], false);
+        assert_contains(narrow["scope"].as_str().unwrap(), &[reason, "Not covered: "]);
+        let wide = ask(&folder, &format!("explore {question} {remedy}"));
+        let sampled = values(&ask(&folder, &format!("run {question} --seeds 20")));
+        assert!(wide["complete"] == true && sampled.is_subset(&values(&wide)), "{sampled:?} {wide}");
+    }
+    let placed = text(&TestFolder::new(), "explore raft/by-hand --outcomes leader --timers 0");
+    assert_contains(&placed, &["may be incomplete", "first-leader makes the other nodes wait"]);
+}
+
+#[test]
+fn values_of_one_instant_are_listed_in_their_order() {
+    let found = ask(&TestFolder::new(), "run commit/by-hand --outcomes 'state(stage, node = 0)' --any-moment");
+    let listed = Vec::from_iter(items(&found["values"]).iter().map(|row| row["value"].as_str().unwrap()));
+    assert_eq!(listed, ["none", "working", "prepared", "committed"]);
+}
+
+#[test]
 fn a_node_that_is_down_has_no_value() {
     let folder = folder(&format!("{RIVALS}\nfaults = [{{ at = '100ms', for = '50ms', crash = 2 }}]"));
     let found = ask(&folder, "run s.toml --outcomes 'state(role, node = 2)' --any-moment");

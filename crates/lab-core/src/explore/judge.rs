@@ -2,8 +2,8 @@
 
 use super::plans::{self, Continuation};
 use super::{Counterexample, Proceed, blocking};
-use crate::outcomes::OutcomeQuestion;
 use crate::outcomes::moments::OUTCOMES_MAX;
+use crate::outcomes::{OutcomeQuestion, has_retried};
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, simulate};
 use crate::schedule::rebuild;
@@ -19,7 +19,7 @@ pub(super) struct Judge {
     plan: Plan,
     pub(super) continuation: Continuation,
     proceed: Proceed,
-    question: Option<OutcomeQuestion>,
+    pub(super) question: Option<OutcomeQuestion>,
     findings: Mutex<Findings>,
 }
 
@@ -31,6 +31,7 @@ pub(super) struct Findings {
     pub(super) judged_checks: ChunkSet<&'static str>,
     pub(super) excused_checks: ChunkSet<&'static str>,
     pub(super) outcomes: ChunkMap<String, Plan>,
+    pub(super) has_retried: bool,
     pub(super) doubt: Option<String>,
     pub(super) left_out: ChunkSet<String>,
     pub(super) panic: Option<RunFailure>,
@@ -76,6 +77,7 @@ impl Judge {
     /// Keeps the schedule of a run whose value is new, if it has that value as a file too.
     fn note_outcome(&self, run: &RunReport<'_>) -> Result<(), RunFailure> {
         let Some(question) = &self.question else { return Ok(()) };
+        self.findings().has_retried |= has_retried(run);
         let value = question.value(run);
         if self.findings().outcomes.contains_key(&value) {
             return Ok(());

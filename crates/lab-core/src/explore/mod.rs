@@ -76,6 +76,8 @@ pub struct Explored {
     /// What the protocol says that the search does not cover.
     left_out: ChunkSet<String>,
     outcomes: Vec<FoundValue>,
+    /// Whether the protocol retried an operation in a run that gave an outcome.
+    has_retried: bool,
     /// Why the values of some visited states may be missing.
     outcomes_gap: Option<String>,
 }
@@ -189,6 +191,8 @@ impl Search {
         explored.unconfirmed = result.violation.filter(|_| explored.counterexample.is_none());
         if explored.verdict() == VerdictStatus::Held {
             explored.missed = self.violations_of_plain_run()?;
+            let own = self.own_outcome()?.filter(|own| explored.outcomes.iter().all(|found| found.value != own.value));
+            explored.outcomes.extend(own);
         }
         Ok(explored)
     }
@@ -224,8 +228,19 @@ impl Search {
             doubt: findings.doubt,
             left_out: findings.left_out,
             outcomes,
+            has_retried: findings.has_retried,
             outcomes_gap,
         }
+    }
+
+    /// The final value with the scenario's own timing, which may need more timers than a path has. Generated operations and
+    /// measures that depend on the path would always give a further value.
+    fn own_outcome(&self) -> Result<Option<FoundValue>, RunFailure> {
+        let is_comparable =
+            |question: &&OutcomeQuestion| !self.operations.are_generated && !question.depends_on_path(&self.searched);
+        let Some(question) = self.judge.question.as_ref().filter(is_comparable) else { return Ok(None) };
+        let (value, ..) = question.run(&self.searched, self.searched.seed)?;
+        Ok(Some(FoundValue { value, plan: self.searched.clone(), occurrence: None, is_own_run: true }))
     }
 
     /// A path starts its operations at once and fires few timers. This run shows what that hides, even if the protocol does not

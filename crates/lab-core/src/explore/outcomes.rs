@@ -3,9 +3,10 @@
 use super::Explored;
 use crate::expect::VerdictStatus;
 use crate::numbers::count_with_noun;
-use crate::outcomes::OutcomeQuestion;
 use crate::outcomes::moments::Occurrence;
+use crate::outcomes::{OutcomeQuestion, warn_of_retry};
 use crate::plan::Plan;
+use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::format_duration;
 
 /// A value, with a scenario whose run has it.
@@ -41,6 +42,13 @@ impl<'a> FoundOutcomes<'a> {
             _ if explored.outcomes.iter().any(|found| found.is_own_run) => {
                 Some("The scenario's own run has values that no path reaches; try more --timers or --crashes.".to_string())
             }
+            _ if has_unordered_operations(&explored.plan) => Some(
+                "Operations with the same time start in only one order; with network.client-latency, the search reorders them."
+                    .to_string(),
+            ),
+            _ if question.names_first_leader() && explored.plan.settings().first_leader.is_some() => {
+                Some("The key first-leader makes the other nodes wait; remove it to ask who can win.".to_string())
+            }
             _ if !is_any_moment && question.depends_on_path(&explored.plan) => Some(
                 "This measure depends on the path, but a search runs one path to each state, with its own times.".to_string(),
             ),
@@ -60,8 +68,16 @@ impl<'a> FoundOutcomes<'a> {
         let values = Vec::from_iter(explored.outcomes.iter().map(|found| &found.value));
         let lack = question.explain_lack(&values, &explored.plan, explored.plan.seed);
         let omissions = explored.omissions(false).join(" ");
-        let omissions = (is_any_moment && !omissions.is_empty()).then(|| format!("Not covered: {omissions}"));
-        let scope = Vec::from_iter(lack.into_iter().chain([scope]).chain(omissions)).join(" ");
+        let omissions = (!omissions.is_empty()).then(|| format!("Not covered: {omissions}"));
+        let retry = (explored.has_retried && question.reads_end(&explored.plan))
+            .then(|| format!("On some paths, an attempt failed and the protocol retried it. {}", warn_of_retry(&explored.plan)));
+        let scope = Vec::from_iter(lack.into_iter().chain([scope]).chain(retry).chain(omissions)).join(" ");
         FoundOutcomes { values: &explored.outcomes, is_complete: gap.is_none(), scope }
     }
+}
+
+/// Seeds shuffle the operations of one instant, but a search starts them in the order of the file.
+fn has_unordered_operations(plan: &Plan) -> bool {
+    let times = ChunkSet::from_iter(plan.workload.iter().map(|operation| operation.at));
+    plan.network.client_latency.is_none() && times.len() < plan.workload.len()
 }

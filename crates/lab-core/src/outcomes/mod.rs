@@ -43,9 +43,7 @@ impl OutcomeQuestion {
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
         let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;
-        let has_retried =
-            stalls(&run.outcome).by_option.iter().any(|(option, stall)| option.ends_with("backoff") && stall.count > 0);
-        Ok((self.value(&run), has_retried, run.row()))
+        Ok((self.value(&run), has_retried(&run), run.row()))
     }
 
     /// Says why a run has no value, if `values` has nothing else: the question is then probably mistaken.
@@ -83,6 +81,10 @@ impl OutcomeQuestion {
 
     pub(crate) fn add_to(&self, plan: &mut Plan) {
         self.0.iter().for_each(|subject| subject.add_to(plan));
+    }
+
+    pub(crate) fn names_first_leader(&self) -> bool {
+        self.0.iter().any(|subject| matches!(subject, Subject::FirstLeader))
     }
 
     /// What lets a search end a path early.
@@ -126,6 +128,18 @@ impl OutcomeQuestion {
     pub(crate) fn value(&self, run: &RunReport<'_>) -> String {
         Vec::from_iter(self.0.iter().map(|subject| subject.value(run))).join(SEPARATOR)
     }
+}
+
+/// Whether the protocol retried an operation after a backoff.
+pub(crate) fn has_retried(run: &RunReport<'_>) -> bool {
+    stalls(&run.outcome).by_option.iter().any(|(option, stall)| option.ends_with("backoff") && stall.count > 0)
+}
+
+/// The sentence that follows a statement that an attempt was retried.
+pub fn warn_of_retry(plan: &Plan) -> String {
+    let has_option = plan.protocol.options.iter().any(|option| option.name == "retries");
+    let advice = if has_option { "; the option retries = 0 turns retries off" } else { "" };
+    format!("The value may be that of the retry{advice}.")
 }
 
 fn is_final_state(input: &MetricRef, plan: &Plan) -> bool {

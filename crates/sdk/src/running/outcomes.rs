@@ -14,7 +14,7 @@ use quorate_lab::expect::{StoppingRule, VerdictStatus};
 use quorate_lab::internal::MARK;
 use quorate_lab::internal::{
     FoundOutcomes, FoundValue, MomentQuestion, Occurrence, OutcomeQuestion, RunRow, RunSummary, count_with_noun,
-    describe_assumed_start, describe_steps_of_seed,
+    describe_assumed_start, describe_steps_of_seed, warn_of_retry,
 };
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
@@ -94,8 +94,12 @@ impl Question {
 }
 
 fn describe_value(value: &str, occurrence: Option<Occurrence>, is_own_run: bool) -> String {
-    let source = if is_own_run { " of the scenario's own run" } else { "" };
-    occurrence.map_or_else(|| value.to_string(), |occurrence| format!("{value} ({}{source})", occurrence.describe()))
+    match (occurrence, is_own_run) {
+        (Some(occurrence), true) => format!("{value} ({} of the scenario's own run)", occurrence.describe()),
+        (Some(occurrence), false) => format!("{value} ({})", occurrence.describe()),
+        (None, true) => format!("{value} (in the scenario's own run, without faults)"),
+        (None, false) => value.to_string(),
+    }
 }
 
 fn with_occurrence(mut row: Value, occurrence: Option<Occurrence>) -> Value {
@@ -110,11 +114,9 @@ fn describe_retries(plan: &Plan, answers: &[Answer], results: &[RunRow]) -> Opti
     let seed = results[answers.iter().position(|answer| answer.hides_attempt)?].seed;
     let count = answers.iter().filter(|answer| answer.hides_attempt).count();
     let runs = count_with_noun(answers.len() as u64, "run");
-    let has_option = plan.protocol.options.iter().any(|option| option.name == "retries");
-    let advice = if has_option { "; the option retries = 0 turns retries off" } else { "" };
     Some(format!(
-        "In {count} of {runs} (first seed {seed}), an attempt failed and the protocol retried it. \
-         The value may be that of the retry{advice}."
+        "In {count} of {runs} (first seed {seed}), an attempt failed and the protocol retried it. {}",
+        warn_of_retry(plan)
     ))
 }
 
@@ -134,10 +136,14 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
     let verdict = if flags.seeds.is_some() { summary.verdict } else { results[0].verdict };
     let mut counts = ChunkMap::new();
     for (answer, run) in answers.iter().zip(&results) {
-        answer.values.iter().for_each(|(value, occurrence)| counts.entry(value).or_insert((0_u64, run.seed, *occurrence)).0 += 1);
+        for (position, (value, occurrence)) in answer.values.iter().enumerate() {
+            counts.entry(value).or_insert((0_u64, run.seed, *occurrence, position)).0 += 1;
+        }
     }
     let mut rows = Vec::from_iter(counts);
-    rows.compact_sort_by_key(|(_, (runs, seed, occurrence))| (Reverse(*runs), *seed, occurrence.map(|shown| shown.from)));
+    rows.compact_sort_by_key(|(_, (runs, seed, occurrence, position))| {
+        (Reverse(*runs), *seed, occurrence.map(|shown| shown.from), *position)
+    });
     let failed = Vec::from_iter(results.iter().filter(|run| run.verdict == VerdictStatus::Failed).map(|run| run.seed));
     let lack = question.subject.explain_lack(&Vec::from_iter(rows.iter().map(|(value, _)| *value)), &plan, first);
     let steps = describe_steps_of_seed(&plan, first).map(|steps| format!("Steps {steps}."));
@@ -149,7 +155,7 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
     let warnings = lack.into_iter().chain(unread).chain(describe_retries(&plan, &answers, &results));
     let notes = Vec::from_iter(warnings.chain(question.notes(&plan, first, rows.len(), true)).chain(steps));
     if flags.format == TableFormat::Json {
-        let values = Vec::from_iter(rows.iter().map(|(value, (runs, seed, occurrence))| {
+        let values = Vec::from_iter(rows.iter().map(|(value, (runs, seed, occurrence, _))| {
             with_occurrence(json!({ "value": value, "runs": runs, "seed": seed }), *occurrence)
         }));
         print_json(&with_commit(
@@ -160,7 +166,7 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
         let (values, runs) = (count_with_noun(rows.len() as u64, "value"), count_with_noun(count, "run"));
         append_wrapped(&mut text, "", &format!("{} took {values} in {runs}.", question.heading(&plan.name)));
         text += "\n     runs  first seed  value\n";
-        for (value, (runs, seed, occurrence)) in rows.iter().take(ROWS_MAX) {
+        for (value, (runs, seed, occurrence, _)) in rows.iter().take(ROWS_MAX) {
             append_wrapped(&mut text, &format!("{runs:>9}  {seed:>10}  "), &describe_value(value, *occurrence, false));
         }
         text.extend(
