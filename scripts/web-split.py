@@ -56,6 +56,8 @@ RARE_FUNCTIONS = [
     r"^_RNvM\w{0,40}quorate_lab_core4text12unknown_keys.*9KnownKeys6report$",
     # Measures of events.
     r"quorate_lab_core\d+events5calls\d+parse_(selection|arguments)",
+    r"^_RNv\w{0,40}quorate_lab_core6events9arguments11parse_nodes$",
+    r"quorate_crdt7replica7message\w*4Fact13logged_fields",
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
@@ -67,6 +69,18 @@ RARE_FUNCTIONS = [
     # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
+    # Numbers with many digits, dates, and further errors.
+    r"4core3num\w*7dec2flt(6lemire13compute_float|4slow19parse_long_mantissa)",
+    r"13toml_datetime\w*7FromStr8from_str$|5Names14unknown_metric$|8TomlSink\w*12report_error|19InvalidDistribution\w*7Display3fmt$",
+    # The rest of monitoring, changes of the topology, and the causal past of an event.
+    r"^_RNvM\w{0,40}quorate_lab_core10monitoring\w*(12SignalParser5parse|5Alert8evaluate)$",
+    r"^_RNvM\w{0,40}quorate_engine\w*(15TopologyOverlay5apply|5Trace18retain_causal_past)$",
+    # A copy of a report, and the debug output of a workload.
+    r"^_RNvX\w{0,40}quorate_lab_core3run\w*9RunReport\w*5Clone5clone$",
+    r"quorate_engine8workload10population\w*10Population\w*5Debug3fmt",
+    # Only programs alter their entry, and few runs compare whole replicas of the largest protocols.
+    r"^_RNvM\w{0,40}quorate_harness5entry\w*5Entry7altered$",
+    r"quorate_crdt7replica4node7Replica\w*10Comparable(9hash_into|6equals)",
     # Recorded runs.
     r"^_RNvM\w{0,40}quorate_engine6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]
