@@ -56,8 +56,6 @@ RARE_FUNCTIONS = [
     r"^_RNvM\w{0,40}quorate_lab_core4text12unknown_keys.*9KnownKeys6report$",
     # Measures of events.
     r"quorate_lab_core\d+events5calls\d+parse_(selection|arguments)",
-    r"^_RNv\w{0,40}quorate_lab_core6events9arguments11parse_nodes$",
-    r"quorate_crdt7replica7message\w*4Fact13logged_fields",
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
@@ -69,21 +67,12 @@ RARE_FUNCTIONS = [
     # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",
-    # Numbers with many digits, dates, and further errors.
-    r"4core3num\w*7dec2flt(6lemire13compute_float|4slow19parse_long_mantissa)",
-    r"13toml_datetime\w*7FromStr8from_str$|5Names14unknown_metric$|8TomlSink\w*12report_error|19InvalidDistribution\w*7Display3fmt$",
-    # The rest of monitoring, changes of the topology, and the causal past of an event.
-    r"^_RNvM\w{0,40}quorate_lab_core10monitoring\w*(12SignalParser5parse|5Alert8evaluate)$",
-    r"^_RNvM\w{0,40}quorate_engine\w*(15TopologyOverlay5apply|5Trace18retain_causal_past)$",
-    # A copy of a report, and the debug output of a workload.
-    r"^_RNvX\w{0,40}quorate_lab_core3run\w*9RunReport\w*5Clone5clone$",
-    r"quorate_engine8workload10population\w*10Population\w*5Debug3fmt",
-    # Only programs alter their entry, and few runs compare whole replicas of the largest protocols.
-    r"^_RNvM\w{0,40}quorate_harness5entry\w*5Entry7altered$",
-    r"quorate_crdt7replica4node7Replica\w*10Comparable(9hash_into|6equals)",
     # Recorded runs.
     r"^_RNvM\w{0,40}quorate_engine6script\w*12ActiveScript12resolve_(fate|draw)$",
 ]
+# A protocol with its own compiled engine calls these only to judge costs. For the other protocols, they are the registry's entries.
+SHARED_ENGINE_FUNCTIONS = r"^_RINv\w{0,40}quorate_harness3run(10run|12trace)_erased"
+MAIN_LOOP_FUNCTIONS = r"^_RNvM\w{0,40}quorate_engine7drivers8simulate\w*15process_entries"
 # The parser asks a protocol about its options by calling its `replay`; see crates/harness/src/compat/inquiry.rs. That call returns before
 # it reaches the functions that really replay.
 INQUIRY_FUNCTIONS = r"quorate_harness\d+run\d+replay"
@@ -141,6 +130,7 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
     rare = functions_named(module, RARE_FUNCTIONS)
     # The compiler merges equal functions, so one of these may also be a common function under another name.
     rare -= {span for name, span in module.spans.items() if span in rare and not re.search("|".join(RARE_FUNCTIONS), name)}
+    rare |= functions_named(module, [SHARED_ENGINE_FUNCTIONS]) - registered
     in_core = reachable(module, filter(None, map(module.spans.get, module.exported_names())), excluded=registered | rare)
     asked, unasked = functions_named(module, [INQUIRY_FUNCTIONS]), in_core | functions_named(module, REPLAYING_FUNCTIONS)
     assert all(functions & asked for functions in functions_of.values()), "a protocol has none of INQUIRY_FUNCTIONS"
@@ -148,6 +138,8 @@ def assign_spans(module: Module) -> tuple[dict[str, set[Span]], dict[str, list[s
     needs = {
         protocol: reachable(module, functions, excluded=in_core | rare) | inquiries[protocol] for protocol, functions in entry_points.items()
     }
+    main_loops = functions_named(module, [MAIN_LOOP_FUNCTIONS])
+    assert all(spans & main_loops for spans in needs.values()), "a protocol would need the part `rare` for every run"
     spans_by_users = defaultdict(set)
     for span in sorted(set().union(*needs.values())):
         spans_by_users[tuple(protocol for protocol in needs if span in needs[protocol])].add(span)
