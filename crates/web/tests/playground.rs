@@ -265,7 +265,7 @@ fn a_later_fault_is_not_taken_for_the_cause() {
     let lost_decisions = ("commit/by-hand", "steps=[{lose='all',from=3,to=1,at='115ms'}]");
     let lost_answers = ("paxos/by-hand", "steps=[{lose='accepted'}]");
     for ((scenario, steps), fault, expected) in [
-        (lost_update, "at='510ms',crash=1", "limited: n2 lacks 1 update while n1 is down;"),
+        (lost_update, "at='510ms',crash=1", "failed: n2 lacks 1 update while n1 is down;"),
         (
             lost_update,
             "at='3s',partition.isolate=2",
@@ -276,7 +276,7 @@ fn a_later_fault_is_not_taken_for_the_cause() {
             "at='1s',crash=0",
             "failed: 1 participant is blocked and holds its locks while n0 is down, but the problem began earlier, at 110ms",
         ),
-        (lost_update, "at='3s',crash=1},{at='4s',for='1ms',crash=2", "limited: n2 lacks 1 update while n1 is down;"),
+        (lost_update, "at='3s',crash=1},{at='4s',for='1ms',crash=2", "failed: n2 lacks 1 update while n1 is down;"),
         (lost_answers, "at='4s',crash=2", "limited: 1 operation got no result; n2 is down, but the problem began earlier"),
     ] {
         check_mark("progress", scenario, &[steps, &format!("faults=[{{{fault}}}]")], expected);
