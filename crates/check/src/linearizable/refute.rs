@@ -129,10 +129,11 @@ pub(crate) fn for_each_observed(model: Model, operation: &Operation, mut callbac
 
 /// Returns the operations of the part, minus the unobserved writes with unknown outcome. A write is unobserved if no
 /// answer contains its value, no compare-and-set expects the value, and no compare-and-set on its key failed. Dropping such
-/// writes leaves every valid order valid.
+/// writes leaves every valid order valid. That also holds for appends: a list only grows, so no answered read follows an unobserved one.
 pub(super) fn observable_operations(part: &Part<'_>) -> Vec<u32> {
     let history = part.history;
-    if !is_register_model(history.model) || part.operations.iter().all(|index| history.operations[*index as usize].is_ok()) {
+    let shows_writes = is_register_model(history.model) || history.model == Model::ListAppend;
+    if !shows_writes || part.operations.iter().all(|index| history.operations[*index as usize].is_ok()) {
         return part.operations.clone();
     }
     let operations = || part.operations.iter().map(|index| (*index, &history.operations[*index as usize]));

@@ -87,6 +87,18 @@ fn histories_with_distinct_values_need_few_steps() {
 }
 
 #[test]
+fn unanswered_appends_that_nobody_reads_need_no_search() {
+    let append = |client: u32| format!(r#"{client} txn [["append",1,{client}],["append",2,{client}]] null unknown 1 null"#);
+    for (second_list, expected) in [("[0]", "ok"), ("[]", "violation")] {
+        let mut lines = Vec::from_iter((10..34).map(append));
+        lines.push(r#"0 txn [["append",2,0],["append",3,0],["append",4,0]] null unknown 2 null"#.to_string());
+        lines.push(format!(r#"1 txn [["r",3,null],["r",4,null]] [["r",3,[0]],["r",4,{second_list}]] ok 3 4"#));
+        let history = parse_history("list-append", "null", &Vec::from_iter(lines.iter().map(String::as_str)));
+        assert_eq!(decide(&history, &mut Budget::new(1_000, MEMORY_BYTES_MAX)).name(), expected);
+    }
+}
+
+#[test]
 fn concurrent_writes_with_distinct_values_need_no_backtracking() {
     // Twenty clients write at the same time, and reads return the values in another order.
     let order = |index: usize| index * 7 % 20;
