@@ -39,9 +39,11 @@ impl<'a> FoundOutcomes<'a> {
             _ if explored.outcomes.iter().any(|found| found.occurrence.is_some_and(|shown| !shown.is_lasting())) => Some(
                 "Some values last no time, and simultaneous events may combine them into others; disks.sync gives forced writes a duration.".to_string(),
             ),
-            _ if explored.outcomes.iter().any(|found| found.is_own_run) => {
-                Some("The scenario's own run has values that no path reaches; try more --timers or --crashes.".to_string())
-            }
+            _ if explored.outcomes.iter().any(|found| found.is_own_run) => Some(
+                "The scenario's own run has values that no path reaches. If its duration cuts it short, raise that; otherwise try more \
+                 --timers or --crashes."
+                    .to_string(),
+            ),
             _ if has_unordered_operations(&explored.plan) => Some(
                 "Operations with the same time start in only one order; with network.client-latency, the search reorders them."
                     .to_string(),
