@@ -2,7 +2,9 @@
 
 use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_valid, scenario_paths, scenarios_folder};
 use quorate_effort::effort;
+use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::{NodeId, NodeSet};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{check_with_protocol, simulate};
 use quorate_lab::schedule::{ScheduleScope, write_out};
@@ -38,6 +40,30 @@ fn faults_of_the_preset_without_a_victim_can_be_written_out() {
         let plan = load_plan(&scenarios_folder().join(file), &[]);
         let schedule = write_out(&plan, seed, ScheduleScope::Run).unwrap();
         assert_eq!(simulate(&schedule, seed).unwrap().digest, simulate(&plan, seed).unwrap().digest);
+    }
+}
+
+/// In these seeds, the preset arms a crash before node 6 joins, and it strikes afterwards: on all nodes, and on some.
+#[test]
+fn a_triggered_crash_of_a_node_that_joins_later_can_be_written_out() {
+    let plan = load_plan(&scenarios_folder().join("membership/chord-swarm.toml"), &[]);
+    for seed in [12, 37] {
+        let schedule = write_out(&plan, seed, ScheduleScope::Run).unwrap();
+        assert_eq!(simulate(&schedule, seed).unwrap().digest, simulate(&plan, seed).unwrap().digest, "seed {seed}");
+    }
+}
+
+#[test]
+fn a_triggered_crash_reaches_a_node_that_has_joined_since_it_was_armed() {
+    for (nodes, expected) in [("'all'", vec![0, 1, 2, 3]), ("'2..4'", vec![2, 3])] {
+        let plan = parse_valid(format!(
+            "schema = 1\nname = 'late'\nduration = '5s'\nnodes = 4\nprotocol = 'raft'\nworkload.updates = {{ at = '3s', from = 0 }}
+            faults = [{{ at = '2s', join = 3 }}, {{ when = {{ fact = 'elected', after = '3s' }}, crash = {nodes} }}]"
+        ));
+        let outcome = simulate(&plan, 1).unwrap();
+        assert_eq!(*outcome.faults().absent_at_start(), NodeSet::one(NodeId(3)));
+        let down = outcome.faults().lasting(Impairment::DOWN).filter_map(|episode| episode.node);
+        assert_eq!(NodeSet::from_iter(down), NodeSet::from_iter(expected.into_iter().map(NodeId)));
     }
 }
 

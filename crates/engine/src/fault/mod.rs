@@ -86,7 +86,8 @@ pub enum Fault {
     Honest(NodeSet),
 }
 
-/// The nodes that are absent at the start of a run, because the first fault that affects them is [`Fault::Join`].
+/// The nodes that are absent at the start of a run, because the first fault that affects them is [`Fault::Join`]. A crash or a
+/// restart with a trigger does not count, since it may strike after the join.
 pub fn absent_at_start<'a>(faults: impl IntoIterator<Item = &'a ScheduledFault>) -> NodeSet {
     let (mut seen_earlier, mut absent) = (NodeSet::default(), NodeSet::default());
     // Skip faults whose nodes are only known during the run.
@@ -95,8 +96,10 @@ pub fn absent_at_start<'a>(faults: impl IntoIterator<Item = &'a ScheduledFault>)
         else {
             continue;
         };
-        if matches!(scheduled_fault.fault, Fault::Join(_)) {
-            absent = absent.union(&nodes.without(&seen_earlier));
+        match scheduled_fault.fault {
+            Fault::Join(_) => absent = absent.union(&nodes.without(&seen_earlier)),
+            Fault::Crash(..) | Fault::Restart(_) if scheduled_fault.trigger.is_some() => continue,
+            _ => {}
         }
         seen_earlier = seen_earlier.union(nodes);
     }

@@ -134,7 +134,7 @@ pub(super) struct TimelineValidator<'a> {
 
 impl<'a> TimelineValidator<'a> {
     /// Computes the state at the start of the run. A node is initially absent if `join` is its first crash, restart, leave or
-    /// join.
+    /// join. As in the engine, a triggered crash or restart does not count.
     pub(super) fn new(entries_by_start: &[&ParsedFault<'_>], context: &TimelineContext<'_>) -> TimelineValidator<'a> {
         let &TimelineContext { nodes, has_clients, hosts, disks } = context;
         let mut in_state = std::array::from_fn(|_| Intervals::default());
@@ -155,10 +155,14 @@ impl<'a> TimelineValidator<'a> {
             if set.len() == u64::from(nodes) {
                 continue;
             }
-            if let Fault::Join(set) = fault {
-                let absent = nodes_with_earlier_faults.split(set).1;
-                in_state[State::Absent as usize].insert(&absent);
-                not_joined.insert(&absent);
+            match fault {
+                Fault::Join(_) => {
+                    let absent = nodes_with_earlier_faults.split(set).1;
+                    in_state[State::Absent as usize].insert(&absent);
+                    not_joined.insert(&absent);
+                }
+                Fault::Crash(..) | Fault::Restart(_) if parsed.entry.trigger.is_some() => continue,
+                _ => {}
             }
             nodes_with_earlier_faults.insert(set);
         }
@@ -330,8 +334,12 @@ impl<'a> TimelineValidator<'a> {
     fn applicable_nodes(&self, set: &NodeSet, conditions: &[Condition], parsed: &ParsedFault<'_>) -> ParseResult<NodeSet> {
         let is_all_nodes = set.len() == u64::from(self.nodes);
         // The engine treats a node as initially absent only if `join` is its first fault, so exclude nodes that have yet to join
-        // from a fault on all nodes.
-        let keep_absent = matches!(parsed.entry.action, FaultAction::Single(Fault::Join(_))) || !is_all_nodes;
+        // from a fault on all nodes. They may have joined by the time that a trigger fires.
+        let keep_absent = match parsed.entry.action {
+            FaultAction::Single(Fault::Join(_)) => true,
+            FaultAction::Single(Fault::Leave(_)) => !is_all_nodes,
+            _ => !is_all_nodes || parsed.entry.trigger.is_some(),
+        };
         let mut remaining = if keep_absent { set.clone() } else { self.not_joined.split(set).1 };
         for condition in conditions {
             let (In(state, violation) | NotIn(state, violation)) = *condition;
