@@ -4,7 +4,7 @@
 use crate::loading::{ScenarioInput, programs};
 use crate::terminal::{labelled_command, shell_quoted};
 use quorate_check::Verdict;
-use quorate_lab::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_lab::expect::{Claim, Comparator, Expectation, ExpectationVerdict, VerdictStatus};
 use quorate_lab::internal::{BillSubject, entry_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
@@ -59,6 +59,7 @@ impl Reproduction {
             expectation.filter(|_| !entry_of(report.plan).capabilities.is_opaque || !report.cases().iter().any(is_violation));
         let single_run = case.seed.filter(|_| case.standing == VerdictStatus::Failed).and_then(|seed| match expectation {
             Some(expectation) if check.is_none() => Reproduction::of_expectation(expectation, seed),
+            Some(expectation) if demands_violations(&expectation.claim) => None,
             _ => Some(Reproduction::of_check(report, check, seed)),
         });
         single_run.unwrap_or(Reproduction::of_seeds(report.first_seed, report.seeds))
@@ -114,6 +115,16 @@ impl Reproduction {
         let mut words = scenario.command_words("shrink", self.seed);
         words.extend(self.property.as_deref().map(property_flag));
         (self.seeds == 1).then_some(words)
+    }
+}
+
+/// Whether a claim about a check says that it must not hold in all runs. No single run fails such a claim.
+fn demands_violations(claim: &Claim) -> bool {
+    let Claim::Compare(comparison) = claim else { return false };
+    match comparison.comparator {
+        Comparator::Less | Comparator::AtMost => true,
+        Comparator::Equal => comparison.bound < 1.0,
+        Comparator::Greater | Comparator::AtLeast => false,
     }
 }
 
