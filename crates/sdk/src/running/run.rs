@@ -35,6 +35,10 @@ use quorate_lab::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
 use std::path::Path;
 
+const SCREEN_LINES: usize = 32;
+/// A suggested command with a long path takes two lines.
+const COMMAND_LINES: usize = 2;
+
 /// The file and the overrides are those of `scenario`, not of `flags`.
 pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Result<Status, CliError> {
     let plan = scenario.load()?;
@@ -100,11 +104,11 @@ pub(crate) fn run_one(
     let text = || match flags.full {
         true => report.to_text(report_style(), &run_command(scenario, flags, &reproduction).join(" ")) + &discovery + &link(),
         false => {
-            report.to_summary(report_style())
-                + &discovery
-                + &next_steps(scenario, flags, plan, report.verdict, &reproduction)
-                + &latency_step(scenario, plan, &report.expectations, seed, report.metric(Overloaded::METRIC) == Some(1.0))
-                + &link()
+            let summary = report.to_summary(report_style()) + &discovery;
+            let text = summary + &next_steps(scenario, flags, plan, report.verdict, &reproduction);
+            let has_room = text.lines().count() + COMMAND_LINES <= SCREEN_LINES;
+            let suggests_overload = has_room && report.metric(Overloaded::METRIC) == Some(1.0);
+            text + &latency_step(scenario, plan, &report.expectations, seed, suggests_overload) + &link()
         }
     };
     let status = print_report(flags, plan, &document, text, report.verdict)?;
