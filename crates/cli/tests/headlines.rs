@@ -66,7 +66,13 @@ fn the_cost_does_not_depend_on_the_duration() {
         let plain = check_cost(&five_nodes(TEN_UPDATES), protocol);
         // Reads shift the timers of PBFT, which then really sends fewer needless retries.
         let cost = metric(&plain, "cost.messages") - metric(&plain, "messages.needless") / 10.0;
-        check_cost(&five_nodes(&format!("{TEN_UPDATES}faults = [{{ at = '8015ms', partition.isolate = [4] }}]")), protocol);
+        let cut = five_nodes(&format!("{TEN_UPDATES}faults = [{{ at = '8015ms', partition.isolate = [4] }}]"));
+        if protocol == "isis-broadcast" {
+            // It waits for the proposal of every node, so the work never ends.
+            assert_eq!(report(&cut, "--set protocol=isis-broadcast")["qualifiers"]["cost.messages"]["is"], "lower-bound");
+        } else {
+            check_cost(&cut, protocol);
+        }
         let with_reads =
             five_nodes(&format!("{TEN_UPDATES}workload.reads = {{ at = '3500ms', count = 9, every = '3s', from = 0 }}"));
         let with_reads = report(&with_reads, &format!("--set protocol={protocol}"));

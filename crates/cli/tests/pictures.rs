@@ -152,7 +152,7 @@ fn stories_and_diagrams_of_planted_mistakes_have_values_and_no_debug_text() {
         ("gossip", "wall-clock", "now has {0: "),
         ("flooding-broadcast", "no-resend", "broadcast "),
         ("event-log", "actor-id-reuse", "now has balance "),
-        ("mv-register", "vv-per-server", "write key "),
+        ("mv-register", "vv-per-server", ": write 2 (operation 1)"),
         ("shopping-cart", "cart-id", "now has {"),
         ("payments", "without-ids", "charged "),
         ("riak-counter", "actor-id-reuse", " as actor "),

@@ -47,7 +47,10 @@ fn the_schema_rejects_unknown_keys() {
     for file in sample(3, scenario_files()) {
         let scenario = read_toml(&file);
         // The schema cannot list the kinds of message, because a program may have any. Nor can it follow the paths in `among`.
-        let is_described = |pointer: &String| !pointer.ends_with("-by-kind") && !pointer.starts_with("/draw/among");
+        // The names in `initial` depend on the protocol.
+        let is_described = |pointer: &String| {
+            !pointer.ends_with("-by-kind") && !pointer.starts_with("/draw/among") && !pointer.starts_with("/initial")
+        };
         for pointer in table_pointers(&scenario, "").into_iter().filter(is_described) {
             let mut changed = scenario.clone();
             changed.pointer_mut(&pointer).unwrap()["no-such-key"] = "1s".into();
