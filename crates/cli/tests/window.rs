@@ -292,7 +292,7 @@ fn overload_and_unanswered_operations_are_shown_with_the_results() {
         ("run s.toml --seeds 2", None, &["Overloaded in 2 of 2 runs", two_runs]),
         ("run s.toml --seeds 2 --full", None, &["overloaded: in 2 of 2 runs", two_runs]),
         ("run s.toml --seeds 2 --format json", None, &["\"overloaded\": true"]),
-        ("table t.toml", None, &["299ms (overloaded)", one_run]),
+        ("table t.toml", None, &["299ms* (overloaded)", one_run]),
         ("table t.toml --format json", None, &["\"overloaded\": true"]),
         ("table t.toml --format csv", None, &["overloaded in 1 of 1 run"]),
         (sweep, None, &["every=2ms: held window", "every=500us: held, overloaded in 2 of 2 runs", two_runs]),
