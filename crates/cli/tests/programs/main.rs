@@ -477,7 +477,7 @@ fn convergence_can_be_bounded() {
         test(&folder(), &format!("{BROADCAST} --format json").replace("--rate 10", "--rate 100"), "gossip retries").json();
     assert!((0.05..0.3).contains(&metric(&report, "stable.latency_p50")) && metric(&report, "stable.latency_max") < 0.42);
     let sparse = test(&folder(), &format!("{BROADCAST} --set expect.soon=convergence.time<=1s"), "gossip retries");
-    assert_says(&sparse, 1, &["seen only by reads"]);
+    assert_says(&sparse, 1, &["only an upper bound from reads or probes"]);
     // Each node keeps its values to itself, so every value is missing somewhere.
     let apart = test(&folder(), &format!("{BROADCAST} --env NODE_WORKLOAD=broadcast --format json"), "store memory").json();
     assert_eq!(metric(&apart, "updates.lost"), apart["operations"]["writes"]["ok"].as_f64().unwrap_or(f64::NAN));
