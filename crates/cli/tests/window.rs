@@ -297,7 +297,7 @@ fn overload_and_unanswered_operations_are_shown_with_the_results() {
         ("table t.toml --format csv", None, &["overloaded in 1 of 1 run"]),
         (sweep, None, &["every=2ms: held window", "every=500us: held, overloaded in 2 of 2 runs", two_runs]),
         ("merge sweep", Some("sweep/summary.md"), &["| overloaded |", "| 87.5 % | 2 of 2 runs |"]),
-        ("merge sweep", Some("sweep/summary.csv"), &["max,overloaded,", ",false,0.002 500us,", ",true,0.0005 500us,"]),
+        ("merge sweep", Some("sweep/summary.csv"), &["max,overloaded,", ",false,0.002,", ",true,0.0005,"]),
         ("merge sweep --format json", None, &["\"overloaded\": false", "\"overloaded\": true"]),
     ];
     for (command, file, phrases) in sample(2, cases) {
