@@ -34,6 +34,13 @@ fn json_and_toml_give_the_same_plan() {
 }
 
 #[test]
+fn an_initial_state_with_a_table_before_a_list_round_trips() {
+    let scenario = "schema = 2\nname = 'given'\nduration = '1s'\nnodes = 3\nprotocol = 'multi-paxos'";
+    let initial = "initial = { accepted.1 = { ballot = '1.0', value = 5 }, chosen = [5] }";
+    assert_round_trips(&parse_scenario(format!("{scenario}\n{initial}"), &[]).unwrap());
+}
+
+#[test]
 fn overrides_apply_to_json() {
     let flags = ["network.loss=0.05", "faults[0].at=3s", "network.latency={constant=\"2ms\"}", "expect.x=availability >= 0"];
     assert_eq!(parse_scenario(toml_to_json(TYPICAL), &flags), parse_scenario(TYPICAL, &flags));

@@ -1,6 +1,7 @@
 //! The states from which the nodes of a run start.
 
 use super::State;
+use crate::event_log::Datum;
 use crate::id::{NodeId, OpId};
 use crate::setup::Settings;
 use std::collections::BTreeMap;
@@ -35,7 +36,7 @@ impl fmt::Display for InitialError {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, Eq, Default, Debug)]
 pub struct Initial {
     /// For the variables that a node's own state omits.
     pub common: State,
@@ -44,7 +45,20 @@ pub struct Initial {
     pub unjudged_checks: Vec<&'static str>,
 }
 
+/// Ignores the order of the variables, which TOML does not keep: a table follows the plain values.
+impl PartialEq for Initial {
+    fn eq(&self, other: &Initial) -> bool {
+        self.variables() == other.variables() && self.unjudged_checks == other.unjudged_checks
+    }
+}
+
 impl Initial {
+    /// The given variables of each node. Those of `None` are the common ones.
+    fn variables(&self) -> BTreeMap<Option<NodeId>, BTreeMap<&'static str, &Datum>> {
+        let own = self.by_node.iter().map(|(node, state)| (Some(*node), state));
+        own.chain([(None, &self.common)]).map(|(node, state)| (node, state.iter().collect())).collect()
+    }
+
     pub fn of(settings: &Settings) -> Option<&Initial> {
         settings.initial.as_deref()
     }
