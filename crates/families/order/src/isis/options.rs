@@ -22,6 +22,7 @@ pub(crate) enum Mistake {
     DeliversWhenAgreed,
     /// A proposal exceeds only the earlier proposals of its process, so a new message can get a lower number than a delivered one.
     #[variant(caught_by = ORDERED)]
+    #[exempt(search = "needs more than 8 steps")]
     ProposesTooLow,
     /// The sender repeats its message also to the processes whose proposals it has.
     #[variant(caught_by = Cost::Messages.name())]
