@@ -285,6 +285,19 @@ fn a_report_names_a_key_whose_values_were_all_refused() {
 }
 
 #[test]
+fn a_sequencer_promises_no_progress_if_late_messages_hold_up_its_heartbeats() {
+    let broken = |is_ordered: bool| {
+        let plan = parse_valid(format!(
+            "schema = 1\nname = 'late'\nduration = '5s'\nnodes = 3\nprotocol.fixed-sequencer = {{ heartbeat = '50ms', patience = 12 }}
+            network = {{ latency = '10ms', ordered = {is_ordered}, reordering = {{ probability = 0.05, extra = '2s' }} }}"
+        ));
+        let promises = quorate_lab::draw::broken_promises(&plan, plan.seed);
+        promises.iter().filter(|promise| promise.subjects.contains(&"agreement")).count()
+    };
+    assert_eq!([broken(false), broken(true)], [0, 1]);
+}
+
+#[test]
 #[ignore = "slow: any step of the whole search could break a promise"]
 fn shrinking_stays_within_the_promises_that_the_failed_run_keeps() {
     let plan = parse_valid(include_str!("data/background-repair.toml"));

@@ -3,7 +3,7 @@
 use quorate::options::conditions::{Condition, Scope, custom, is};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::Fault;
-use quorate_engine::setup::Setup;
+use quorate_engine::setup::{Link, Setup};
 
 /// A protocol retransmits, or has no need to.
 pub(crate) fn messages_arrive() -> Condition {
@@ -47,7 +47,14 @@ pub(crate) fn lost_node_count(scope: &Scope<'_>) -> u64 {
 /// The mean time in ns for a message over the slowest link, and a forced write on the slowest disk.
 pub(crate) fn hop_time(scope: &Scope<'_>) -> f64 {
     let setup = scope.job.setup;
-    let latency = setup.network.links.iter().map(|link| link.latency.mean()).fold(0.0, f64::max);
+    let latency = setup.network.links.iter().map(|link| link.latency.mean() + hold_up(setup, link)).fold(0.0, f64::max);
     let syncs = setup.disks.iter().filter_map(|disk| disk.sync.as_ref());
     latency + syncs.map(|sync| sync.distribution().mean()).fold(0.0, f64::max)
+}
+
+/// The mean time in ns for which a late message holds back all that follow it. Only an ordered link does that.
+fn hold_up(setup: &Setup, link: &Link) -> f64 {
+    let is_ordered = setup.settings().is_ordered(&setup.network.classes[usize::from(link.class)]);
+    let reordering = link.reordering.as_ref().filter(|reordering| is_ordered && !reordering.probability.is_never());
+    reordering.map_or(0.0, |reordering| reordering.extra.distribution().mean())
 }
