@@ -27,8 +27,8 @@ pub struct Options {
     /// How long a coordinator waits for all votes before it aborts.
     #[option(default = "10s")]
     pub prepare_timeout: Nanos,
-    /// How long a participant that voted yes waits for the decision before it asks other nodes. Also how long a coordinator waits
-    /// for precommit acknowledgements before it retransmits.
+    /// How long a participant that voted yes waits for the decision before it asks the coordinator, and then again
+    /// before it turns to the other nodes. Also how long a coordinator waits for precommit acknowledgements before it retransmits.
     #[option(default = "5s")]
     pub commit_timeout: Nanos,
     #[option(group)]
