@@ -186,7 +186,10 @@ fn the_changes_in_a_trace_add_up_to_the_final_states() {
         assert_eq!(states, lines[0]["states_at_end"]);
         assert!(lines.iter().any(|line| line["value"].is_object()));
     }
-    assert_contains(&text(&folder, "trace s.toml --to text --until 900ms"), &["(Idle until", "State at 900ms", "commit-index 4"]);
+    assert_contains(
+        &text(&folder, "trace s.toml --to text --until 900ms"),
+        &["(No change until", "State at 900ms", "commit-index 4"],
+    );
     assert_contains(&text(&folder, "trace s.toml --to html"), &[r#"[3,[\"1\",\"1\",\"3\"]]"#, "armed timers"]);
     assert_contains(&text(&folder, "trace s.toml"), &["with the logs from entry 1"]);
     assert_contains(&text(&folder, "trace crdt/book-cart --from 12s --to html"), &["{1: 4, 2: -1}"]);
