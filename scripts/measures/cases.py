@@ -137,7 +137,9 @@ def compare(quorate: str, random: Random, listed: Json, file: Path, outcome: Out
     for metric, value in general_metrics(tables).items():
         outcome.compare(metric, metric, report["metrics"][metric], value)
     evaluator = Evaluator(tables)
-    traffic = Traffic(tables, heartbeat_kinds(quorate, tables.run.protocol))
+    protocol = tables.run.protocol
+    is_quiescent = protocols(quorate)[protocol]["quiescent"]
+    traffic = Traffic(tables, heartbeat_kinds(quorate, protocol), is_quiescent)
     compare_headlines(report, evaluator, traffic, outcome)
     for key, measure in measures.items():
         outcome.compare(

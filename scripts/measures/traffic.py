@@ -47,10 +47,11 @@ def unreported_periods(tables: Tables) -> list[range]:
 
 
 class Traffic:
-    def __init__(self, tables: Tables, heartbeats: set[str]) -> None:
+    def __init__(self, tables: Tables, heartbeats: set[str], is_quiescent: bool) -> None:
         """`heartbeats` are the kinds of message with that role."""
         self.tables = tables
         self.heartbeats = heartbeats
+        self.is_quiescent = is_quiescent
         self.phases = phases(tables)
         self.unreported = unreported_periods(tables)
         self.counts: dict[Purpose, Counter[str]] = defaultdict(Counter)
@@ -90,8 +91,10 @@ class Traffic:
         if isinstance(row, Message) and row.kind in self.heartbeats and parent not in REQUESTED:
             return Purpose.HEARTBEAT
         if parent is None or parent in IDLE:
-            return WITHOUT_PARENT[outstanding]
-        if outstanding is None and row.depth > DEPTH_PER_NODE * len(self.tables.nodes):
+            is_work = self.is_quiescent and isinstance(row, Message)
+            return WITHOUT_PARENT[(outstanding or "updates") if is_work else outstanding]
+        may_circulate = outstanding is None and not self.is_quiescent
+        if may_circulate and row.depth > DEPTH_PER_NODE * len(self.tables.nodes):
             return Purpose.OTHER_IDLE
         return parent
 

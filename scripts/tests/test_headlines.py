@@ -35,7 +35,7 @@ def cluster(nodes: int, **rows: Any) -> Tables:
 
 class Headlines(unittest.TestCase):
     def check(self, tables: Tables, expected: dict[str, float | None]) -> None:
-        values = headline_measures(Evaluator(tables), Traffic(tables, {"beat"}))
+        values = headline_measures(Evaluator(tables), Traffic(tables, {"beat"}, is_quiescent=False))
         self.assertEqual({name: values[name] for name in expected}, expected)
 
     def test_links_connect_through_running_nodes(self) -> None:

@@ -91,6 +91,31 @@ fn a_cost_says_what_it_leaves_out() {
 }
 
 #[test]
+fn a_quiescent_protocol_pays_for_repairs_after_its_answer() {
+    let folder = five_nodes("workload.updates = { at = '1s', from = 4 }\nnetwork.loss = 0.2");
+    for protocol in ["two-phase-commit", "paxos-commit", "reliable-broadcast", "flooding-broadcast"] {
+        let runs = (1..=effort(3, 20)).map(|seed| report(&folder, &format!("--set protocol={protocol} --seed {seed}")));
+        let served = Vec::from_iter(runs.filter(|run| metric(run, "availability") == 1.0));
+        assert!(!served.is_empty(), "{protocol}");
+        for run in served {
+            let heartbeats = items(&run["ledger"]["kinds"]).iter().filter(|kind| kind["role"] == "heartbeat");
+            let heartbeat_count: f64 = heartbeats.map(|kind| kind["sent"].as_f64().unwrap()).sum();
+            assert_eq!(metric(&run, "cost.messages"), metric(&run, "messages.total") - heartbeat_count, "{protocol}");
+        }
+    }
+}
+
+#[test]
+fn the_cost_of_a_blocked_commit_is_a_lower_bound() {
+    let folder = five_nodes(
+        "workload.transactions = { at = '1s', from = 4, updates = 4, count = 2, every = '1s', timeout = '1s' }
+        faults = [{ when = { sent = 'vote', nth = 8 }, crash = 4 }]",
+    );
+    let blocked = report(&folder, "--set protocol=two-phase-commit --set protocol.two-phase-commit.participants=4");
+    assert_eq!(blocked["qualifiers"]["cost.messages"]["is"], "lower-bound");
+}
+
+#[test]
 fn idle_traffic_is_what_is_sent_without_work() {
     let folder = five_nodes("");
     // Gossip: three exchanges of two messages each second. Raft: four heartbeats and answers every 50 ms, among five nodes.

@@ -36,6 +36,8 @@ pub struct RunDescription {
     /// Whether [falsifying](crate::fault::Behaviour::falsifying) nodes also send huge numbers, nodes that do not exist, and values
     /// of unrelated fields. These could make a protocol that trusts its peers allocate or loop without bound.
     pub has_bold_lies: bool,
+    /// Whether the protocol sends nothing but heartbeats without work. All its other messages then count towards the cost.
+    pub is_quiescent: bool,
 }
 
 impl RunDescription {

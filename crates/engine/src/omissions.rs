@@ -175,7 +175,9 @@ impl Limit {
             Limit::NoInterval => ("no-interval", "in rounds of 1s, because the protocol has no interval"),
             Limit::ReadsDiffer => ("reads-differ", "at whose end the replicas still read different values"),
             Limit::NewChains => ("new-chains", "with losses, after which a timeout may have started a new chain of delays"),
-            Limit::LaterWork => ("later-work", "in which any work after an answer counts as idle, because no replica reports it"),
+            Limit::LaterWork => {
+                ("later-work", "in which the cost may be too low, because any work after an answer counts as idle")
+            }
             Limit::StateMovesOn => {
                 ("state-moves-on", "in which the state also changes without requests, and that counts as work")
             }

@@ -37,6 +37,9 @@ pub trait Declaration: 'static {
     const GUARANTEES: &'static [&'static str] = <Self::Object as Object>::GUARANTEES;
     /// Whether all replicas must end in the same state, and that state must contain every acknowledged update.
     const CONVERGES: bool = false;
+    /// Whether the protocol sends nothing but heartbeats while it has no work. `cost.messages` then also counts what it sends
+    /// after an operation seems finished, such as the repeat of a lost decision. Otherwise that is idle traffic.
+    const IS_QUIESCENT: bool = false;
     /// The protocol-specific checks: the monitor's properties and any checks that [`Declaration::report`] adds.
     const CHECKS: &'static [CheckInfo] = &[];
     /// What each check judges, so that a check without any such case does not count as held. A check with several entries judges

@@ -27,6 +27,8 @@ pub struct Extension {
     pub timed_checks: &'static [&'static str],
     /// See [`Declaration::UNDECIDED_METRIC`].
     pub undecided_metric: Option<&'static str>,
+    /// See [`Declaration::IS_QUIESCENT`].
+    pub is_quiescent: bool,
     /// See [`Declaration::USES_RECORDED_SERVICE_TIMES`].
     pub uses_recorded_service_times: bool,
     /// Evaluates [`Declaration::counts_values`] for a job. `None` means `false`.
@@ -54,6 +56,7 @@ impl Extension {
             parts: D::PARTS,
             timed_checks: D::TIMED_CHECKS,
             undecided_metric: D::UNDECIDED_METRIC,
+            is_quiescent: D::IS_QUIESCENT,
             uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
             counts_values: Some(crate::run::counts_values::<D>),
             added_events: D::ADDED_EVENTS,

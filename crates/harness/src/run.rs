@@ -317,6 +317,7 @@ pub struct Prepared<D: Declaration> {
 #[doc(hidden)]
 pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.into(), D::ROLES)?;
+    run.is_quiescent = D::IS_QUIESCENT;
     let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());
     if has_liars || run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some()) {
         let options = D::options(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;

@@ -114,7 +114,7 @@ impl HeadlineMeter {
     ) -> Box<HeadlineMeter> {
         let nodes = run.nodes;
         let mut meter = Box::new(HeadlineMeter {
-            traffic: TrafficMeter::new(nodes, kinds),
+            traffic: TrafficMeter::new(nodes, kinds, run.is_quiescent),
             connectivity: Connectivity::new(nodes, absent.len() as u32),
             leader: LeaderWatch::default(),
             late_updates: LateUpdates::default(),

@@ -53,9 +53,21 @@ pub struct TrafficSplit {
 /// The index of what is cut off, which is that of no [`Work`].
 const CUT_OFF: usize = Work::SLOTS - 1;
 
+/// What a message or a forced write is for if no work has caused it.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+enum Unrequested {
+    /// Whatever is outstanding, or else nothing.
+    #[default]
+    Outstanding,
+    /// Nothing, even if unrequested work has caused it.
+    Heartbeat,
+    /// Whatever is outstanding, or else an update that has been answered.
+    Work,
+}
+
 #[derive(Clone, Copy, Default)]
 struct KindCounts {
-    is_heartbeat: bool,
+    unrequested: Unrequested,
     /// No cost includes such a kind.
     is_of_clients: bool,
     is_retry: bool,
@@ -67,8 +79,8 @@ struct KindCounts {
 
 #[derive(Clone)]
 pub(crate) struct TrafficMeter {
-    /// For other kinds, and for heartbeats: the work that follows from that of the parent.
-    successors: [[Work; Work::SLOTS]; 2],
+    /// For each [`Unrequested`], the work that follows from that of the parent.
+    successors: [[Work; Work::SLOTS]; 3],
     /// A deeper chain is idle. While something is outstanding, none is.
     depth_max: u16,
     idle_depth_max: u16,
@@ -81,9 +93,13 @@ pub(crate) struct TrafficMeter {
 }
 
 impl TrafficMeter {
-    pub(super) fn new(nodes: u32, kinds: &[MessageKind]) -> TrafficMeter {
+    pub(super) fn new(nodes: u32, kinds: &[MessageKind], is_quiescent: bool) -> TrafficMeter {
         let counts = |kind: &MessageKind| KindCounts {
-            is_heartbeat: kind.role == MessagePurpose::Heartbeat,
+            unrequested: match kind.role {
+                MessagePurpose::Heartbeat => Unrequested::Heartbeat,
+                _ if is_quiescent => Unrequested::Work,
+                _ => Unrequested::Outstanding,
+            },
             is_of_clients: kind.role == MessagePurpose::Client,
             is_retry: kind.role == MessagePurpose::Retry,
             ..KindCounts::default()
@@ -91,10 +107,12 @@ impl TrafficMeter {
         let inherited = std::array::from_fn(|index| Work::from_index(index as u8));
         let only_requested =
             inherited.map(|work| if matches!(work, Work::UPDATE_REQUEST | Work::READ_REQUEST) { work } else { Work::IDLE });
-        let idle_depth_max = u16::try_from(nodes.saturating_mul(DEPTH_PER_NODE_MAX)).unwrap_or(u16::MAX);
+        let never_idle = inherited.map(|work| if work == Work::IDLE { Work::PENDING_UPDATE } else { work });
+        let depth_max = u16::try_from(nodes.saturating_mul(DEPTH_PER_NODE_MAX)).unwrap_or(u16::MAX);
+        let idle_depth_max = if is_quiescent { u16::MAX } else { depth_max };
         let has_retry_kind = kinds.iter().any(|kind| kind.role == MessagePurpose::Retry);
         TrafficMeter {
-            successors: [inherited, only_requested],
+            successors: [inherited, only_requested, never_idle],
             depth_max: idle_depth_max,
             idle_depth_max,
             kinds: kinds.iter().map(counts).collect(),
@@ -123,19 +141,21 @@ impl TrafficMeter {
     /// The work of the message of this kind, or with `None` of the forced write, with which `chain` ends.
     #[inline(always)]
     pub(crate) fn classify(&self, chain: Chain, kind: Option<usize>) -> Work {
-        let is_heartbeat = kind.is_some_and(|kind| self.kinds[kind].is_heartbeat);
-        if chain.depth() > self.depth_max { Work::IDLE } else { self.successors[usize::from(is_heartbeat)][chain.work().index()] }
+        let unrequested = kind.map_or(Unrequested::Outstanding, |kind| self.kinds[kind].unrequested);
+        if chain.depth() > self.depth_max { Work::IDLE } else { self.successors[unrequested as usize][chain.work().index()] }
     }
 
     /// The work of a chain that was idle so far.
     #[inline]
     pub(super) fn outstanding(&self) -> Work {
-        self.successors[0][Work::IDLE.index()]
+        self.successors[Unrequested::Outstanding as usize][Work::IDLE.index()]
     }
 
     #[inline]
     pub(super) fn set_outstanding(&mut self, work: Work) {
-        self.successors[0][Work::IDLE.index()] = work;
+        let never_idle = if work == Work::IDLE { Work::PENDING_UPDATE } else { work };
+        self.successors[Unrequested::Outstanding as usize][Work::IDLE.index()] = work;
+        self.successors[Unrequested::Work as usize][Work::IDLE.index()] = never_idle;
         self.depth_max = if work == Work::IDLE { self.idle_depth_max } else { u16::MAX };
     }
 
@@ -167,7 +187,8 @@ impl TrafficMeter {
 
     /// The messages at this index of the kinds that are heartbeats, or that are not.
     fn messages(&self, index: usize, are_heartbeats: bool) -> Amount {
-        let kinds = self.kinds.iter().filter(|kind| kind.is_heartbeat == are_heartbeats && !kind.is_of_clients);
+        let is_heartbeat = |kind: &KindCounts| kind.unrequested == Unrequested::Heartbeat;
+        let kinds = self.kinds.iter().filter(|kind| is_heartbeat(kind) == are_heartbeats && !kind.is_of_clients);
         let amounts = kinds.map(|kind| Amount { messages: kind.counts[index].0, bytes: kind.counts[index].1, syncs: 0 });
         amounts.fold(Amount::default(), Amount::add)
     }

@@ -103,6 +103,7 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     const FAMILY: &'static str = "commit";
     const SUMMARY: &'static str = A::SUMMARY;
     const SOURCE: &'static str = A::SOURCE;
+    const IS_QUIESCENT: bool = true;
     const CHECKS: &'static [CheckInfo] = &report::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["decided", "ended"]), &["atomic-agreement", "unanimous-commit", "commit-when-calm", "money-conserved"]),

@@ -179,6 +179,10 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     let no_lists = "the workload has no lists; set object = \"list-append\"";
     report.judge(STRICT_SERIALIZABLE, check_history(&STRICT_SERIALIZABLE, ObjectType::ListAppend, no_lists));
 
+    if let Some(headlines) = &mut report.outcome.additions_mut().headlines {
+        // A blocked participant goes on asking, even if its client has given up.
+        headlines.is_busy_at_end |= !undecided.is_empty();
+    }
     report.set_closed_form(closed_form(run, &costs));
     let mut metrics = measure(run, report, &costs, undecided.len());
     // The JSON details list the counts first.

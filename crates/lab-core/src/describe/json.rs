@@ -101,6 +101,7 @@ fn protocol_json(protocol: &Entry) -> Value {
         "checks": protocol.checks.iter().map(check).collect::<Vec<_>>(),
         "cost_checks": protocol.declared.cost_checks.iter().map(check).collect::<Vec<_>>(),
         "kinds": protocol.kinds.iter().map(|kind| json!({ "name": kind.name, "role": kind.role.name() })).collect::<Vec<_>>(),
+        "quiescent": protocol.declared.is_quiescent,
         "records": protocol.records,
         "state": protocol.declared.state.iter().map(|variable| json!({ "name": variable.name, "summary": variable.doc, "initial": variable.is_initial })).collect::<Vec<_>>(),
         "facts": protocol.facts.iter().map(|fact| name_and_summary(fact.name, fact.summary)).collect::<Vec<_>>(),

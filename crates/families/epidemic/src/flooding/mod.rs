@@ -34,6 +34,7 @@ impl Declaration for Flooding {
     // Omit the check that `Broadcast` provides, because it needs final reads. `CONVERGES` checks delivery under any workload.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
+    const IS_QUIESCENT: bool = true;
     const OPTIONS: &'static [Field] =
         &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];

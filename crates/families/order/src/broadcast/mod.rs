@@ -201,6 +201,7 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     const SUMMARY: &'static str = Self::INFO.summary;
     const SOURCE: &'static str = Self::INFO.source;
     const CONVERGES: bool = !matches!(Self::INFO.guarantee, Guarantee::BestEffort);
+    const IS_QUIESCENT: bool = true;
     const CHECKS: &'static [CheckInfo] = match Self::INFO.guarantee {
         Guarantee::BestEffort => &[DIGESTS_MATCH_STATES, NO_CREATION_CHECK, NO_DUPLICATION_CHECK, VALIDITY_CHECK],
         Guarantee::Reliable | Guarantee::Uniform => &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, AGREEMENT_CHECK],

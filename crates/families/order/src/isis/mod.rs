@@ -41,6 +41,7 @@ impl Declaration for Isis {
     const SUMMARY: &'static str = "total order without a leader: all propose a sequence number, and the sender picks the highest";
     const SOURCE: &'static str = "Birman and Joseph 1987";
     const CONVERGES: bool = true;
+    const IS_QUIESCENT: bool = true;
     const CHECKS: &'static [CheckInfo] = &checks::CHECKS;
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["delivered"]), &[NO_CREATION, NO_DUPLICATION, ORDERED]), (Cases::Facts(&["broadcast"]), &[AGREEMENT])];

@@ -46,6 +46,7 @@ impl Declaration for Node {
     const FAMILY: &'static str = "order";
     const SUMMARY: &'static str = "point-to-point messages: fire and forget, at least once, or exactly once";
     const SOURCE: &'static str = "Cachin, Guerraoui and Rodrigues 2011, §2.4";
+    const IS_QUIESCENT: bool = true;
     const CHECKS: &'static [CheckInfo] = &[NO_CREATION_CHECK, NO_DUPLICATION_CHECK, report::ARRIVAL_CHECK];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["delivered"]), &["no-creation", "no-duplication"]),

@@ -40,6 +40,7 @@ impl Declaration for SagaNode {
         "each step of a transaction commits at once; after a failure, compensations undo the earlier steps";
     const SOURCE: &'static str = "Garcia-Molina and Salem 1987";
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("it has no leader");
+    const IS_QUIESCENT: bool = true;
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const CASES: &'static [CasesOfChecks] = &[
         (
