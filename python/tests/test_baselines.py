@@ -33,3 +33,13 @@ class Models(InFolder):
                 known, mine = (json.loads(self.output(*command, "--case", case))["metrics"] for case in ("original", "mine"))
                 for measure in ("cost.messages", "cost.syncs"):
                     self.assertAlmostEqual(mine[measure], known[measure], delta=0.05 * known[measure])
+
+    def test_the_model_of_a_commit_pays_for_repairs_after_its_answer(self) -> None:
+        self.output("new", "lossy", "--from", "two-phase-commit", "--protocol-in", "python")
+        settings = ["faults=[]", "expect={}", "network.loss=0.2", "duration=60s", "cases.mine.workload.updates.every=1s"]
+        command = ["run", "lossy/scenario.toml", "--allow-programs", "--case=mine", "--seed=1", "--format=json"]
+        metrics = json.loads(self.output(*command, *(f"--set={setting}" for setting in settings)))["metrics"]
+        self.assertAlmostEqual(metrics["cost.messages"], metrics["messages.total"] / metrics["ops.ok"])
+        self.assertEqual(metrics["idle.messages"], 0)
+        described = self.output("describe", "lossy/protocol.py:TwoPhaseCommit", "--allow-programs", "--format=json")
+        self.assertTrue(json.loads(described)[0]["quiescent"])

@@ -16,6 +16,7 @@ use quorate_engine::workload::ClientOperation;
 use quorate_engine::{FactKind, MessageKind, OpId, Time};
 use quorate_harness::capabilities::Capabilities;
 use quorate_harness::declaration::Declaration;
+use quorate_harness::extension::Extension;
 use quorate_harness::history::{HistoryAdapter, describe_operations, history};
 use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT};
 use quorate_harness::internal::answer_for_class;
@@ -271,7 +272,10 @@ pub(crate) fn replay(job: &Job<'_>) -> Result<Replayed, JobError> {
         let (description, mut capabilities) = (class.description, Capabilities::OF_PYTHON);
         capabilities.has_own_operations = description.offers == Offer::Own;
         capabilities.hides_updates = description.has_state && !description.tracks_updates;
-        answer_for_class(job, description.offers == Offer::Set, class.variables, capabilities);
+        let mut extension = Extension::default();
+        extension.state = class.variables;
+        extension.is_quiescent = description.is_quiescent;
+        answer_for_class(job, description.offers == Offer::Set, extension, capabilities);
     }
     Err(JobError::Unexplorable("only the worker can compare the states of nodes in Python"))
 }
@@ -299,7 +303,8 @@ fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver: Driver<'_,
                        those in a message or record";
         return Err(JobError::Options(OptionError { field: VALUE_SIZE, message: message.to_string() }));
     }
-    let Prepared { run, setup, options: session, workload } = run::prepare::<Python>(job)?;
+    let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job)?;
+    run.is_quiescent = session.class.description.is_quiescent;
     configure(&session);
     driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
 }

@@ -46,6 +46,7 @@ class TwoPhaseCommit(Actor):
     """A coordinator collects the votes of all nodes, and tells them its decision."""
 
     offers = "atomic-commit"
+    quiescent_protocol = True  # Every message serves a transaction, even after its answer.
 
     prepare_timeout = duration(10.0, "How long a coordinator waits for the votes before it aborts.", low=0.001)
     commit_timeout = duration(5.0, "How long a node waits for a decision or its acknowledgement.", low=0.001)

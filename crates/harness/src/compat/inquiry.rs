@@ -36,9 +36,9 @@ pub fn answer(
 }
 
 /// Like [`answer`], for a class in Python.
-pub fn answer_for_class(job: &Job<'_>, is_set: bool, state: &'static [StateVariable], capabilities: Capabilities) {
+pub fn answer_for_class(job: &Job<'_>, is_set: bool, extension: Extension, capabilities: Capabilities) {
     if let Some(slot) = &job.options.carried.inquiry {
-        _ = slot.set((Extension { is_set, state, ..Extension::default() }, capabilities));
+        _ = slot.set((Extension { is_set, ..extension }, capabilities));
     }
 }
 
