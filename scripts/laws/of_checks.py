@@ -1,5 +1,6 @@
 """Laws about the verdicts of checks."""
 
+import re
 from collections.abc import Iterator
 
 from .command import Json
@@ -19,8 +20,9 @@ def hidden_violation(protocol: Protocol) -> Iterator[Trial]:
         if not violated:
             continue
         output = protocol.command.call(["check", "s.json", "--seeds", "1", "--threads", "1"], scenario=scenario)
+        words = set(re.findall(r"[\w-]+", output.stdout))
         for name in violated:
-            yield Trial(name, world, name not in output.stdout, f"{statuses[name]}, but check does not name it")
+            yield Trial(name, world, name not in words, f"{statuses[name]}, but check does not name it")
         for name in CHECKS_OF_IDS if "unique-updates" in violated else ():
             yield Trial(f"{name} beside unique-updates", world, statuses.get(name) == "held", "held")
 
