@@ -17,6 +17,7 @@ class ReliableBroadcast(Actor):
     """Every node passes each new message on, until all others have confirmed it."""
 
     offers = "broadcast"
+    quiescent_protocol = True  # Every repeat serves a broadcast, and so counts as its cost.
     repeat = duration(0.1, "How long a node waits before it sends a message again.", low=0.001)
 
     def on_start(self, ctx: Context) -> None:

@@ -156,7 +156,7 @@ class Declaration:
         for needless in ("applied_requests", "keeps_state"):
             if self.defines(needless) and not self.has_state:
                 raise Invalid(f"{needless} has no effect without a method replicated_state")
-        if not isinstance(self.actor.quiescent_protocol, bool):
+        if not isinstance(self.actor.quiescent_protocol, bool | None):
             raise Invalid(f"quiescent_protocol must be True or False, not {self.actor.quiescent_protocol!r}")
         if type(self.actor.handler_limit) not in (int, float) or not 0.1 <= self.actor.handler_limit <= 1e6:
             raise Invalid(f"handler_limit must be from 0.1 to 1,000,000 seconds, not {self.actor.handler_limit!r}")

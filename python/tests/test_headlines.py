@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import quorate
-from quorate import Actor, Broadcast, Context, Metric, Read
+from quorate import Actor, Broadcast, Context, Metric, Read, Write
 
 
 class PushPull(Actor):
@@ -105,6 +105,92 @@ class Backup(Actor):
             ctx.finish_wait(self.lag, message.id)
 
 
+class Repeats(Actor):
+    """Node 0 repeats each message until node 1 has confirmed it. The first copy goes out with the request, or on a timer."""
+
+    offers = "broadcast"
+    is_eager = True
+
+    def on_start(self, ctx: Context) -> None:
+        self.known: set[int] = set()
+        self.unconfirmed: set[int] = set()
+        ctx.set_timer("repeat", 0.05)
+
+    def on_request(self, ctx: Context, request: Broadcast) -> None:
+        self.known.add(request.message)
+        self.unconfirmed.add(request.message)
+        if self.is_eager:
+            ctx.send(1, request.message)
+        ctx.reply(request, None)
+
+    def on_timer(self, ctx: Context, timer: str) -> None:
+        for message in sorted(self.unconfirmed):
+            ctx.send(1, message)
+        ctx.set_timer("repeat", 0.05)
+
+    def on_message(self, ctx: Context, sender: int, message: int) -> None:
+        self.unconfirmed.discard(message)
+        self.known.add(message)
+        if ctx.node == 1:
+            ctx.send(0, message)
+
+    def replicated_state(self) -> set[int]:
+        return self.known
+
+
+class RepeatsOnTimer(Repeats):
+    is_eager = False
+
+
+class RepeatsWithRounds(Repeats):
+    quiescent_protocol = False
+
+
+class QuiescentRepeats(Repeats):
+    quiescent_protocol = True
+
+
+class AppliesLast(Actor):
+    """Node 0 applies and answers a write once node 1 has it."""
+
+    offers = "register"
+
+    def on_start(self, ctx: Context) -> None:
+        self.values: dict[int, int] = {}
+        self.requests: dict[int, Write] = {}
+
+    def on_request(self, ctx: Context, request: Write) -> None:
+        self.requests[request.id] = request
+        ctx.send(1, (request.id, request.value))
+
+    def on_message(self, ctx: Context, sender: int, message: tuple[int, int]) -> None:
+        self.values[message[0]] = message[1]
+        if ctx.node == 1:
+            ctx.send(0, message)
+        elif message[0] in self.requests:
+            ctx.reply(self.requests.pop(message[0]), None)
+
+    def replicated_state(self) -> dict[int, int]:
+        return self.values
+
+
+class AnswersBeforeItApplies(AppliesLast):
+    def on_request(self, ctx: Context, request: Write) -> None:
+        ctx.send(1, (request.id, request.value))
+        ctx.reply(request, None)
+
+
+class AppliesFirst(AppliesLast):
+    def on_request(self, ctx: Context, request: Write) -> None:
+        self.values[request.id] = request.value
+        super().on_request(ctx, request)
+
+
+class ListsRequests(AppliesLast):
+    def applied_requests(self) -> list[int]:
+        return list(self.values)
+
+
 def scenario(**keys: Any) -> dict[str, Any]:
     return {"schema": 2, "name": "test", "duration": "20s", "nodes": 5, "network": {"latency": "10ms"}, **keys}
 
@@ -125,6 +211,28 @@ class Headlines(unittest.TestCase):
         metrics = quorate.run(scenario(workload={"updates": {"at": "1s", "from": 1}}), protocol=AnswersFirst)["metrics"]
         self.assertEqual((metrics["cost.messages"], metrics["idle.messages"]), (12, 0))
         self.assertAlmostEqual(metrics["propagation.max"], 0.13)
+
+    def test_late_retries_count_or_get_a_caveat(self) -> None:
+        updates = {"at": "1010ms", "from": 0, "count": 30, "every": "500ms"}
+        lossless = scenario(nodes=2, workload={"updates": updates})
+        lossy = lossless | {"network": {"latency": "10ms", "loss": 0.4}}
+        for protocol in (Repeats, RepeatsOnTimer, RepeatsWithRounds):
+            self.assertEqual(quorate.run(lossy, protocol=protocol)["qualifiers"]["cost.messages"], {"is": "idle-retries"})
+            self.assertNotIn("cost.messages", quorate.run(lossless, protocol=protocol)["qualifiers"])
+        report = quorate.run(lossy, protocol=QuiescentRepeats)
+        self.assertNotIn("cost.messages", report["qualifiers"])
+        self.assertAlmostEqual(report["metrics"]["cost.messages"], report["metrics"]["messages.total"] / 30)
+
+    def test_propagation_has_no_value_if_updates_are_applied_unseen(self) -> None:
+        test = scenario(nodes=2, workload={"updates": {"at": "1s", "from": 0}}, measures={"spread": "spread(since = request)"})
+        for protocol in (AppliesLast, AnswersBeforeItApplies):
+            report = quorate.run(test, protocol=protocol)
+            self.assertIsNone(report["metrics"]["spread"])
+            for name in ("propagation.p50", "propagation.max"):
+                self.assertIsNone(report["metrics"][name], name)
+                self.assertEqual(report["qualifiers"][name], {"is": "unseen-updates"})
+        self.assertAlmostEqual(quorate.run(test, protocol=AppliesFirst)["metrics"]["propagation.max"], 0.01)
+        self.assertAlmostEqual(quorate.run(test, protocol=ListsRequests)["metrics"]["propagation.max"], 0.02)
 
     def test_a_wait_says_if_it_outlasts_the_run(self) -> None:
         updates = {"at": "100ms", "from": 0, "count": 4, "every": "100ms"}

@@ -104,10 +104,12 @@ pub enum Limit {
     Misdirected,
     NamedLinks,
     ByReplica,
+    IdleRetries,
+    UnseenUpdates,
 }
 
 impl Limit {
-    pub const ALL: [Limit; 24] = {
+    pub const ALL: [Limit; 26] = {
         use Limit::*;
         [
             OmitsCutOff,
@@ -134,6 +136,8 @@ impl Limit {
             Misdirected,
             NamedLinks,
             ByReplica,
+            IdleRetries,
+            UnseenUpdates,
         ]
     };
 
@@ -177,6 +181,13 @@ impl Limit {
             Limit::NewChains => ("new-chains", "with losses, after which a timeout may have started a new chain of delays"),
             Limit::LaterWork => {
                 ("later-work", "in which the cost may be too low, because any work after an answer counts as idle")
+            }
+            Limit::IdleRetries => (
+                "idle-retries",
+                "in which the cost may be too low, because late retries count as idle unless the protocol is declared quiescent",
+            ),
+            Limit::UnseenUpdates => {
+                ("unseen-updates", "in which the class did not apply each update in on_request; define applied_requests")
             }
             Limit::StateMovesOn => {
                 ("state-moves-on", "in which the state also changes without requests, and that counts as work")

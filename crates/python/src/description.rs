@@ -24,7 +24,8 @@ pub(crate) struct Description {
     mistakes: Vec<Mistake>,
     messages: Vec<String>,
     heartbeats: Vec<String>,
-    pub(crate) is_quiescent: bool,
+    /// `None` if the class does not say.
+    pub(crate) is_quiescent: Option<bool>,
     /// The number of the first kinds of message at which the nemesis aims. The class may never send the others.
     pub(crate) aimed_message_count: usize,
     pub(crate) facts: Vec<DeclaredFact>,

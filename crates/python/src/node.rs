@@ -3,7 +3,7 @@
 use crate::abort::Abort;
 use crate::description::Change;
 use crate::effects::WaitStep;
-use crate::effects::{Effect, Question};
+use crate::effects::{Effect, Outgoing, Question};
 use crate::facts::{Invariants, NodeFact};
 use crate::log::Log;
 use crate::message::{Content, NodeMessage};
@@ -174,7 +174,12 @@ impl Node {
         let session = ctx.options();
         let class = session.class;
         match effect {
-            Effect::Out(outgoing) => self.log.send(ctx, outgoing),
+            Effect::Out(outgoing) => {
+                if let Outgoing::Reply(operation, _) | Outgoing::Refuse(operation) = outgoing {
+                    session.updates.borrow_mut().last_answered = Some(operation);
+                }
+                self.log.send(ctx, outgoing);
+            }
             Effect::SetTimer(timer, low, high) => self.timers.set(ctx, timer, low, high),
             Effect::CancelTimer(timer) => self.timers.cancel(ctx, &timer),
             Effect::Append(record, is_saved) => self.log.append(ctx, record, is_saved),
@@ -306,10 +311,15 @@ impl Actor for Node {
         let (session, is_update) = (ctx.options(), request.is_update());
         let description = session.class.description;
         // The time until the states agree counts from the last update.
-        if is_update && description.has_state && !description.tracks_updates && !session.is_search() {
+        let is_assumed = is_update && description.has_state && !description.tracks_updates && !session.is_search();
+        if is_assumed {
             report_update(ctx, operation);
         }
+        let previous_digest = self.digest;
         self.handle(ctx, Command::Request, "on_request", &Value::Bool(is_update), Body::Tree(&request.to_python(operation)));
+        if is_assumed {
+            session.updates.borrow_mut().note_assumed(operation, self.digest != previous_digest);
+        }
     }
 
     fn replica_digest(&self) -> Option<u64> {

@@ -10,6 +10,7 @@ use crate::scenario_checks::ScenarioChecks;
 use crate::session::{Channel, Mode, Shared};
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
+use quorate_engine::internal::HasAdditions;
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
@@ -87,6 +88,7 @@ impl Declaration for Python {
                 |(request, _): &(Request, _)| if let Request::Own(own) = request { Some((*own.body).clone()) } else { None };
             report.evidence = serde_json::json!({ BODIES: Vec::from_iter(run.client_calls.iter().map(body)) });
         }
+        limit_headlines(run.options, report);
         judge_updates(run, report);
         judge_guarantees(run, report);
         judge_problem(run, report);
@@ -94,6 +96,19 @@ impl Declaration for Python {
         judge_properties(run, report);
         measure_stability(run.options, report);
         observed::add_metrics(report, &[&run.options.class.observed]);
+    }
+}
+
+/// Marks the headline measures that depend on what the class has not declared.
+fn limit_headlines(session: &Shared, report: &mut Report) {
+    let Some(headlines) = &mut report.outcome.additions_mut().headlines else { return };
+    if session.class.description.is_quiescent.is_none() {
+        headlines.traffic.possible_retries = headlines.traffic.idle - headlines.traffic.heartbeats;
+    }
+    if headlines.operations.successful_updates > 0 && session.updates.borrow().are_unseen() {
+        headlines.has_unseen_updates = true;
+        headlines.propagation = None;
+        headlines.catch_up = None;
     }
 }
 
@@ -274,7 +289,7 @@ pub(crate) fn replay(job: &Job<'_>) -> Result<Replayed, JobError> {
         capabilities.hides_updates = description.has_state && !description.tracks_updates;
         let mut extension = Extension::default();
         extension.state = class.variables;
-        extension.is_quiescent = description.is_quiescent;
+        extension.is_quiescent = description.is_quiescent == Some(true);
         answer_for_class(job, description.offers == Offer::Set, extension, capabilities);
     }
     Err(JobError::Unexplorable("only the worker can compare the states of nodes in Python"))
@@ -304,7 +319,7 @@ fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver: Driver<'_,
         return Err(JobError::Options(OptionError { field: VALUE_SIZE, message: message.to_string() }));
     }
     let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job)?;
-    run.is_quiescent = session.class.description.is_quiescent;
+    run.is_quiescent = session.class.description.is_quiescent == Some(true);
     configure(&session);
     driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
 }

@@ -130,9 +130,28 @@ pub(crate) struct Session {
 pub(crate) struct Updates {
     pub(crate) by_operation: ChunkMap<OpId, UpdateId>,
     counts: ChunkMap<NodeId, u32>,
+    pub(crate) last_answered: Option<OpId>,
+    /// What `on_request` did with the updates of a class that does not say when it applies them.
+    has_applied: bool,
+    has_only_answered: bool,
+    has_deferred: bool,
 }
 
 impl Updates {
+    /// Notes what `on_request` has just done with an update that is assumed to be in the state from now on.
+    pub(crate) fn note_assumed(&mut self, operation: OpId, has_changed_state: bool) {
+        match (has_changed_state, self.last_answered == Some(operation)) {
+            (true, _) => self.has_applied = true,
+            (false, true) => self.has_only_answered = true,
+            (false, false) => self.has_deferred = true,
+        }
+    }
+
+    /// Whether that assumption was wrong. Some updates may rightly change nothing, but hardly all.
+    pub(crate) fn are_unseen(&self) -> bool {
+        self.has_deferred || (self.has_only_answered && !self.has_applied)
+    }
+
     /// The update of an operation. It belongs to the first node that applies it.
     pub(crate) fn of(&mut self, operation: OpId, node: NodeId) -> UpdateId {
         *self.by_operation.entry(operation).or_insert_with(|| {

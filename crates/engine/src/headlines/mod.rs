@@ -46,9 +46,11 @@ pub struct Headlines {
     /// They count only the updates, unless the run has none.
     pub outages: Vec<Outage>,
     pub leader_losses: Vec<LeaderLoss>,
-    /// Both are `None` if following the updates became too expensive.
+    /// Both are `None` if following the updates became too expensive, or if some are unseen.
     pub propagation: Option<EventValues>,
     pub catch_up: Option<EventValues>,
+    /// Whether an update was reported before any state had it, so that nothing tells when it reached a replica.
+    pub has_unseen_updates: bool,
     /// `None` if the replicas report their own states.
     pub outside_view: Option<OutsideView>,
 }
@@ -354,6 +356,7 @@ impl HeadlineMeter {
             leader_losses: self.leader.losses,
             propagation,
             catch_up,
+            has_unseen_updates: false,
             outside_view: None,
         }
     }

@@ -44,6 +44,8 @@ pub struct TrafficSplit {
     pub cut_off: Amount,
     /// The part of `idle` with the role `heartbeat`.
     pub heartbeats: Amount,
+    /// The idle traffic that may repeat work, such as that of a kind of message that requests cause too.
+    pub possible_retries: Amount,
     /// The part of `updates` and `reads` that no request has caused.
     pub unrequested: Amount,
     /// For each kind, the messages for updates and for reads. Omits those that only a late update has made work.
@@ -75,6 +77,17 @@ struct KindCounts {
     last_depth: u16,
     /// Messages and bytes.
     counts: [(u64, u64); Work::SLOTS],
+}
+
+impl KindCounts {
+    fn is_heartbeat(&self) -> bool {
+        self.unrequested == Unrequested::Heartbeat
+    }
+
+    fn may_repeat_work(&self) -> bool {
+        let is_requested = [Work::UPDATE_REQUEST, Work::READ_REQUEST].iter().any(|work| self.counts[work.index()].0 > 0);
+        !self.is_heartbeat() && (self.is_retry || is_requested)
+    }
 }
 
 #[derive(Clone)]
@@ -185,20 +198,19 @@ impl TrafficMeter {
         self.syncs[if self.is_connected(node) { work.index() } else { CUT_OFF }] += 1;
     }
 
-    /// The messages at this index of the kinds that are heartbeats, or that are not.
-    fn messages(&self, index: usize, are_heartbeats: bool) -> Amount {
-        let is_heartbeat = |kind: &KindCounts| kind.unrequested == Unrequested::Heartbeat;
-        let kinds = self.kinds.iter().filter(|kind| is_heartbeat(kind) == are_heartbeats && !kind.is_of_clients);
+    /// The messages at this index, of the selected kinds.
+    fn messages(&self, index: usize, is_selected: fn(&KindCounts) -> bool) -> Amount {
+        let kinds = self.kinds.iter().filter(|kind| is_selected(kind) && !kind.is_of_clients);
         let amounts = kinds.map(|kind| Amount { messages: kind.counts[index].0, bytes: kind.counts[index].1, syncs: 0 });
         amounts.fold(Amount::default(), Amount::add)
     }
 
     fn amount(&self, index: usize) -> Amount {
-        Amount { syncs: self.syncs[index], ..self.messages(index, true) + self.messages(index, false) }
+        Amount { syncs: self.syncs[index], ..self.messages(index, |_| true) }
     }
 
     pub(super) fn idle_without_heartbeats(&self) -> Amount {
-        Amount { syncs: self.syncs[Work::IDLE.index()], ..self.messages(Work::IDLE.index(), false) }
+        Amount { syncs: self.syncs[Work::IDLE.index()], ..self.messages(Work::IDLE.index(), |kind| !kind.is_heartbeat()) }
     }
 
     /// `for_late_updates` was counted as idle, but has turned out to be work.
@@ -213,7 +225,8 @@ impl TrafficMeter {
             reads: amount(Work::READ_REQUEST) + amount(Work::PENDING_READ),
             idle: amount(Work::IDLE) - for_late_updates,
             cut_off: self.amount(CUT_OFF),
-            heartbeats: self.messages(Work::IDLE.index(), true),
+            heartbeats: self.messages(Work::IDLE.index(), KindCounts::is_heartbeat),
+            possible_retries: self.messages(Work::IDLE.index(), KindCounts::may_repeat_work),
             unrequested: amount(Work::PENDING_UPDATE) + amount(Work::PENDING_READ) + for_late_updates,
             by_kind: self.kinds.iter().map(of_kind).collect(),
         }

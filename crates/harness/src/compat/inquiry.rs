@@ -11,7 +11,6 @@ use crate::options::{OptionRules, Values};
 use crate::registry::{Job, Protocol, ReportDetail};
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
-use quorate_engine::state::StateVariable;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 static MARK: [&str; 1] = ["this entry answers Protocol::extension"];

@@ -3,9 +3,11 @@
 use super::{EventMeasure, EventStatistic};
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count};
-use crate::reading::{Qualifier, Reading};
+use crate::reading::{Limit, Qualifier, Reading};
+use crate::run::headlines::has_unseen_updates;
 use quorate_engine::NodeId;
 use quorate_engine::internal::{EventValues, Query};
+use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{SECOND, Time, seconds};
 use std::fmt;
 
@@ -15,6 +17,7 @@ pub(crate) enum Missing {
     /// The run ended at this time.
     PeriodNotOver(Time),
     NoUpdate,
+    UnseenUpdates,
     NoEvent,
     NoStart,
     NoFollowingEvent(Time),
@@ -33,8 +36,8 @@ pub(crate) enum Missing {
 }
 
 impl EventMeasure {
-    /// `end` is the end of the run, and `has_updates` says whether any replica reported an update.
-    pub(crate) fn value(&self, answer: &EventValues, end: Time, has_updates: bool) -> Result<f64, Missing> {
+    /// `end` is the time until which the run counts as observed.
+    pub(crate) fn value(&self, answer: &EventValues, end: Time, outcome: &Outcome) -> Result<f64, Missing> {
         if let Some(reading) = &self.state {
             let is_too_late = self.query.time_of_state().is_some_and(|at| at > end && at != Time::NEVER);
             return if is_too_late { Err(Missing::PeriodNotOver(end)) } else { reading.value(&answer.states) };
@@ -44,8 +47,12 @@ impl EventMeasure {
         if periods.any(|period| period.start >= end.max(Time(1)) || period.end > end && period.end != Time::NEVER) {
             return Err(Missing::PeriodNotOver(end));
         }
-        if !has_updates && matches!(self.query, Query::Spread { .. } | Query::CatchUp { .. }) {
+        let follows_updates = matches!(self.query, Query::Spread { .. } | Query::CatchUp { .. });
+        if follows_updates && outcome.convergence.updates.is_empty() {
             return Err(Missing::NoUpdate);
+        }
+        if follows_updates && has_unseen_updates(outcome) {
+            return Err(Missing::UnseenUpdates);
         }
         let count = answer.count();
         let value = match self.statistic {
@@ -71,11 +78,12 @@ impl EventMeasure {
 
 impl EventMeasure {
     /// What the run knows about the [`EventMeasure::value`] beyond its number.
-    pub(crate) fn qualifier(&self, answer: &EventValues, end: Time, has_updates: bool) -> Option<Qualifier> {
+    pub(crate) fn qualifier(&self, answer: &EventValues, outcome: &Outcome) -> Option<Qualifier> {
         // Of several waits, only the longest is known.
         let is_longest = self.statistic == EventStatistic::Max || answer.unfinished_count == 1;
-        let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(end.since(start)));
-        match self.value(answer, end, has_updates) {
+        let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(outcome.end().since(start)));
+        match self.value(answer, outcome.end(), outcome) {
+            Err(Missing::UnseenUpdates) => Some(Qualifier::Limited(Limit::UnseenUpdates)),
             Err(Missing::NotSpread { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_)) => {
                 Some(Qualifier::Reading(Reading::Never(waited)))
             }
@@ -93,6 +101,7 @@ impl fmt::Display for Missing {
         match *self {
             Missing::PeriodNotOver(end) => write!(f, "the run ended at {end}, and so does not cover the period"),
             Missing::NoUpdate => f.write_str("the replicas reported no acknowledged update to measure"),
+            Missing::UnseenUpdates => f.write_str("the class did not apply each update in on_request; define applied_requests"),
             Missing::NoSingleValue => {
                 f.write_str("is compares one value, not a list or table; choose an entry, as in NAME.KEY; lists count from 1")
             }

@@ -6,6 +6,7 @@ use crate::arithmetic::{Binary, Dimension, Expression, Node};
 use crate::expect::{MessageFilter, dimension_of, dimension_per_second, unit_of};
 use crate::metrics::Unit;
 use crate::numbers::format_value;
+use crate::run::headlines::has_unseen_updates;
 use quorate_engine::MessagePurpose;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::internal::sampled_retries;
@@ -193,7 +194,10 @@ impl Source {
     /// Whether the run can have values. A mistyped role must not read as a count of 0.
     fn exists_in(&self, run: SampledRun<'_>) -> bool {
         match self {
-            Source::ReplicationLag => run.outcome.convergence.replicated && !run.outcome.convergence.updates.is_empty(),
+            Source::ReplicationLag => {
+                let convergence = &run.outcome.convergence;
+                convergence.replicated && !convergence.updates.is_empty() && !has_unseen_updates(run.outcome)
+            }
             Source::Observed { role: Some(role), .. } => {
                 let mut observed = run.samples().iter().flat_map(|sample| &sample.observed);
                 run.plan.settings().roles.get(role).is_some() || observed.any(|values| values.role == *role)

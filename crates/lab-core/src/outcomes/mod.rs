@@ -206,7 +206,7 @@ impl Subject {
             }
             Subject::Measure(measure) => measure.inputs.iter().find_map(|input| {
                 let call = plan.event_measure(input)?.ok()?;
-                Some(call.value(run.answer_to(&call.query)?, Time(plan.duration), true).err()?.to_string())
+                Some(call.value(run.answer_to(&call.query)?, Time(plan.duration), &run.outcome).err()?.to_string())
             })?,
         };
         Some(format!("No run has a value: {reason}."))

@@ -49,10 +49,9 @@ impl<'p> EventMeasures<'p> {
 
     /// What the run knows about its measures of events beyond their numbers.
     pub(super) fn qualifiers(&self, outcome: &Outcome) -> Vec<(Arc<str>, Qualifier)> {
-        let (end, has_updates) = (outcome.end(), !outcome.convergence.updates.is_empty());
         let qualify = |measure: &EventMeasure| {
             let limit = || measure.query.selections().find_map(|selection| self.limit_of(selection, outcome));
-            let of_value = measure.qualifier(self.answer(measure, outcome)?, end, has_updates);
+            let of_value = measure.qualifier(self.answer(measure, outcome)?, outcome);
             Some((Arc::from(&*measure.name), of_value.or_else(|| limit().map(Qualifier::Limited))?))
         };
         self.measures.iter().filter_map(qualify).collect()
@@ -79,7 +78,7 @@ impl<'p> EventMeasures<'p> {
     /// `None` if no measure of events has this name.
     pub(super) fn value(&self, name: &str, outcome: &Outcome) -> Option<Result<f64, Missing>> {
         let measure = self.measures.iter().find(|measure| measure.name == name)?;
-        Some(measure.value(self.answer(measure, outcome)?, outcome.end(), !outcome.convergence.updates.is_empty()))
+        Some(measure.value(self.answer(measure, outcome)?, outcome.end(), outcome))
     }
 }
 

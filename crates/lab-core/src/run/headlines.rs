@@ -7,6 +7,7 @@ use crate::numbers::format_seconds;
 use crate::reading::{Limit, Qualifier, Reading};
 use crate::statistics::Quantile;
 use quorate_engine::internal::{Amount, EventValues, HasAdditions, Headlines, Outage};
+use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, SECOND, Time, seconds};
 
@@ -46,6 +47,12 @@ pub(crate) struct HeadlineRun<'r> {
     pub(crate) end: Time,
     has_updates: bool,
     is_replicated: bool,
+    ledger: &'r Ledger,
+}
+
+/// Whether the run cannot tell when its updates reached a replica.
+pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
+    outcome.additions().headlines.as_ref().is_some_and(|data| data.has_unseen_updates)
 }
 
 impl<'r> HeadlineRun<'r> {
@@ -57,6 +64,7 @@ impl<'r> HeadlineRun<'r> {
             end: outcome.end(),
             has_updates: is_probed.unwrap_or(!outcome.convergence.updates.is_empty()),
             is_replicated: is_probed.unwrap_or(outcome.convergence.replicated),
+            ledger: &outcome.ledger,
         })
     }
 
@@ -110,7 +118,10 @@ impl<'r> HeadlineRun<'r> {
         let is_estimate = self.data.outside_view.is_some()
             && (part(self.data.traffic.unrequested) + timed) * NOTABLE_SHARE_DIVISOR > part(work);
         let estimate = is_estimate.then_some(Qualifier::Limited(Limit::UnknownCauses));
-        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off).or(later_work).or(estimate);
+        let possible_retries = part(self.data.traffic.possible_retries).min(timed);
+        let may_omit_retries = possible_retries * NOTABLE_SHARE_DIVISOR > part(work) && self.ledger.between_replicas().lost() > 0;
+        let retries = may_omit_retries.then_some(Qualifier::Limited(Limit::IdleRetries));
+        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off).or(later_work).or(estimate).or(retries);
         HeadlineValue { number: Some(part(work) as f64 / count as f64), qualifier }
     }
 
@@ -143,7 +154,8 @@ impl<'r> HeadlineRun<'r> {
 
     fn of_waits(&self, waits: Option<&EventValues>, statistic: fn(&Self, &EventValues) -> HeadlineValue) -> HeadlineValue {
         let Some(waits) = waits else {
-            return HeadlineValue { number: None, qualifier: Some(Qualifier::Limited(Limit::TooManyOverwrites)) };
+            let limit = if self.data.has_unseen_updates { Limit::UnseenUpdates } else { Limit::TooManyOverwrites };
+            return HeadlineValue { number: None, qualifier: Some(Qualifier::Limited(limit)) };
         };
         if !self.has_updates || waits.count() == 0 {
             return HeadlineValue::default();

@@ -1,5 +1,6 @@
 //! Puts the headline measures of one run into words. A line ends with the name for a bound, and one without a subject is left out.
 
+use crate::events::Missing;
 use crate::expect::RunResults;
 use crate::metrics::Unit;
 use crate::metrics::headlines::*;
@@ -80,6 +81,7 @@ impl<'r> HeadlineText<'r> {
         text += match cost.qualifier.or(noted) {
             Some(Qualifier::LowerBound | Qualifier::Limited(Limit::ReadsDiffer)) => "; the work had not ended",
             Some(Qualifier::Limited(Limit::LaterWork)) => "; work after the answer counts as idle",
+            Some(Qualifier::Limited(Limit::IdleRetries)) => "; late retries count as idle",
             Some(Qualifier::Limited(Limit::UnknownCauses)) => "; an estimate",
             Some(Qualifier::Limited(Limit::StateMovesOn)) => "; changes without a request count too",
             _ => "",
@@ -155,6 +157,9 @@ impl<'r> HeadlineText<'r> {
     }
 
     pub(super) fn propagation(&self) -> Option<Fact> {
+        if self.run.data.has_unseen_updates {
+            return Some(("Propagation", format!("unknown: {}", Missing::UnseenUpdates)));
+        }
         let waits = self.run.data.propagation.as_ref().filter(|waits| waits.count() > 0)?;
         let (median, longest) = (self.run.value(PROPAGATION_P50), self.run.value(PROPAGATION_MAX));
         let finished = longest_finished(waits).map(format_nanos);
