@@ -16,7 +16,7 @@ use quorate_engine::state::StateVariable;
 use quorate_harness::capabilities::Capabilities;
 use quorate_harness::registry::Protocol;
 pub(crate) use state::StateReading;
-pub(crate) use value::Missing;
+pub(crate) use value::{Missing, has_unseen_updates};
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct EventMeasure {

@@ -4,9 +4,8 @@ use super::{EventMeasure, EventStatistic};
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count};
 use crate::reading::{Limit, Qualifier, Reading};
-use crate::run::headlines::has_unseen_updates;
 use quorate_engine::NodeId;
-use quorate_engine::internal::{EventValues, Query};
+use quorate_engine::internal::{EventValues, HasAdditions, Query};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{SECOND, Time, seconds};
 use std::fmt;
@@ -33,6 +32,11 @@ pub(crate) enum Missing {
     NoSingleValue,
     NoNumber(NodeId),
     NodesDiffer,
+}
+
+/// Whether the run cannot tell when its updates reached a replica.
+pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
+    outcome.additions().headlines.as_ref().is_some_and(|data| data.has_unseen_updates)
 }
 
 impl EventMeasure {

@@ -3,10 +3,10 @@
 use super::SampledRun;
 use super::total::{Aggregate, Total, slide};
 use crate::arithmetic::{Binary, Dimension, Expression, Node};
+use crate::events::has_unseen_updates;
 use crate::expect::{MessageFilter, dimension_of, dimension_per_second, unit_of};
 use crate::metrics::Unit;
 use crate::numbers::format_value;
-use crate::run::headlines::has_unseen_updates;
 use quorate_engine::MessagePurpose;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::internal::sampled_retries;

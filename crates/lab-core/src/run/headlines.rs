@@ -50,11 +50,6 @@ pub(crate) struct HeadlineRun<'r> {
     ledger: &'r Ledger,
 }
 
-/// Whether the run cannot tell when its updates reached a replica.
-pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
-    outcome.additions().headlines.as_ref().is_some_and(|data| data.has_unseen_updates)
-}
-
 impl<'r> HeadlineRun<'r> {
     pub(crate) fn of(outcome: &'r Outcome) -> Option<HeadlineRun<'r>> {
         let data = outcome.additions().headlines.as_deref()?;
