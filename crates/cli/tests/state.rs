@@ -188,7 +188,7 @@ fn the_changes_in_a_trace_add_up_to_the_final_states() {
     }
     assert_contains(
         &text(&folder, "trace s.toml --to text --until 900ms"),
-        &["(No change until", "State at 900ms", "commit-index 4"],
+        &["(Without any change, up to", "State at 900ms", "commit-index 4"],
     );
     assert_contains(&text(&folder, "trace s.toml --to html"), &[r#"[3,[\"1\",\"1\",\"3\"]]"#, "armed timers"]);
     assert_contains(&text(&folder, "trace s.toml"), &["with the logs from entry 1"]);
@@ -279,6 +279,17 @@ fn a_long_story_keeps_a_rare_fact_from_its_middle() {
     let page = folder.read("r.html");
     let story = page.split_once("id=\"story\"").unwrap().1.split_once("</pre>").unwrap().0;
     assert_contains(&collapse_whitespace(story), &["Sentences left out", "became the leader of term 2"]);
+}
+
+#[test]
+fn a_long_story_keeps_its_slowest_operation_and_the_losses_meanwhile() {
+    let scenario = "schema = 2\nname = 'slow'\nnodes = 2\nduration = '4s'\nprotocol = 'raft'\nfirst-leader = 0\n\
+        network.latency = '5ms'\nworkload.updates = { at = '1s', from = 0, every = '40ms', count = 60 }\n\
+        faults = [{ at = '2003ms', for = '5ms', degrade = { from = [1], to = [0], loss = 0.99 } }]\n\
+        expect.fast = 'op.latency_max <= 20ms'";
+    let folder = TestFolder::with("s.toml", scenario);
+    let story = collapse_whitespace(&folder.run(&words("shrink s.toml --seed 1 --runs 0 --out small.toml")).stdout);
+    assert_contains(&story, &["Sentences left out", "(operation 25)", "from n1 to n0 is lost", "operation 25 is done"]);
 }
 
 #[test]

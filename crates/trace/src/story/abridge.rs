@@ -3,7 +3,7 @@
 use super::{Clause, Sentence, find_operation};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::outcome::OperationStatus;
-use quorate_engine::time::{Nanos, format_duration};
+use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::trace::{Trace, TracedOperation};
 
 /// With its headline and the commands below it, a story of this many lines fits two screens of 40 lines.
@@ -13,14 +13,23 @@ const LINES_MAX: usize = 66;
 const COLUMNS: usize = 68;
 
 /// The lines of the sentence that counts what is left out.
-const NOTE_LINES: usize = 3;
+const NOTE_LINES: usize = 4;
 
 /// An operation is slow if its latency exceeds the median by this factor.
 const SLOW_FACTOR: Nanos = 10;
 
+/// The same for the slowest operation, which a bound on the latency is most likely about.
+const SLOWEST_FACTOR: Nanos = 2;
+
 /// What sentences are about, by falling importance.
-const TOPICS: [&str; 5] =
-    ["faults and evidence", "facts", "slow or failed operations", "operations", "messages and the steps of nodes"];
+const TOPICS: [&str; 6] = [
+    "faults and evidence",
+    "facts",
+    "slow or failed operations",
+    "losses during the slowest operation",
+    "operations",
+    "messages and the steps of nodes",
+];
 
 /// Returns the index in [`TOPICS`] for each clause.
 fn topics(trace: &Trace, clauses: &[Clause]) -> Vec<usize> {
@@ -29,11 +38,16 @@ fn topics(trace: &Trace, clauses: &[Clause]) -> Vec<usize> {
     };
     let mut latencies: Vec<Nanos> = trace.operations.iter().filter_map(latency).collect();
     latencies.compact_sort();
-    let slow_threshold = latencies.get(latencies.len() / 2).map_or(0, |median| median.saturating_mul(SLOW_FACTOR));
+    let median = latencies.get(latencies.len() / 2).copied().unwrap_or(0);
+    let outliers = trace.operations.iter().filter(|operation| latency(operation) > Some(median.saturating_mul(SLOWEST_FACTOR)));
+    let slowest = outliers.max_by_key(|operation| latency(operation));
+    let is_slowest = |clause: &Clause| slowest.is_some_and(|slowest| clause.operation == Some(slowest.id));
+    let is_during_slowest = |at: Time| slowest.is_some_and(|slowest| slowest.invoked <= at && Some(at) < slowest.completed);
     let topic = |clause: &Clause| match clause.operation.and_then(|id| find_operation(trace, id)).map(latency) {
         _ if clause.has_rare_fact && clause.is_routine => 1,
-        _ if clause.is_routine => 4,
-        Some(Some(latency)) if latency <= slow_threshold => 3,
+        _ if clause.is_loss && clause.is_routine && is_during_slowest(clause.at) => 3,
+        _ if clause.is_routine => 5,
+        Some(Some(latency)) if latency <= median.saturating_mul(SLOW_FACTOR) && !is_slowest(clause) => 4,
         Some(_) => 2,
         None => 0,
     };
@@ -74,7 +88,7 @@ pub(super) fn abridge(trace: &Trace, clauses: &[Clause], conclusions: &[Sentence
     let left_out: Vec<usize> = (0..clauses.len()).filter(|index| !is_kept[*index]).collect();
     let (first, last) = (left_out[0], left_out[left_out.len() - 1]);
     let until = format_duration(clauses[last].at.0 / 1_000 * 1_000);
-    let text = format!("(Sentences left out from here to {until}: {}.)", counts.join(", "));
+    let text = format!("(The story is abridged from here to {until}. Sentences left out: {}.)", counts.join(", "));
     let mut kept: Vec<Sentence> =
         sentences.into_iter().zip(is_kept).filter(|(_, is_kept)| *is_kept).map(|(kept, _)| kept).collect();
     kept.insert(first, Sentence { at: clauses[first].at, text });

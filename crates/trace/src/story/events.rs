@@ -133,7 +133,7 @@ impl Narrator<'_> {
                 Clause { operation: event.operation, ..standalone(sentence) }
             }
             TraceEventKind::Send { to, fate: Err(cause), .. } if is_loss_on_link(*cause) => {
-                about_message(*to, "lost".to_string())
+                Clause { is_loss: true, ..about_message(*to, "lost".to_string()) }
             }
             TraceEventKind::Send { to, fate: Ok(arrives), .. }
                 if to.0 < trace.nodes && *arrives >= self.end && arrives.since(event.at) > self.late_threshold =>

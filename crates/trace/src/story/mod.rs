@@ -111,6 +111,8 @@ struct Clause {
     is_routine: bool,
     /// Whether it has a fact of a kind that is rare in the run, which outlasts other routine statements.
     has_rare_fact: bool,
+    /// Whether it says that a link has lost a message.
+    is_loss: bool,
     /// For a request or a result that is not evidence: its operation.
     operation: Option<OpId>,
 }
@@ -125,6 +127,7 @@ impl Clause {
             statement: sentence,
             is_routine: false,
             has_rare_fact: false,
+            is_loss: false,
             operation: None,
         }
     }

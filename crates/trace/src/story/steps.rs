@@ -192,7 +192,10 @@ fn fold<'a>(trace: &Trace, events: impl Iterator<Item = &'a TraceEvent>) -> Opti
     let mut parts = Vec::from_iter((!kinds.is_empty()).then(|| format!("{kinds} sent")));
     let totals = [(delivered, "delivered"), (lost, "lost"), (forced, if forced == 1 { "forced write" } else { "forced writes" })];
     parts.extend(totals.iter().filter(|(count, _)| *count > 0).map(|(count, words)| format!("{count} {words}")));
-    Some(Sentence { at, text: format!("(No change until {}: {}.)", format_rounded_duration(until.0), parts.join("; ")) })
+    Some(Sentence {
+        at,
+        text: format!("(Without any change, up to {}: {}.)", format_rounded_duration(until.0), parts.join("; ")),
+    })
 }
 
 impl Step<'_> {
