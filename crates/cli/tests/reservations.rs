@@ -2,9 +2,13 @@
 
 use crate::common::{Output, TestFolder, assert_contains, words};
 
-fn run(scenario: &str, line: &str) -> Output {
+fn question(scenario: &str) -> TestFolder {
     let text = format!("schema = 2\nname = 'question'\nnodes = 4\nduration = '5s'\nnetwork.latency = '10ms'\n{scenario}");
-    TestFolder::with("q.toml", text).run(&words(line))
+    TestFolder::with("q.toml", text)
+}
+
+fn run(scenario: &str, line: &str) -> Output {
+    question(scenario).run(&words(line))
 }
 
 const UPDATE: &str = "workload.updates = { at = '1s', from = 1 }";
@@ -36,6 +40,25 @@ fn a_missed_bound_comes_with_its_path_and_the_lost_message() {
     let scenario = format!("protocol.fixed-sequencer = {{}}\n{UPDATE}\n{fault}\nexpect.fast = 'spread() <= 50ms'");
     for line in ["check q.toml", "why q.toml --seed 1"] {
         assert_contains(&run(&scenario, line).stdout, &["ms = 10 submit", "Lost meanwhile:", "order from n0 to n3 at 1.01s"]);
+    }
+    let folder = question(&scenario);
+    folder.run(&words("check q.toml --junit junit.xml --summary summary.md"));
+    for file in ["junit.xml", "summary.md"] {
+        assert_contains(&folder.read(file), &["ms = 10 submit", "Lost meanwhile:", "order from n0 to n3 at 1.01s"]);
+    }
+}
+
+/// The second update reaches n1 at 1.61s, and its acknowledgement is lost. That of the third commits both.
+const LOST_ACKNOWLEDGEMENT: &str = "first-leader = 0
+    protocol.raft = { heartbeat = '1s', election-min = '3s', election-max = '4s' }
+    workload.updates = [{ at = '1500ms', from = 0 }, { at = '1600ms', from = 0 }, { at = '1650ms', from = 0 }]
+    faults = [{ at = '1605ms', for = '10ms', partition = { from = [1], to = [0] } }]
+    expect.fast = 'op.latency_max <= 40ms'";
+
+#[test]
+fn a_wait_for_later_work_comes_with_the_lost_acknowledgement() {
+    for line in ["check q.toml --set nodes=2", "why q.toml --seed 1 --set nodes=2"] {
+        assert_contains(&run(LOST_ACKNOWLEDGEMENT, line).stdout, &["wait for append", "Lost meanwhile: appended from n1 to n0"]);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Names the messages that did not reach the nodes of a critical path. The path itself shows only the timer that made up for them.
+//! Names the messages that did not reach the nodes of a critical path. The path itself shows only what made up for them.
 
 use super::Bill;
 use crate::numbers::{format_count, format_nanos};
@@ -11,15 +11,17 @@ const SHOWN_MAX: usize = 3;
 const EVENTS_MAX: usize = 200_000;
 
 impl Bill<'_> {
-    /// A sentence about the messages that were lost during the longest wait, to or from a node at which it waited for a timer.
-    /// Runs the seed again if there is such a node, and the run lost any message.
+    /// A sentence about the messages that were lost during the longest wait, to or from a node at which it waited for a timer
+    /// or for other work. Runs the seed again if there is such a node, and the run lost any message.
     pub fn describe_losses(&self) -> Option<String> {
         let ledger = &self.words.run.outcome.ledger;
         if ledger.classes().all(|class| ledger.over(class).lost() == 0) {
             return None;
         }
-        let timers = || self.path.iter().filter(|item| item.delay == Delay::Timer);
-        let (waiting, until): (ChunkSet<_>, _) = (timers().map(|item| item.node).collect(), timers().next_back()?.until);
+        let waits =
+            || self.path.iter().filter(|item| matches!(item.delay, Delay::Timer | Delay::OtherMessage | Delay::OtherWork));
+        let waiting: ChunkSet<_> = waits().map(|item| item.node).collect();
+        let until = waits().next_back()?.until;
         let selection = TraceSelection { from: self.longest.from, until, nodes: None, events_max: EVENTS_MAX };
         let (_, trace) = trace_seed(self.words.run.plan, self.words.run.seed, selection).ok()?;
         let (mut in_flight, mut lost) = (ChunkMap::new(), ChunkMap::new());

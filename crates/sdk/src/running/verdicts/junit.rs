@@ -103,6 +103,7 @@ fn test_case(file: &CheckedFile, checked_case: &CheckedCase) -> TestCase {
         if let Some(failure) = &checked_case.failure {
             message += &format!("; worst seed {}", failure.seed);
             text += &format!("worst seed {}\ndigest {}\nreplay: {}\n", failure.seed, failure.digest, failure.replay);
+            text.extend(failure.cause.iter().map(|line| format!("{}\n", one_line(line))));
         }
         let text = escape::escape_hidden(&text);
         status.set_message(one_line(&message)).set_type(type_name).set_description(escape::log(&text));

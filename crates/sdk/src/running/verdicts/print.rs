@@ -85,12 +85,7 @@ pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: b
         for checked_case in file.cases.iter().filter(|checked| lists_held || checked.case.standing != VerdictStatus::Held) {
             let standing = checked_case.case.standing;
             lines += &format!("  {} {}\n", coloured(status_word(standing), standing, is_coloured), line(file, checked_case));
-            let cause = checked_case
-                .failure
-                .iter()
-                .flat_map(|failure| &failure.cause)
-                .map(|line| escape::log(&one_line(line)).into_owned());
-            lines.extend(evidence_lines(checked_case).into_iter().chain(cause).map(|line| format!("       {line}\n")));
+            lines.extend(explanation_lines(checked_case).iter().map(|line| format!("       {line}\n")));
         }
         let repeated: Vec<String> =
             file.not_applied.iter().filter(|entry| !lists_held && !skipped.insert(&entry.name)).map(skip_line).collect();
@@ -184,6 +179,14 @@ fn evidence_lines(checked_case: &CheckedCase) -> Vec<String> {
     lines
 }
 
+/// The evidence of a failure, and its cause.
+fn explanation_lines(checked_case: &CheckedCase) -> Vec<String> {
+    let cause = checked_case.failure.iter().flat_map(|failure| &failure.cause);
+    let mut lines = evidence_lines(checked_case);
+    lines.extend(cause.map(|line| escape::log(&one_line(line)).into_owned()));
+    lines
+}
+
 /// Formats one Markdown table per file, failing files first. Files are omitted once the text would exceed `bytes_max`.
 pub(crate) fn markdown(checked: &[CheckedFile], counts: &VerdictCounts, bytes_max: usize) -> String {
     let mut text = format!("## quorate check: {}\n", counts.describe());
@@ -228,7 +231,7 @@ fn markdown_section(file: &CheckedFile) -> String {
         text += &format!("| SKIP | {} | not applied: {} | |\n", escape::markdown_code(claim), escape::markdown(reason));
     }
     text.extend(file.notes().iter().map(|note| format!("| NOTE | | {} | |\n", escape::markdown(note))));
-    for lines in file.cases.iter().map(evidence_lines).filter(|lines| !lines.is_empty()) {
+    for lines in file.cases.iter().map(explanation_lines).filter(|lines| !lines.is_empty()) {
         // An indented block needs no escapes, because no text can end it.
         text += &format!("\n{}", lines.iter().map(|line| format!("    {line}\n")).collect::<String>());
     }
