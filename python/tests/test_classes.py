@@ -211,6 +211,14 @@ class Sources(InFolder):
         self.write("")
         self.assertIn("starts at the working directory", self.call("run", "--set=protocol.node.python=other.py", status=2))
 
+    def test_another_protocol_is_not_expected_to_use_the_file_of_a_class(self) -> None:
+        source = """
+            class Node(Actor):
+                def on_message(self, ctx, sender, message: int): pass
+        """
+        self.write(source)
+        self.assertNotIn("does not use", self.call("validate", "--set=protocol=gossip"))
+
     def test_variables_without_machines_get_a_warning(self) -> None:
         self.write("", protocol={"program": {"command": ["python3", "node.py", "{all:{address}:80}"], "workload": "echo"}})
         self.assertIn("need machines = true", self.call("validate"))

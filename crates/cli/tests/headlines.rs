@@ -91,6 +91,14 @@ fn a_cost_says_what_it_leaves_out() {
 }
 
 #[test]
+fn a_cost_is_marked_if_late_retries_count_as_idle() {
+    let folder = five_nodes(&format!("{TEN_UPDATES}first-leader = 0"));
+    assert_eq!(report(&folder, "")["qualifiers"].get("cost.messages"), None);
+    let lossy = report(&folder, "--set network.loss=0.3");
+    assert_eq!(lossy["qualifiers"]["cost.messages"]["is"], "idle-retries", "{}", lossy["ledger"]);
+}
+
+#[test]
 fn a_quiescent_protocol_pays_for_repairs_after_its_answer() {
     let folder = five_nodes("workload.updates = { at = '1s', from = 4 }\nnetwork.loss = 0.2");
     for protocol in ["two-phase-commit", "paxos-commit", "reliable-broadcast", "flooding-broadcast"] {
@@ -168,6 +176,17 @@ fn a_table_says_if_its_rows_are_not_alike() {
     assert_contains(&unlike, &["The rows are not alike. In two-phase-commit", "In paxos", keys[0], keys[1]]);
     let alike = text(&folder, "--seeds 1 --vary protocol=raft,paxos --set workload.updates.key=fresh");
     assert!(!alike.contains("not alike"), "{alike}");
+}
+
+#[test]
+fn commit_protocols_are_alike_if_their_keys_have_the_same_owners() {
+    for (keys, is_alike) in [(3, true), (4, false)] {
+        let folder = five_nodes(&format!("workload.transactions = {{ at = '1s', from = 4, updates = {keys} }}"));
+        let flags =
+            "--seeds 1 --vary protocol=two-phase-commit,three-phase-commit --set protocol.two-phase-commit.participants=3";
+        let table = text(&folder, flags);
+        assert_eq!(!table.contains("not alike"), is_alike, "{table}");
+    }
 }
 
 #[test]

@@ -77,11 +77,27 @@ impl RetryOptions {
     }
 }
 
+/// Whether the operation involves the same nodes as it would if every node stored keys.
+fn keeps_its_owners(operation: &ClientOperation, participants: u64) -> bool {
+    let keeps_owner = |step: &ClientOperation| match step {
+        ClientOperation::Update { key, .. } | ClientOperation::Read { key } => u64::from(*key) < participants,
+        _ => false,
+    };
+    match operation {
+        ClientOperation::Transaction(steps) => steps.iter().all(keeps_owner),
+        // In a bank, a lone update also pays the next key.
+        ClientOperation::Update { key, .. } => u64::from(*key) + 1 < participants,
+        single => keeps_owner(single),
+    }
+}
+
 /// Says so unless every update is a transaction with a key at every node.
 pub(crate) fn narrower_updates(job: &Job<'_>) -> Option<String> {
     let nodes = job.setup.nodes;
     let participants = job.options.integer("participants");
-    if (1..nodes.into()).contains(&participants) {
+    let keeps_owners =
+        job.setup.populations.is_empty() && job.workload.iter().all(|scheduled| keeps_its_owners(&scheduled.ask, participants));
+    if (1..nodes.into()).contains(&participants) && !keeps_owners {
         return Some(format!("only {participants} of {nodes} nodes store keys; set participants = 0"));
     }
     let is_narrow = |operation: &ClientOperation| match operation {

@@ -8,6 +8,7 @@ use crate::text::protocol::CHOICE_KEY;
 use crate::text::short_keys::with_full_keys;
 use crate::text::tree::{Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree_of_case};
+use quorate_harness::hosted::{FOLDER, PYTHON};
 
 /// A warning lists at most this many options.
 const OPTIONS_LISTED_MAX: usize = 4;
@@ -56,8 +57,10 @@ fn dropped_options(written: &SyntaxNode, changed: &SyntaxNode, chosen: &str) -> 
         return Vec::new();
     }
     let warnings = section.entries().iter().filter_map(|table| {
-        let (name, dropped) =
-            (&table.key, list_options(&table.node, |name| new_options.and_then(|new| new.get(name)).is_none())?);
+        let locates_class = |option: &str| table.node.get(PYTHON).is_some() && [PYTHON, FOLDER].contains(&option);
+        let is_dropped = |option: &str| !locates_class(option) && new_options.and_then(|new| new.get(option)).is_none();
+        let name = &table.key;
+        let dropped = list_options(&table.node, is_dropped)?;
         Some(format!("protocol.{name}: {chosen} does not use these options ({dropped}); its own go under [protocol.{chosen}]"))
     });
     warnings.collect()
