@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 const PARTS: [(&str, &str); 4] = [
     ("messages.own", "the protocol's own"),
-    ("messages.idle", "idle"),
+    ("messages.idle", "heartbeats"),
     ("messages.after_loss", "retries after a loss"),
     ("messages.needless", "needless retries"),
 ];

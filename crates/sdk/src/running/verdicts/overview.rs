@@ -43,8 +43,8 @@ impl Overview {
 
     pub(super) fn describe_gate(&self) -> Option<String> {
         let GateExtent { seeds, seed_limit } = self.gate.as_ref()?;
-        let advice =
-            self.base_seeds_wanted.map_or_else(String::new, |wanted| format!(" To go on, store the base with --seeds {wanted}."));
+        let advise = |wanted| format!(" It ran out of stored seeds; to go on, store the base with --seeds {wanted} or more.");
+        let advice = self.base_seeds_wanted.map_or_else(String::new, advise);
         let limit = count_with_noun(*seed_limit, "seed");
         let percent = GATE_ERROR_RATE * 100.0;
         Some(format!("The gate used {seeds} of at most {limit}, with an error rate of {percent:.0} %.{advice}"))
