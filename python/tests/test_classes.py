@@ -283,6 +283,22 @@ class Results(InFolder):
         self.assertIn("pysyncobj==", (self.folder / "mine" / "requirements.txt").read_text())
         self.assertIn('name = "mine"', self.call("show", file="mine/scenario.toml"))
 
+    def test_states_that_differ_do_not_count_the_lost_updates(self) -> None:
+        source = """
+            class Node(Actor):
+                offers, guarantees = "register", ()
+                def on_start(self, ctx): self.value = 0
+                def on_request(self, ctx, request):
+                    self.value = request.value
+                    request.value == 1 and ctx.broadcast(1)
+                    ctx.reply(request, None)
+                def on_message(self, ctx, sender, message: int): self.value = message
+                def replicated_state(self): return self.value
+        """
+        self.write(source, workload={"updates": {"at": "100ms", "from": 0, "count": 2, "every": "100ms"}})
+        self.assertIsNone(self.report()["metrics"]["updates.lost"])
+        self.assertIn("Progress the live replicas are in 2 different states", self.call("run", status=1))
+
     def test_a_restart_is_no_lost_update(self) -> None:
         self.write_ordered(workload={"updates": {"at": "0s", "from": 0}}, faults=[{"at": "500ms", "for": "1ms", "crash": 0}])
         report = self.report()

@@ -119,6 +119,11 @@ fn judge_updates(run: &RunView<'_, Node>, report: &mut Report) {
         let convergence = &mut report.outcome.convergence;
         let unknown = convergence.updates.iter().filter(|update| update.acknowledged && update.holders == 0).count();
         convergence.missing = convergence.missing.saturating_sub(unknown as u32);
+        // States that differ do not tell which of several updates they lack.
+        if convergence.missing > 1 {
+            convergence.missing = 0;
+            report.outcome.additions_mut().lags.clear();
+        }
         return;
     }
     if report.finding(CONVERGES).is_none_or(|finding| finding.is_refuted()) {

@@ -78,7 +78,7 @@ impl<'r> SharedInputs<'r> {
             window_latencies: window.latencies().map(seconds).collect(),
             is_overloaded: window.overload().is_some(),
             measures_updates: match plan.entry().capabilities.hides_updates {
-                true => outcome.convergence.updates.iter().all(|update| !update.acknowledged || update.holders > 0),
+                true => do_states_show_updates(&outcome.convergence),
                 false => {
                     !plan.entry().capabilities.is_opaque
                         || outcome.convergence.replicated && (!plan.has_probes() || outcome.convergence.missing > 0)
@@ -87,6 +87,13 @@ impl<'r> SharedInputs<'r> {
             window,
         }
     }
+}
+
+/// Whether equal states alone tell who holds each acknowledged update: a node that accepted it is live, and at most one is in doubt.
+fn do_states_show_updates(convergence: &ConvergenceOutcome) -> bool {
+    let acknowledged = || convergence.updates.iter().filter(|update| update.acknowledged);
+    let doubtful_count = acknowledged().filter(|update| update.holders < convergence.live).count();
+    doubtful_count <= 1 && acknowledged().all(|update| update.holders > 0)
 }
 
 /// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
