@@ -124,7 +124,7 @@ fn a_stored_base_is_compared_on_what_it_has() {
     folder.run(&words("run s.toml --seeds 20 --out before")).success();
     let gate = |flags: &str| folder.run(&words(&format!("check s.toml --against before {GATE} {flags}")));
     assert_says(&gate(""), 0, &["Every run is identical"]);
-    assert_says(&gate("--set interval=985ms"), 3, &["store the base with --seeds 80"]);
+    assert_says(&gate("--set interval=985ms"), 3, &["used 20 of at most 20 seeds", "store the base with --seeds 80"]);
     let as_released = |line: &str| {
         let mut run: Value = serde_json::from_str(line).unwrap();
         let is_headline =

@@ -140,7 +140,7 @@ impl Experiment {
             table: tabulate(results, &self.request.columns, &verdicts)?,
             shows_table: comparisons.is_empty() || !self.request.vary.is_empty() || !self.request.columns.is_empty(),
             comparisons,
-            gate: self.looks().map(|looks| GateExtent { seeds, seed_limit: looks.limit() }),
+            gate: self.looks().map(|looks| GateExtent { seeds, seed_limit: self.within_stored_seeds(looks.limit()).max(seeds) }),
             base_seeds_wanted: Some(next_look.unwrap_or(seeds)).filter(|wanted| self.within_stored_seeds(*wanted) < *wanted),
         });
         checked.iter_mut().for_each(|(point, _)| point.overview = Some(overview.clone()));
