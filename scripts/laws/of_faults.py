@@ -12,7 +12,7 @@ REFUSED_COUNT = 200
 
 #: The remarks that explain why a value looks better than the run was.
 ABOUT_LEFT_OUT = {
-    *("partial", "lower-bound", "never", "omits-unanswered"),
+    *("partial", "lower-bound", "abandoned-work", "never", "omits-unanswered"),
     *("undone-work", "includes-refusals", "includes-idle", "idle-rounds", "omits-repairs", "omits-cut-off"),
     *("last-fault-only", "no-success", "reads-differ", "new-chains", "later-work", "state-moves-on"),
 }

@@ -28,7 +28,7 @@ def idle_tail(protocol: Protocol) -> Iterator[Trial]:
             # A first election is spread over the run.
             yield protocol.trial(metric, worlds, abs(a - b) > max(0.1 * a, IDLE_NOISE[metric.name]), shown(a, b), {"rarely-idle"})
         elif metric.is_time or metric.is_unit_cost or metric.unit == "ratio" or metric.name == "messages.own":
-            kinds = {"includes-idle", "idle-rounds", "reads-differ", "state-moves-on", "lower-bound", "partial", "never"}
+            kinds = {"includes-idle", "idle-rounds", "reads-differ", "state-moves-on", "lower-bound", "abandoned-work", "partial", "never"}
             yield protocol.trial(metric, worlds, not is_close(a, b, 0.05), shown(a, b), kinds)
 
 

@@ -91,6 +91,24 @@ fn a_cost_says_what_it_leaves_out() {
 }
 
 #[test]
+fn a_cost_is_no_lower_bound_if_the_nodes_have_given_up() {
+    let folder = five_nodes("workload.updates = { at = '1s', from = 0 }");
+    let alone = report(&folder, "--set protocol=local");
+    assert_eq!(alone["qualifiers"]["cost.messages"]["is"], "abandoned-work");
+}
+
+#[test]
+fn an_idle_rate_is_marked_if_it_includes_a_silent_start() {
+    for (first_update, is_marked) in [("1s", false), ("20s", true)] {
+        let folder = five_nodes(&format!("workload.updates = {{ at = '{first_update}', from = 0 }}"));
+        let push = report(&folder, "--set protocol=gossip --set mode=push --set fanout=1 --set interval=500ms");
+        assert_eq!(push["qualifiers"]["idle.messages"]["is"] == "silent-start", is_marked, "{}", push["qualifiers"]);
+        assert_near(metric(&push, "idle.messages"), if is_marked { 1.0 } else { 2.0 }, 0.1);
+        assert_eq!(report(&folder, "")["qualifiers"].get("idle.messages"), None, "Raft has heartbeats from its start");
+    }
+}
+
+#[test]
 fn a_cost_is_marked_if_late_retries_count_as_idle() {
     let folder = five_nodes(&format!("{TEN_UPDATES}first-leader = 0"));
     assert_eq!(report(&folder, "")["qualifiers"].get("cost.messages"), None);

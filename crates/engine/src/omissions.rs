@@ -106,10 +106,12 @@ pub enum Limit {
     ByReplica,
     IdleRetries,
     UnseenUpdates,
+    AbandonedWork,
+    SilentStart,
 }
 
 impl Limit {
-    pub const ALL: [Limit; 26] = {
+    pub const ALL: [Limit; 28] = {
         use Limit::*;
         [
             OmitsCutOff,
@@ -138,6 +140,8 @@ impl Limit {
             ByReplica,
             IdleRetries,
             UnseenUpdates,
+            AbandonedWork,
+            SilentStart,
         ]
     };
 
@@ -188,6 +192,10 @@ impl Limit {
             ),
             Limit::UnseenUpdates => {
                 ("unseen-updates", "in which the class did not apply each update in on_request; define applied_requests")
+            }
+            Limit::AbandonedWork => ("abandoned-work", "in which the nodes fell silent before the work was done"),
+            Limit::SilentStart => {
+                ("silent-start", "in which the idle time includes a start without any traffic, before the first request")
             }
             Limit::StateMovesOn => {
                 ("state-moves-on", "in which the state also changes without requests, and that counts as work")

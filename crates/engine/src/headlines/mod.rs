@@ -39,6 +39,8 @@ pub struct Headlines {
     /// The time of the run, and the part in which nothing was outstanding, each summed over the connected nodes, in ns.
     pub node_time: u128,
     pub idle_node_time: u128,
+    /// The part of the idle time before the first request, if no replica had sent anything by then.
+    pub silent_node_time: u128,
     /// The time in which something was outstanding.
     pub busy_time: Nanos,
     pub is_busy_at_end: bool,
@@ -105,6 +107,7 @@ pub(crate) struct HeadlineMeter {
     node_time: u128,
     idle_node_time: u128,
     busy_time: Nanos,
+    silent_node_time: u128,
 }
 
 impl HeadlineMeter {
@@ -131,6 +134,7 @@ impl HeadlineMeter {
             node_time: 0,
             idle_node_time: 0,
             busy_time: 0,
+            silent_node_time: 0,
         });
         absent.iter().for_each(|node| meter.set_running(Time::ZERO, node, false, convergence));
         for cut in dead_links(&run.network, nodes) {
@@ -175,6 +179,10 @@ impl HeadlineMeter {
         }
         self.notes[operation.index()] =
             OperationNote { is_read, is_at_connected_node: self.traffic.is_connected(replica), debt: None };
+        if self.tally.last_request.is_none() && self.traffic.is_silent() {
+            self.count_time(now);
+            self.silent_node_time = self.idle_node_time;
+        }
         self.tally.has_updates |= !is_read;
         self.tally.last_request = Some(now);
     }
@@ -349,6 +357,7 @@ impl HeadlineMeter {
             traffic: self.traffic.split(for_late_updates.amount),
             node_time: self.node_time,
             idle_node_time: self.idle_node_time - for_late_updates.node_time,
+            silent_node_time: self.silent_node_time,
             busy_time: self.busy_time,
             is_busy_at_end: self.traffic.outstanding() != Work::IDLE,
             operations: self.tally,

@@ -209,6 +209,11 @@ impl TrafficMeter {
         Amount { syncs: self.syncs[index], ..self.messages(index, |_| true) }
     }
 
+    /// Whether no replica has sent a message to another so far.
+    pub(super) fn is_silent(&self) -> bool {
+        (0..Work::SLOTS).all(|index| self.amount(index).messages == 0)
+    }
+
     pub(super) fn idle_without_heartbeats(&self) -> Amount {
         Amount { syncs: self.syncs[Work::IDLE.index()], ..self.messages(Work::IDLE.index(), |kind| !kind.is_heartbeat()) }
     }

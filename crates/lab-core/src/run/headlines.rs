@@ -8,7 +8,7 @@ use crate::reading::{Limit, Qualifier, Reading};
 use crate::statistics::Quantile;
 use quorate_engine::internal::{Amount, EventValues, HasAdditions, Headlines, Outage};
 use quorate_engine::ledger::Ledger;
-use quorate_engine::outcome::Outcome;
+use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::time::{Nanos, SECOND, Time, seconds};
 
 /// A run that is idle for less than one part in so many may not show a single idle round.
@@ -47,6 +47,8 @@ pub(crate) struct HeadlineRun<'r> {
     pub(crate) end: Time,
     has_updates: bool,
     is_replicated: bool,
+    /// A longer run would have no further event.
+    has_ended_quiet: bool,
     ledger: &'r Ledger,
 }
 
@@ -59,6 +61,7 @@ impl<'r> HeadlineRun<'r> {
             end: outcome.end(),
             has_updates: is_probed.unwrap_or(!outcome.convergence.updates.is_empty()),
             is_replicated: is_probed.unwrap_or(outcome.convergence.replicated),
+            has_ended_quiet: outcome.stopped == StopReason::Quiet,
             ledger: &outcome.ledger,
         })
     }
@@ -116,7 +119,8 @@ impl<'r> HeadlineRun<'r> {
         let possible_retries = part(self.data.traffic.possible_retries).min(timed);
         let may_omit_retries = possible_retries * NOTABLE_SHARE_DIVISOR > part(work) && self.ledger.between_replicas().lost() > 0;
         let retries = may_omit_retries.then_some(Qualifier::Limited(Limit::IdleRetries));
-        let qualifier = is_unfinished.then_some(Qualifier::LowerBound).or(omits_cut_off).or(later_work).or(estimate).or(retries);
+        let unfinished = if self.has_ended_quiet { Qualifier::Limited(Limit::AbandonedWork) } else { Qualifier::LowerBound };
+        let qualifier = is_unfinished.then_some(unfinished).or(omits_cut_off).or(later_work).or(estimate).or(retries);
         HeadlineValue { number: Some(part(work) as f64 / count as f64), qualifier }
     }
 
@@ -127,7 +131,7 @@ impl<'r> HeadlineRun<'r> {
 
     /// Heartbeats go on during work. Other idle traffic turns into work then, and so counts against the idle time alone.
     fn idle_rate(&self, part: fn(Amount) -> u64) -> HeadlineValue {
-        let Headlines { traffic, node_time, idle_node_time, .. } = self.data;
+        let Headlines { traffic, node_time, idle_node_time, silent_node_time, .. } = self.data;
         if *node_time == 0 {
             return HeadlineValue::default();
         }
@@ -143,7 +147,9 @@ impl<'r> HeadlineRun<'r> {
         let while_idle = others as f64 * SECOND as f64 / *idle_node_time as f64;
         let omits_cut_off = part(traffic.cut_off) * NOTABLE_SHARE_DIVISOR > part(traffic.idle);
         let estimate = (self.probe_interval().is_some() && others > 0).then_some(Limit::UnknownCauses);
-        let qualifier = omits_cut_off.then_some(Limit::OmitsCutOff).or(estimate).map(Qualifier::Limited);
+        let is_diluted = heartbeats + others > 0 && silent_node_time * u128::from(NOTABLE_SHARE_DIVISOR) > *idle_node_time;
+        let silent_start = is_diluted.then_some(Limit::SilentStart);
+        let qualifier = omits_cut_off.then_some(Limit::OmitsCutOff).or(estimate).or(silent_start).map(Qualifier::Limited);
         HeadlineValue { number: Some(self.rate(heartbeats) + while_idle.min(others_max)), qualifier }
     }
 

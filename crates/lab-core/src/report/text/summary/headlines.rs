@@ -80,6 +80,7 @@ impl<'r> HeadlineText<'r> {
             self.report.omissions().find(|(name, _)| *name == COST_MESSAGES).map(|(_, omission)| Qualifier::from(omission));
         text += match cost.qualifier.or(noted) {
             Some(Qualifier::LowerBound | Qualifier::Limited(Limit::ReadsDiffer)) => "; the work had not ended",
+            Some(Qualifier::Limited(Limit::AbandonedWork)) => "; the work was left undone",
             Some(Qualifier::Limited(Limit::LaterWork)) => "; work after the answer counts as idle",
             Some(Qualifier::Limited(Limit::IdleRetries)) => "; late retries count as idle",
             Some(Qualifier::Limited(Limit::UnknownCauses)) => "; an estimate",
@@ -144,9 +145,11 @@ impl<'r> HeadlineText<'r> {
         if 2 * traffic.unrequested.messages > work.messages && whole_rate != rounded(messages) {
             text += &format!("; {} with the work", format_number(whole_rate));
         }
-        if idle.qualifier == Some(Qualifier::Limited(Limit::OmitsCutOff)) {
-            text += ", among connected nodes";
-        }
+        text += match idle.qualifier {
+            Some(Qualifier::Limited(Limit::OmitsCutOff)) => ", among connected nodes",
+            Some(Qualifier::Limited(Limit::SilentStart)) => "; the silence before the first request counts too",
+            _ => "",
+        };
         Some(self.fact("Idle", text, &[IDLE_MESSAGES]))
     }
 
