@@ -2,6 +2,7 @@
 
 use crate::closed_form::ClosedForm;
 use crate::collections::ChunkMap;
+use crate::drivers::storm::Storm;
 use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
 use crate::finding::Finding;
@@ -80,6 +81,10 @@ pub struct OutcomeAdditions {
     pub omissions: Vec<(&'static str, Omission)>,
     /// Whether the recorded script passed [its limit](crate::internal::limit_recorded_script), and was discarded.
     pub is_script_too_long: bool,
+    /// Set if a storm of messages has ended the run.
+    pub storm: Option<Storm>,
+    /// Names the objects outside the nodes that the handlers of a user's protocol have changed.
+    pub shared_objects: Vec<String>,
 }
 
 /// Sums over the forced writes that one disk has started.

@@ -11,6 +11,7 @@ pub use crate::cuts::as_cut;
 pub use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
 pub use crate::drivers::explore::moments::{MomentWatcher, watch_moments};
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
+pub use crate::drivers::storm::Storm;
 pub use crate::event_log::{
     Ancestry, Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact,
     request_event_log,
@@ -110,6 +111,20 @@ pub fn initial_state<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Option<cra
 /// Makes a recorded run discard its script as soon as the text of that script is certain to exceed `bytes_max`.
 pub fn limit_recorded_script(setup: &mut crate::setup::Setup, bytes_max: usize) {
     setup.settings_mut().script_bytes_max = Some(bytes_max);
+}
+
+/// Lets a [`Storm`] end the run. Messages that multiply, but are no copies of each other, may first fill a queue of `queue_max`.
+pub fn end_storms(run: &mut crate::description::RunDescription, queue_max: u64) {
+    run.storm_queue_max = Some(queue_max);
+}
+
+/// Equal for the measured runs of one scenario, and for their repetitions. It has no effect on a run.
+pub fn scenario_id(setup: &crate::setup::Setup) -> Option<u64> {
+    setup.settings().scenario_id
+}
+
+pub fn set_scenario_id(setup: &mut crate::setup::Setup, id: u64) {
+    setup.settings_mut().scenario_id = Some(id);
 }
 
 /// Lets [`report_fingerprint`] skip the digests. The run must not be traced, because traces and certificates contain them.

@@ -72,6 +72,9 @@ const TIMER_CLASS: u32 = 1;
 const OTHER_CLASS: u32 = 2;
 const SLOW_MESSAGE_CLASS: u32 = 3;
 
+/// The variant of [`Event::HopArrival`] in a tag.
+const HOP_ARRIVAL: u32 = 3;
+
 /// Pending events in order of time, in a timing wheel.
 pub(crate) struct TimedSchedule<M> {
     wheel: Wheel,
@@ -123,7 +126,7 @@ impl<M> Schedule<M> for TimedSchedule<M> {
             Event::Timeout(operation) => (OTHER_CLASS, 2, u64::from(operation.0)),
             Event::WaitOver(operation, number) => (OTHER_CLASS, 7, pack(operation, number)),
             Event::NextOperation => (OTHER_CLASS, 8, 0),
-            Event::HopArrival(number) => (OTHER_CLASS, 3, number),
+            Event::HopArrival(number) => (OTHER_CLASS, HOP_ARRIVAL, number),
             Event::ServiceDone(number) => (OTHER_CLASS, 4, u64::from(number)),
             Event::ClockJump => (OTHER_CLASS, 5, 0),
             Event::DelayedSend(number) => (OTHER_CLASS, 6, number),
@@ -194,7 +197,7 @@ impl<M> TimedSchedule<M> {
             (_, 0) => Event::RequestArrival(OpId(data as u32), (data >> 32) as u32),
             (_, 1) => Event::ReplyArrival(data as u32),
             (_, 2) => Event::Timeout(OpId(data as u32)),
-            (_, 3) => Event::HopArrival(data),
+            (_, HOP_ARRIVAL) => Event::HopArrival(data),
             (_, 4) => Event::ServiceDone(data as u32),
             (_, 5) => Event::ClockJump,
             (_, 6) => Event::DelayedSend(data),
@@ -213,6 +216,20 @@ impl<M> TimedSchedule<M> {
     #[inline(always)]
     pub(crate) fn message<'a>(&'a self, payload: &'a Payload) -> &'a M {
         self.messages.get(payload)
+    }
+
+    /// Visits the messages in flight, in no particular order. `relayed` finds that of an [`Event::HopArrival`].
+    pub(crate) fn visit_messages<'a>(&'a self, relayed: &dyn Fn(u64) -> Option<&'a M>, visit: &mut dyn FnMut(&M, Chain)) {
+        for entry in self.wheel.iter() {
+            let message = match (entry.tag.class(), entry.tag.timer()) {
+                (FAST_MESSAGE_CLASS | SLOW_MESSAGE_CLASS, _) => Some(self.messages.get(&entry.payload)),
+                (OTHER_CLASS, HOP_ARRIVAL) => relayed(*self.event_data.get(&entry.payload)),
+                _ => None,
+            };
+            if let Some(message) = message {
+                visit(message, chain_of(entry.tag));
+            }
+        }
     }
 
     /// See [`Wheel::prefetch_from`].

@@ -112,6 +112,8 @@ pub struct Settings {
     pub(crate) script_bytes_max: Option<usize>,
     /// See [`crate::internal::allow_fingerprints`].
     pub(crate) allows_fingerprints: bool,
+    /// See [`crate::internal::scenario_id`].
+    pub(crate) scenario_id: Option<u64>,
 }
 
 /// How a group of hosts serves one kind of message.

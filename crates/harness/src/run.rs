@@ -66,6 +66,9 @@ impl<A: Actor> RunView<'_, A> {
     }
 }
 
+/// A queue of this length takes at least a gigabyte.
+const STORM_QUEUE_MAX: u64 = 1 << 25;
+
 /// The message delays of an operation that the contacted replica answers locally: one request and one response.
 const ROUND_TRIP_DELAYS: u16 = 2;
 
@@ -318,6 +321,7 @@ pub struct Prepared<D: Declaration> {
 pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.into(), D::ROLES)?;
     run.is_quiescent = D::IS_QUIESCENT;
+    quorate_engine::internal::end_storms(&mut run, STORM_QUEUE_MAX);
     let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());
     if has_liars || run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some()) {
         let options = D::options(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;

@@ -10,6 +10,7 @@ pub use crate::describe::comparison::comparison_with_original;
 pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
 pub use crate::describe::starter::starter;
 use crate::expect::Expectation;
+pub use crate::expect::checks::NO_STORM;
 pub use crate::expect::proviso::NotApplied;
 pub use crate::explore::moment::starting_at;
 pub use crate::explore::outcomes::{FoundOutcomes, FoundValue};
@@ -165,6 +166,10 @@ pub fn trace_periods(plan: &Plan, seed: u64, selection: TraceSelection, periods:
 /// Like [`crate::run::run_seed`].
 pub fn run_table_job(table: &TablePlan, job: Job) -> Result<RunRow, RunFailure> {
     table.run_row(job)
+}
+
+pub fn plans_of_table(table: &TablePlan) -> impl Iterator<Item = &Plan> {
+    table.plans()
 }
 
 /// Like [`TablePlan::report`] and [`TablePlan::bugs_found`].

@@ -137,3 +137,58 @@ fn reported_digests_suffice_for_convergence() {
 fn without_any_digest_the_hook_is_named() {
     reporter().set("nodes=3").seeds(1).assert_holds();
 }
+
+/// Sends each message on to all other nodes, until its hop count is used up. With a step of 0, that never happens.
+struct Relay;
+
+impl Relay {
+    fn flood(io: &mut Io<'_, '_, Self>, hops: u8) {
+        let own = io.node();
+        (0..io.nodes()).map(NodeId).filter(|node| *node != own).for_each(|node| io.send(node, &[hops]));
+    }
+}
+
+impl Library for Relay {
+    const NAME: &'static str = "relay";
+    const OPTIONS: &'static [Field] = &[Field::flag("counts", false, "Whether a relay lowers the hop count.")];
+    type Timer = ();
+
+    fn start(_: &mut Io<'_, '_, Self>) -> Self {
+        Relay
+    }
+
+    fn receive(&mut self, io: &mut Io<'_, '_, Self>, _: NodeId, bytes: &[u8]) {
+        if bytes[0] > 0 {
+            Relay::flood(io, bytes[0] - u8::from(io.options().flag("counts")));
+        }
+    }
+
+    fn timer(&mut self, _: &mut Io<'_, '_, Self>, (): ()) {}
+
+    fn update(&mut self, io: &mut Io<'_, '_, Self>, _: u32, _: u64) -> bool {
+        Relay::flood(io, 5);
+        true
+    }
+
+    fn state(&self) -> impl std::fmt::Debug {}
+}
+
+fn relay() -> quorate::ScenarioTest {
+    const PROTOCOL: Protocol = Protocol::of_library::<Relay>();
+    quorate::scenario("tests/relay.toml").with(&PROTOCOL).seeds(1)
+}
+
+#[test]
+#[should_panic(expected = "are in flight, and they still multiply")]
+fn a_storm_ends_the_run() {
+    relay().assert_holds();
+}
+
+#[test]
+#[ignore = "slow: a smaller flood could never be taken for a storm"]
+fn a_flood_that_ends_is_no_storm() {
+    // Six generations of eight times the size, because of the hop count, and then because the run ends.
+    let messages = f64::from((1..=6).map(|generation| 8_u32.pow(generation)).sum::<u32>());
+    assert_eq!(relay().set("counts=true").run().metric("messages.total"), messages);
+    assert_eq!(relay().set("duration=1055ms").run().metric("messages.total"), messages);
+}

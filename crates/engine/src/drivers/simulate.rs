@@ -2,7 +2,8 @@
 
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
-use crate::actor::Actor;
+use super::storm::{Census, ENTRIES_PER_STORM_CHECK, Storm, StormDetector};
+use crate::actor::{Actor, Message};
 use crate::additions::{HasAdditions, OutcomeAdditions};
 use crate::chain::Chain;
 use crate::description::RunDescription;
@@ -18,6 +19,7 @@ use crate::setup::{Setup, StopCondition, Workload};
 use crate::time::Time;
 use crate::timers::{Slots, TimerSlot};
 use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
+use crate::wire::Wire;
 use crate::world::{Admission, Envelope, NodeStatus, TimelineEvent, World};
 
 #[doc(hidden)]
@@ -61,6 +63,7 @@ pub struct Simulation<A: Actor, O: Observer> {
     converged_at: Option<(Time, u64)>,
     /// The events so far, if they are recorded for a replay.
     steps: Option<Vec<Step>>,
+    storm: Option<Storm>,
 }
 
 /// A handled event, recorded for replay.
@@ -108,7 +111,7 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         world.cut_dead_links();
         world.plan_probes();
         world.start();
-        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None };
+        let mut simulation = Simulation { world, stop_reason: None, converged_at: None, steps: None, storm: None };
         simulation.note_convergence();
         simulation
     }
@@ -139,16 +142,24 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         }
         self.world.restrict_direct_delivery(self.steps.is_some());
         let limit = self.world.events.saturating_add(events);
-        let mut entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
+        let mut popped_count = 0;
         let mut livelock_detector = LivelockDetector::default();
+        let run = &self.world.run;
+        let mut storm_detector = StormDetector::new(run.nodes, run.duration, run.storm_queue_max);
         while self.stop_reason.is_none() && self.world.events < limit {
-            let entries = entries_until_check.min(limit - self.world.events);
-            entries_until_check -= self.process_entries(entries);
+            let until_check = ENTRIES_PER_STORM_CHECK - popped_count % ENTRIES_PER_STORM_CHECK;
+            let popped = self.process_entries(until_check.min(limit - self.world.events));
+            popped_count += popped;
             if self.world.error.is_some() {
                 break;
             }
-            if entries_until_check == 0 {
-                entries_until_check = EVENTS_PER_LIVELOCK_CHECK;
+            if popped < until_check {
+                continue;
+            }
+            if storm_detector.wants_census(self.world.schedule.len()) {
+                self.look_for_storm(&mut storm_detector);
+            }
+            if popped_count.is_multiple_of(EVENTS_PER_LIVELOCK_CHECK) {
                 let system_size = self.world.nodes.len() + self.world.schedule.len();
                 if let Err(livelock) = livelock_detector.check(self.world.now, system_size) {
                     self.world.fail(livelock);
@@ -156,6 +167,20 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             }
         }
         self.world.error.clone().map_or(Ok(self.stop_reason.is_some()), Err)
+    }
+
+    #[cold]
+    fn look_for_storm(&mut self, detector: &mut StormDetector) {
+        let world = &self.world;
+        let mut census = Census::new(world.now, world.schedule.len());
+        world.schedule.visit_messages(&|number| world.relayed_message(number), &mut |message, chain| {
+            census.add(message.kind(), chain.depth(), &|| message.wire_digest());
+        });
+        self.storm = detector.judge(census, &|kind| A::message_kinds(&world.options)[kind].name);
+        if self.storm.is_some() {
+            // The released reasons have none that fits.
+            self.stop_reason = Some(StopReason::Duration);
+        }
     }
 
     /// The main loop. Pops up to `count` queue entries and returns how many it popped. Returns early if the run may have ended.
@@ -456,6 +481,8 @@ impl<A: Actor> Simulation<A, Ledger> {
             other_responders: std::mem::take(&mut world.operations.other_responders),
             last_timer: world.nodes.iter().flat_map(|node| node.timers.slots()).filter_map(TimerSlot::due_at).max(),
             findings: Vec::new(),
+            storm: self.storm.take(),
+            shared_objects: Vec::new(),
         }
     }
 

@@ -194,6 +194,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.schedule.push_event(arrival.key, next, chain, Event::HopArrival(number));
     }
 
+    pub(crate) fn relayed_message(&self, number: u64) -> Option<&A::Message> {
+        self.hops_in_flight.get(&number).map(|hop| &hop.message)
+    }
+
     /// Handles the arrival of the hop with this number at `relay`.
     #[inline(never)]
     pub(super) fn receive_hop(&mut self, relay: NodeId, chain: Chain, number: u64) {

@@ -14,6 +14,10 @@ pub(crate) const ANSWERED: CheckInfo = CheckInfo::new(
     "every operation that starts after the last fault has ended gets a response or a refusal; checked only if the scenario expects it",
 );
 
+/// Only a run that a storm of messages has ended has this check, which is then undecided.
+pub const NO_STORM: &str = "no-storm";
+pub(crate) const ENDED_BY_STORM: &str = "a storm of messages ended the run";
+
 /// The name of the check of an assertion.
 pub(crate) fn check_name(message: &str) -> String {
     format!("assertion({message})")

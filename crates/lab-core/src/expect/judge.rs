@@ -82,8 +82,11 @@ impl Claim {
         if status == VerdictStatus::Failed && lacks_value { VerdictStatus::Held } else { status }
     }
 
-    /// The reason why a missed bound is no failure: the run ended before the metric had its final value.
+    /// The reason why a bound is undecided: the run ended before the metric had its final value.
     fn premature_reason<'r>(&self, run: &'r impl RunResults) -> Option<&'r str> {
+        if matches!(self, Claim::Compare(_)) && run.check(super::checks::NO_STORM).is_some() {
+            return Some(super::checks::ENDED_BY_STORM);
+        }
         let Claim::Compare(comparison @ Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) =
             self
         else {

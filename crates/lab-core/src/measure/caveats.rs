@@ -9,6 +9,8 @@ pub const MARK: &str = "*";
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum CaveatKind {
     EndedEarly,
+    Storm,
+    SharedMemory,
     FaultWithoutEffect,
     TriggerWithoutEffect,
     StepWithoutEffect,
@@ -21,8 +23,10 @@ pub(crate) enum CaveatKind {
     Unjudged,
 }
 
-const NAMES: [(CaveatKind, &str); 10] = [
+const NAMES: [(CaveatKind, &str); 12] = [
     (CaveatKind::EndedEarly, "ended-early"),
+    (CaveatKind::Storm, "storm"),
+    (CaveatKind::SharedMemory, "shared-memory"),
     (CaveatKind::FaultWithoutEffect, "fault-without-effect"),
     (CaveatKind::TriggerWithoutEffect, "trigger-without-effect"),
     (CaveatKind::StepWithoutEffect, "step-without-effect"),
@@ -52,6 +56,8 @@ impl CaveatKind {
     fn clause(self) -> &'static str {
         match self {
             CaveatKind::EndedEarly => "a violation ended the run early",
+            CaveatKind::Storm => "a storm of messages ended the run early",
+            CaveatKind::SharedMemory => "handlers changed an object that all nodes share; give each node its own, in self",
             CaveatKind::FaultWithoutEffect => "a planned fault had no effect",
             CaveatKind::TriggerWithoutEffect => "a planned fault had no effect, because its trigger never fired",
             CaveatKind::LimitedByOption => "an option limited the run",

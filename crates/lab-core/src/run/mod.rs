@@ -41,6 +41,7 @@ mod sequential;
 mod service;
 #[allow(missing_docs, reason = "internal to reports; not public API")]
 pub mod sides;
+mod storm;
 #[allow(missing_docs, reason = "shared only through `internal`")]
 pub(crate) mod wanted;
 mod window;
@@ -72,9 +73,10 @@ pub use overload::Overloaded;
 pub(crate) use plan_runs::{PlanRuns, RunSummary};
 use quorate_check::Verdict;
 use quorate_check::history::History;
+use quorate_engine::Wire;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::{HasAdditions, OutcomeAdditions};
+use quorate_engine::internal::{HasAdditions, OutcomeAdditions, set_scenario_id};
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
@@ -246,6 +248,9 @@ fn measure_run<'p>(
     setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
     let events = event_measures::EventMeasures::of(plan);
     events.ask(&mut setup);
+    if plan.checksum_of_class().is_some() {
+        set_scenario_id(&mut setup, id_of_scenario(plan));
+    }
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
     let _checks_off = plan.additions().only_measures.then(HistoryChecksOff::begin);
@@ -283,6 +288,16 @@ fn measure_run<'p>(
         evidence: report.evidence,
         history,
     })
+}
+
+/// Commands repeat a run with further expectations and measures, which do not change its events.
+fn id_of_scenario(plan: &Plan) -> u64 {
+    let mut scenario = plan.to_json();
+    for key in ["seed", "expect", "measures"] {
+        scenario[key].take();
+    }
+    scenario.as_object_mut().into_iter().for_each(|keys| keys.retain(|_, value| !value.is_null()));
+    scenario.to_string().wire_digest()
 }
 
 /// Only what a monitor has seen stands, since that may have ended the run.
@@ -332,6 +347,7 @@ fn run_with_checks(
 ) -> Result<Report, RunFailure> {
     let mut report = run_protocol(plan, || run(job))?;
     expected_checks::judge(plan, job, &mut report);
+    storm::judge(&mut report);
     // Reports name the harm before the message that led to it.
     report.checks.compact_sort_by_key(|check| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&check.name));
     Ok(report)

@@ -31,6 +31,7 @@ pub(crate) struct Ending {
     pub(crate) at: Time,
     /// The check whose violation ended the run, as an exception in a class does.
     pub(crate) violated: Option<&'static str>,
+    pub(crate) is_storm: bool,
     stopped: StopReason,
 }
 
@@ -41,11 +42,17 @@ impl Ending {
         let at =
             violated.and_then(|name| outcome.findings().iter().find(|finding| finding.check == name)?.times.first().copied());
         // A program's run ends just after its violation, but the engine lets that of a class idle until its duration.
-        Ending { at: at.filter(|at| at.0 + 1 < outcome.ended.0).unwrap_or(outcome.ended), violated, stopped: outcome.stopped }
+        Ending {
+            at: at.filter(|at| at.0 + 1 < outcome.ended.0).unwrap_or(outcome.ended),
+            violated,
+            is_storm: outcome.additions().storm.is_some(),
+            stopped: outcome.stopped,
+        }
     }
 
     pub(crate) fn cause(&self) -> String {
-        self.violated.map_or_else(|| self.stopped.name().to_string(), |check| format!("violation of {check}"))
+        let stop = if self.is_storm { "storm of messages" } else { self.stopped.name() };
+        self.violated.map_or_else(|| stop.to_string(), |check| format!("violation of {check}"))
     }
 }
 
@@ -91,6 +98,11 @@ impl RunReport<'_> {
             let detail = format!("{check} is violated at {}", format_seconds(at.seconds()));
             caveats.push(RunCaveat { kind: CaveatKind::EndedEarly, detail });
         }
+        let additions = self.outcome.additions();
+        caveats.extend(
+            additions.storm.iter().map(|storm| RunCaveat { kind: CaveatKind::Storm, detail: super::storm::describe(storm) }),
+        );
+        caveats.extend(listing(CaveatKind::SharedMemory, additions.shared_objects.clone()));
         let (untriggered, mut faults): (Vec<_>, Vec<_>) =
             self.faults_without_effect().into_iter().partition(|(result, _)| *result == FaultResult::NotTriggered);
         let late_changes = self.plan.network.changes.iter().filter(|change| change.at >= self.outcome.ended);

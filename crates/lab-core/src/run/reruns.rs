@@ -80,15 +80,25 @@ pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: 
 /// The checks that are violated or undecided, but might hold if the run went on.
 fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     let outcome = &report.outcome;
-    let is_final = |check: &str| {
-        SAFETY_CHECKS.iter().any(|safety| safety.name == check)
-            || outcome.violations.iter().any(|violation| violation.broken.property == check)
-            || check == ANSWERED.name && answered::has_timeout_expired(job, outcome)
-    };
+    if outcome.additions().storm.is_some() {
+        return Vec::new();
+    }
+    let is_final =
+        |check: &str| is_of_safety(outcome, check) || check == ANSWERED.name && answered::has_timeout_expired(job, outcome);
     // The checks of programs judge only reads that came late enough.
     let findings = report.checks.iter().filter(|check| check.verdict != Verdict::Ok).map(|check| finding_of(check, outcome));
     let open = findings.filter(|finding| matches!(finding.status, Status::Violated | Status::Undecided));
     open.filter(|finding| !plan.entry().capabilities.is_opaque && !is_final(finding.check)).collect()
+}
+
+fn is_of_safety(outcome: &Outcome, check: &str) -> bool {
+    SAFETY_CHECKS.iter().any(|safety| safety.name == check)
+        || outcome.violations.iter().any(|violation| violation.broken.property == check)
+}
+
+/// Whether the check is violated, and would be in every longer run.
+pub(super) fn is_final_violation(report: &Report, check: &'static str) -> bool {
+    is_of_safety(&report.outcome, check) && report.finding(check).is_some_and(|finding| finding.is_refuted())
 }
 
 /// Returns the suspects that longer runs do not confirm, each with the way to decide it.
@@ -179,7 +189,9 @@ fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos, repairs: &[ScheduledFaul
     for population in &mut setup.populations {
         population.until = population.until.min(Time(job.setup.duration));
     }
-    run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()
+    let report =
+        run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()?;
+    report.outcome.additions().storm.is_none().then_some(report)
 }
 
 fn disk_proviso(job: &Job<'_>) -> &'static str {

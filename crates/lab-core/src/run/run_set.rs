@@ -4,9 +4,10 @@
 use super::check_tally::CheckTallies;
 use super::multi_run::overall_verdict;
 use super::{CheckSummary, OperationLatencies};
+use crate::expect::checks::ENDED_BY_STORM;
 use crate::expect::{Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus};
 use crate::measure::columns::{Column, ColumnStore, SpillFile};
-use crate::measure::{Caveats, Distribution, Estimate, Measure, Released, RunRow, Sample, Shared, Statistics};
+use crate::measure::{CaveatKind, Caveats, Distribution, Estimate, Measure, Released, RunRow, Sample, Shared, Statistics};
 use crate::numbers::{count_with_noun, format_value};
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
@@ -149,11 +150,17 @@ impl<'e> RunSet<'e> {
     /// `is_final` says that no further runs may follow, so that an assertion which none has reached is a failure.
     pub(crate) fn judge(&self, rule: StoppingRule, is_final: bool) -> io::Result<Judgement> {
         let latencies = self.latencies.iter().flat_map(|column| column.iter(&self.store));
+        let has_storm = !self.caveats.only(CaveatKind::Storm).is_empty();
         let judge = |((tally, sample), expectation): (&(ExpectationTally<'_>, Option<Sample>), &Expectation)| {
             let values_of = |_| sample.iter().flat_map(|sample| sample.released_values(&self.store));
             let mut verdict = tally.verdict(values_of, latencies.clone(), rule);
             let estimate = sample.as_ref().map(|sample| self.estimate_beside(sample, &verdict));
             estimate.iter().for_each(|estimate| qualify(&mut verdict, &expectation.claim, estimate));
+            if has_storm && matches!(expectation.claim, Claim::Compare(_)) && !expectation.claim.binds_each_run() {
+                verdict.standing = VerdictStatus::Undecided;
+                verdict.observed = ENDED_BY_STORM.to_string();
+                verdict.remarks = vec![ENDED_BY_STORM.to_string()];
+            }
             (verdict, estimate)
         };
         let (expectations, estimates): (Vec<_>, _) =

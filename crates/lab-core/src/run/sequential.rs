@@ -2,6 +2,7 @@
 //! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
 use super::{MultiRunReport, SeedResult, summarise};
+use crate::expect::checks::NO_STORM;
 use crate::expect::{Claim, RunResults, SequentialTest, StoppingRule, VerdictStatus};
 use crate::plan::Plan;
 use quorate_harness::hosted::PYTHON_CONDUCT;
@@ -17,13 +18,23 @@ pub struct StoppingTest<'p> {
     /// One certain failure decides the points, and a handler that hangs would take its time limit in each further run.
     has_points: bool,
     has_lost_points: bool,
+    /// After a storm of messages, the scenario cannot hold, and each further storm would take long.
+    has_storm: bool,
 }
 
 impl<'p> StoppingTest<'p> {
     /// `budget` is the maximum number of runs, at least 1. `is_fixed_sample` disables early stopping.
     pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> StoppingTest<'p> {
         let tests = plan.expectations.iter().map(|expectation| SequentialTest::new(expectation, budget)).collect();
-        StoppingTest { tests, runs: 0, budget, is_fixed_sample, has_points: plan.additions().points > 0, has_lost_points: false }
+        StoppingTest {
+            tests,
+            runs: 0,
+            budget,
+            is_fixed_sample,
+            has_points: plan.additions().points > 0,
+            has_lost_points: false,
+            has_storm: false,
+        }
     }
 
     /// Whether no more runs are needed.
@@ -31,7 +42,10 @@ impl<'p> StoppingTest<'p> {
         // If every expectation is certain to hold, the verdict rests on the checks, which any later run can violate.
         let rests_on_checks = self.tests.iter().all(|test| test.final_verdict() == Some(VerdictStatus::Held));
         let may_stop_early = !self.is_fixed_sample && !rests_on_checks;
-        self.runs >= self.budget || may_stop_early && self.tests.iter().all(SequentialTest::can_stop) || self.has_lost_points
+        self.runs >= self.budget
+            || may_stop_early && self.tests.iter().all(SequentialTest::can_stop)
+            || self.has_lost_points
+            || self.has_storm
     }
 
     /// Adds the run of the next seed.
@@ -42,6 +56,7 @@ impl<'p> StoppingTest<'p> {
     pub(crate) fn observe(&mut self, run: &impl RunResults) {
         self.tests.iter_mut().for_each(|test| test.add_run(run));
         self.runs += 1;
+        self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
         if self.has_points && !self.is_fixed_sample {
             let has_failed = |test: &SequentialTest<'_>| test.can_stop() && test.final_verdict() == Some(VerdictStatus::Failed);
             let is_violated =

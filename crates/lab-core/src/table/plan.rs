@@ -224,6 +224,10 @@ impl TablePlan {
         self.run_row(job).map(RunRow::into_released)
     }
 
+    pub(crate) fn plans(&self) -> impl Iterator<Item = &Plan> {
+        self.scenarios.iter().map(|scenario| &scenario.plan)
+    }
+
     pub(crate) fn run_row(&self, job: Job) -> Result<RunRow, RunFailure> {
         let scenario = &self.scenarios[job.scenario];
         if let Some(comparison) = &self.table.comparison {

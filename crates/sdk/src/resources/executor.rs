@@ -25,7 +25,8 @@ pub(crate) fn run_in_order<T: Send, E: Send>(
         Queue { started: 0, consumed: 0, end: count, running: 0, finished: ChunkMap::new(), consume: &mut consume, error: None };
     let executor =
         Executor { run: &run, thread_count, lead: lead_per_thread.saturating_mul(thread_count), queue: Mutex::new(queue) };
-    rayon::scope(|scope| executor.start_jobs(&mut executor.lock(), scope));
+    // If the other threads are busy, a stack of jobs would start the first one last, and it may make all others unnecessary.
+    rayon::scope_fifo(|scope| executor.start_jobs(&mut executor.lock(), scope));
     executor.lock().error.take().map_or(Ok(()), Err)
 }
 
@@ -75,16 +76,16 @@ impl<'a, T: Send, E: Send> Executor<'a, T, E> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn start_jobs<'s>(&'s self, queue: &mut Queue<'a, T, E>, scope: &rayon::Scope<'s>) {
+    fn start_jobs<'s>(&'s self, queue: &mut Queue<'a, T, E>, scope: &rayon::ScopeFifo<'s>) {
         while queue.running < self.thread_count && queue.started < queue.end.min(queue.consumed.saturating_add(self.lead)) {
             let job = queue.started;
             queue.started += 1;
             queue.running += 1;
-            scope.spawn(move |scope| self.run_job(job, scope));
+            scope.spawn_fifo(move |scope| self.run_job(job, scope));
         }
     }
 
-    fn run_job<'s>(&'s self, job: u64, scope: &rayon::Scope<'s>) {
+    fn run_job<'s>(&'s self, job: u64, scope: &rayon::ScopeFifo<'s>) {
         let result = catch_unwind(AssertUnwindSafe(|| (self.run)(job))).unwrap_or_else(|panic| {
             self.lock().end = 0;
             resume_unwind(panic)

@@ -7,6 +7,7 @@ use quorate_engine::internal::abridge;
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::Grid;
+use quorate_lab::internal::NO_STORM;
 use quorate_lab::report::escape::{escape_hidden, markdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -100,11 +101,11 @@ impl Grade {
     }
 }
 
-/// An exception explains all other failures of its run, and a violated check says more than a missed bound.
+/// An exception or a storm explains all other results of its run, and a violated check says more than a missed bound.
 fn gravest_case<'a>(results: &[&'a CheckedFile]) -> Option<(&'a CheckedFile, &'a CheckedCase)> {
     let cases = results.iter().flat_map(|&result| result.cases.iter().map(move |checked| (result, checked)));
     cases.filter(|(_, checked)| checked.case.standing != VerdictStatus::Held).min_by_key(|(_, checked)| {
-        let is_conduct = PYTHON_CONDUCT.iter().any(|check| check.name == checked.case.text);
+        let is_conduct = checked.case.text == NO_STORM || PYTHON_CONDUCT.iter().any(|check| check.name == checked.case.text);
         Reverse((checked.case.standing, is_conduct, checked.estimate.is_none()))
     })
 }

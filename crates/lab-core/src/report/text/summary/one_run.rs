@@ -146,7 +146,8 @@ impl RunReport<'_> {
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         let has_raised = PYTHON_CONDUCT.iter().any(|conduct| findings.iter().any(|finding| finding.check == Some(conduct.name)));
-        if (counts.ok == 0 || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_raised {
+        let has_ended_early = has_raised || self.ending().is_storm;
+        if (counts.ok == 0 || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_ended_early {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
         facts.extend(assertions::fact(
@@ -157,7 +158,13 @@ impl RunReport<'_> {
         facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         // The lines on faults and steps, and the evidence of a violation, have the other caveats.
-        for kind in [CaveatKind::StoppedAtConvergence, CaveatKind::ProbeTraffic, CaveatKind::Unjudged] {
+        for kind in [
+            CaveatKind::Storm,
+            CaveatKind::SharedMemory,
+            CaveatKind::StoppedAtConvergence,
+            CaveatKind::ProbeTraffic,
+            CaveatKind::Unjudged,
+        ] {
             facts.extend(self.caveats().only(kind).lines().into_iter().map(|line| ("Caveat", line)));
         }
         facts.extend(monitoring::alert_facts(self.sampled()));
