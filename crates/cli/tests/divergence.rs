@@ -1,5 +1,5 @@
-//! Tests the commands on a careless actor: `run --twice` reports its first nondeterministic event, `certify` refuses
-//! such a run, and `shrink` does not print its panics. Without arguments, this binary is the test. With a subcommand, it is a
+//! Tests the commands on a careless actor: `run --twice` reports its first nondeterministic event, commands with many
+//! seeds warn of it, `certify` refuses such a run, and `shrink` does not print its panics. Without arguments, this binary is the test. With a subcommand, it is a
 //! `quorate` command that includes the actor.
 
 use quorate::objects::broadcast::{Broadcast, Request, Response};
@@ -63,7 +63,10 @@ const SCENARIO: &str = "schema = 1\nname = \"careless\"\nduration = \"2s\"\nnode
                         [workload.updates]\nat = \"1s\"\nfrom = 1\n";
 
 fn main() -> ExitCode {
-    if std::env::args().nth(1).is_some_and(|command| ["run", "shrink", "certify", "verify"].contains(&&*command)) {
+    if std::env::args()
+        .nth(1)
+        .is_some_and(|command| ["run", "check", "sweep", "shrink", "certify", "verify"].contains(&&*command))
+    {
         return quorate::command(Registry::new().and(PROTOCOLS));
     }
     let folder = tempfile::tempdir().unwrap();
@@ -86,10 +89,20 @@ fn main() -> ExitCode {
         ("certify careless.toml --out run.json", 4, "gave two different runs"),
         ("certify careless.toml --out run.json --set workload.updates.from=0", 0, "CERTIFIED"),
         ("verify run.json", 0, "VERIFIED"),
+        ("run careless.toml --seeds 3 --out before", 0, "warning: the protocol's code does not repeat: seed 1"),
+        ("run careless.toml --seeds 3 --format json", 0, "\"does_not_repeat\""),
+        ("check careless.toml --seeds 3", 0, "NOTE warning: the protocol's code does not repeat: seed 1"),
+        ("check careless.toml --set expect.idle=ops.ok==0", 1, "does not repeat"),
+        ("check careless.toml --seeds 3 --threads 1 --against before", 0, "does not repeat"),
+        ("sweep careless.toml --seeds 3 --out sweep", 0, "does not repeat"),
     ] {
         let output = Command::new(std::env::current_exe().unwrap()).args(line.split(' ')).current_dir(&folder).output().unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(output.status.code() == Some(status) && text.contains(expected), "{line}: {text}");
+        assert!(!text.contains("the code has changed"), "{line}: {text}");
     }
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    let output = command.arg("check").arg(&file).args(["--set", "workload.updates.from=0"]).output().unwrap();
+    assert!(output.status.success() && !String::from_utf8(output.stdout).unwrap().contains("repeat"));
     ExitCode::SUCCESS
 }

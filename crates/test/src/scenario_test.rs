@@ -4,10 +4,10 @@ use crate::ScenarioRun;
 use crate::loading::load;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{RunSummary, add_to_stopping_test, relative_bounds, reservations, run_seed_row};
+use quorate_lab::internal::{RunRow, RunSummary, add_to_stopping_test, relative_bounds, reservations, run_seed_row};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
-use quorate_lab::run::{RunFailure, StoppingTest, run_seed_result};
+use quorate_lab::run::{RunFailure, StoppingTest, run_seed_result, simulate};
 use quorate_lab::text::Override;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -149,7 +149,12 @@ impl ScenarioTest {
         let summary = RunSummary::of(&plan, &runs, stopping.rule());
         let unjudged = relative_bounds(&plan).iter().map(|bound| format!("not compared: {} (it needs quorate-sdk)", bound.text));
         let caveat = summary.caveat().map(|caveat| caveat.explanation().to_string());
-        for note in unjudged.chain(caveat).chain(reservations(&summary)).chain(summary.caveats.lines()) {
+        let is_other_run = |run: &&RunRow| simulate(&plan, run.seed).is_ok_and(|outcome| outcome.digest != run.digest);
+        let doubt = runs
+            .first()
+            .filter(is_other_run)
+            .map(|run| format!("the protocol's code does not repeat: seed {} gave another run the second time", run.seed));
+        for note in doubt.into_iter().chain(unjudged).chain(caveat).chain(reservations(&summary)).chain(summary.caveats.lines()) {
             warn(&format!("{}: warning: {note}", self.path.display()));
         }
         summary.cases()

@@ -4,6 +4,7 @@ use crate::flags::{ReplayFlags, RunFlags};
 use crate::loading::programs::code_of;
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::inputs::{changes, describe_changes, stored_in, with_inputs};
+use crate::running::repetition::is_own_crate;
 use crate::running::run::run_scenario;
 use crate::terminal::{CliError, PathText, Status, print_to_stderr};
 use quorate_lab::internal::entry_of;
@@ -28,6 +29,9 @@ pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<St
                 "this file was edited, or something has changed that it does not list, such as the names in a folder".to_string()
             }
             true => format!("the file or {} has changed, or another version of quorate wrote it", code_of(&plan)),
+            false if is_own_crate(&plan) => {
+                "the file or the protocol's code has changed, or that code does not repeat, which run --twice shows".to_string()
+            }
             false => "the file has changed, or another version of quorate wrote it".to_string(),
         };
         if !before.is_empty() {

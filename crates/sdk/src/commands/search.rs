@@ -4,6 +4,7 @@ use crate::built_in::version::with_commit;
 use crate::flags::SearchFlags;
 use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
+use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::PoolSimulator;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
 use quorate_lab::internal::{NotApplied, applied_by_search, not_applied};
@@ -24,7 +25,10 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
         let overrides = [&fixed, setting].concat();
         let plan = Parser::new(loader, &flags.file, &overrides).parse_and_check(texts.clone())?;
         check_comparisons(flags, &plan)?;
-        warned.call_once(|| warn_once(&text::warnings(&plan, &texts.source(), &overrides)));
+        warned.call_once(|| {
+            warn_once(&text::warnings(&plan, &texts.source(), &overrides));
+            warn_unless_repeating([&plan]);
+        });
         let applied = applied_by_search(&plan);
         let left_out = not_applied(&plan).into_iter().filter(|entry| !applied.contains(entry));
         warn_once(

@@ -3,6 +3,7 @@
 use crate::flags::SweepFlags;
 use crate::loading::Loader;
 use crate::resources::parallel::{progress_bar, thread_pool};
+use crate::running::repetition::warn_unless_repeating;
 use crate::sweeps::folder::Folder;
 use crate::sweeps::part_error::PartError;
 use crate::sweeps::request::SweepRequest;
@@ -40,6 +41,10 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let parts_to_run = missing_parts(manifest, &folder, parts.clone(), &pool)?;
     if let Some(earlier) = earlier {
         sweep = earlier.resume(sweep, !parts_to_run.is_empty(), &pool)?;
+    }
+    // Of several shards, only the first spends runs on this.
+    if parts_to_run.first() == Some(&0) {
+        warn_unless_repeating(sweep.plans());
     }
     let count_rows = |part: u64| partitioning.rows_of(part).end - partitioning.rows_of(part).start;
     let rows: u64 = parts.clone().map(count_rows).sum();

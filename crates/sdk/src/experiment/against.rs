@@ -37,13 +37,14 @@ pub(super) struct Comparison<'a> {
     pub(super) paired: PairedRuns<'a>,
     /// `None` unless the scenario has the gate on headlines.
     pub(super) looks: Option<&'a Looks>,
+    pub(super) does_not_repeat: bool,
 }
 
 impl Comparison<'_> {
     pub(super) fn judge(&self) -> Result<Findings, CliError> {
         let changes = differences::changes(&self.paired);
         let mut findings = Findings {
-            difference: differences::describe_difference(changes.as_deref(), &self.paired),
+            difference: differences::describe_difference(changes.as_deref(), &self.paired, self.does_not_repeat),
             cases: vec![case_of_new_violations(&self.paired)],
             ..Findings::default()
         };

@@ -33,7 +33,7 @@ pub(super) fn changed_experiment(changes: &[Change]) -> Vec<&'static str> {
     KEYS_OF_EXPERIMENT.into_iter().filter(is_changed).collect()
 }
 
-pub(super) fn describe_difference(changes: Option<&[Change]>, paired: &PairedRuns<'_>) -> String {
+pub(super) fn describe_difference(changes: Option<&[Change]>, paired: &PairedRuns<'_>, does_not_repeat: bool) -> String {
     if paired.are_identical() {
         return "Every run is identical to that of the base.".to_string();
     }
@@ -45,6 +45,9 @@ pub(super) fn describe_difference(changes: Option<&[Change]>, paired: &PairedRun
         changes.splice(LISTED_KEYS_MAX.., [rest]);
     }
     match changes.is_empty() {
+        true if does_not_repeat => {
+            "The settings are those of the base. Runs do not repeat, so they differ even with the same code.".to_string()
+        }
         true => "The settings are those of the base, so the code has changed.".to_string(),
         false => format!("Changed from the base: {}.", changes.join(", ")),
     }

@@ -167,7 +167,15 @@ impl Experiment {
                 .remarks
                 .push(format!("not compared: {unpaired} seeds, since the base has only {count}; store it with more --seeds"));
         }
-        let mut found = Comparison { base, file: &self.request.file, plan, paired, looks: self.looks() }.judge()?;
+        let mut found = Comparison {
+            base,
+            file: &self.request.file,
+            plan,
+            paired,
+            looks: self.looks(),
+            does_not_repeat: point.does_not_repeat,
+        }
+        .judge()?;
         found.comparisons.iter_mut().for_each(|comparison| comparison.point.clone_from(&point.settings));
         point.difference = Some(std::mem::take(&mut found.difference));
         point.remarks.append(&mut found.remarks);

@@ -1,5 +1,6 @@
 //! Tells whether a base scenario runs the very code that is being checked, so that no change of that code can show.
 
+use crate::running::repetition::is_own_crate;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
@@ -14,7 +15,7 @@ pub(super) fn runs_same_code(base: &Plan, checked: &Plan) -> bool {
     }
     match entry_of(checked).capabilities.has_outside_code {
         true => files_of_code(base) == files_of_code(checked),
-        false => crate::built_in::bundle::registry().find(checked.protocol.name).is_none(),
+        false => is_own_crate(checked),
     }
 }
 

@@ -1,24 +1,17 @@
-//! What every command must do for a scenario whose nodes are real programs: ask for permission, find the program's files, fall back
-//! to real time, and confirm that a failure repeats.
+//! What every command must do for a scenario whose nodes are real programs: ask for permission, find the program's files, and fall
+//! back to real time.
 
 use super::links::first_plain_link;
 use super::unpack::unpack;
 use crate::built_in::library;
 use crate::files::protect_input;
 use crate::terminal::{CliError, PathText, json_text, warn_once};
-use quorate_engine::Time;
-use quorate_engine::outcome::{Digest, Outcome};
-use quorate_engine::trace::TraceSelection;
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::Registry;
 use quorate_lab::internal::entry_of;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{simulate, trace_seed};
-use quorate_program::{
-    INSTALL, PROTOCOLS, YIELDS, check_supervisor, files_of_nodes, files_of_tests, locate, log_to_stderr, set_unpacked_folder,
-};
-use quorate_trace::divergence::first_difference;
+use quorate_program::{INSTALL, PROTOCOLS, check_supervisor, files_of_nodes, files_of_tests, locate, set_unpacked_folder};
 use std::path::{Component, Path, PathBuf};
 
 /// What a command may do with programs.
@@ -172,53 +165,7 @@ pub(crate) fn repeats(plan: &Plan) -> bool {
     !is_real_time(plan)
 }
 
-/// Runs a program's failing seed again. If the digest differs, says so, with the first difference that further runs show.
-pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
-    const ATTEMPTS: usize = 3;
-    if !entry_of(plan).capabilities.has_outside_code || is_real_time(plan) {
-        return None;
-    }
-    log_to_stderr(&[]);
-    // Real processor time decides when an endless loop is cut off.
-    let is_stuck = |outcome: &Outcome| outcome.violations.iter().any(|violation| violation.broken.property == YIELDS.name);
-    if simulate(plan, seed).is_ok_and(|outcome| outcome.digest == digest || is_stuck(&outcome)) {
-        return None;
-    }
-    let difference = (0..ATTEMPTS).find_map(|_| describe_difference(plan, seed));
-    let difference = difference.unwrap_or_else(|| format!("{} further runs did not differ in pairs", 2 * ATTEMPTS));
-    Some(format!(
-        "{} does not repeat: seed {seed} gave another run the second time. {difference}. {}",
-        code_of(plan),
-        remedy(plan)
-    ))
-}
-
 /// Names the code that a plan runs.
 pub(crate) fn code_of(plan: &Plan) -> &'static str {
     if entry_of(plan).capabilities.starts_programs { "the program" } else { "the protocol's code" }
-}
-
-/// What to do about the user's code if it does not repeat.
-pub(crate) fn remedy(plan: &Plan) -> &'static str {
-    match entry_of(plan).capabilities.starts_programs {
-        true => {
-            "Look for what a seed cannot decide: files outside the node's folder, the path of that folder, or the instruction RDRAND"
-        }
-        false => "Take time and chance only from ctx, keep all state in self, read no files, and do not depend on id()",
-    }
-}
-
-/// Traces the seed twice, and describes the first event that differs.
-pub(crate) fn describe_difference(plan: &Plan, seed: u64) -> Option<String> {
-    let mut from = Time::ZERO;
-    loop {
-        let selection = TraceSelection { from, ..TraceSelection::default() };
-        let [first, second] = [(), ()].map(|()| trace_seed(plan, seed, selection.clone()).ok().map(|(_, trace)| trace));
-        let (first, second) = first.zip(second)?;
-        if let Some((at, difference)) = first_difference(&first, &second) {
-            return Some(format!("The first difference is at {at}: {difference}"));
-        }
-        // The trace was truncated at its size limit. Continue from its last event.
-        from = first.events.last().filter(|last| first.omitted_events > 0 && last.at > from)?.at;
-    }
 }

@@ -11,6 +11,7 @@ pub(crate) mod outcomes;
 pub(crate) mod overview;
 pub(crate) mod page;
 pub(crate) mod playground;
+pub(crate) mod repetition;
 pub(crate) mod reproduction;
 pub(crate) mod run;
 pub(crate) mod seeds;

@@ -6,6 +6,7 @@ use crate::files::write_file;
 use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput, programs};
 use crate::resources::parallel::run_jobs;
+use crate::running::repetition::warn_unless_repeating;
 use crate::terminal::{CliError, Status, append_wrapped, labelled_command, print, print_json};
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkMap, CompactSort};
@@ -127,6 +128,7 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
     let plan = scenario.load()?;
     let question = Question::parse(asked, flags.any_moment, flags.after.as_deref(), &plan)?;
     let (first, count) = (flags.seed.unwrap_or(plan.seed), u64::from(flags.seeds.unwrap_or(1)));
+    warn_unless_repeating(flags.seeds.map(|_| &plan));
     let runs = run_jobs(flags.threads, count, "seeds", |index| {
         let seed = first.wrapping_add(index);
         question.run(&plan, seed).map_err(|failure| scenario.run_error(seed, &failure))

@@ -5,6 +5,7 @@ use super::finding::Finding;
 use super::guided::run_guided;
 use super::inputs::{self, note_changes_since_shrinking, with_inputs};
 use super::playground;
+use super::repetition::{self, warn};
 use super::reproduction::{Reproduction, latency_step};
 use super::verdicts::{unjudged_comparisons, write_junit};
 
@@ -17,10 +18,9 @@ use crate::loading::{ScenarioInput, programs};
 use crate::resources::executor::stop_if;
 use crate::resources::parallel::stream_jobs;
 use crate::resources::spill;
-use crate::terminal::{CliError, Status, append_wrapped, json_text, labelled_command, print, print_to_stderr, report_style};
+use crate::terminal::{CliError, Status, json_text, labelled_command, print, print_to_stderr, report_style};
 use quorate_check::history::write;
 use quorate_engine::internal::HasAdditions;
-use quorate_engine::outcome::Digest;
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{RunResults, StoppingRule, VerdictStatus};
 use quorate_lab::guide::Guide;
@@ -84,10 +84,11 @@ pub(crate) fn run_one(
     let plan = &*plan.for_seed(seed);
     let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Evidence)?;
     let history = take_history(&mut report);
-    let failure = (report.verdict == VerdictStatus::Failed).then_some((seed, report.outcome.digest));
+    let has_failed = report.verdict == VerdictStatus::Failed;
+    let doubt = has_failed.then(|| repetition::confirm_failure(plan, seed, report.outcome.digest)).flatten();
     let mut document = report.to_json();
     guide.iter().for_each(|guide| guide.add_to_json(&mut document));
-    let (document, doubt) = confirmed_document(plan, document, failure);
+    let document = document_with_doubt(document, doubt.as_deref());
     if let Some(path) = &flags.junit {
         let summary = RunSummary::of(plan, &[row_of(&report)], StoppingRule::FixedSample);
         write_junit(path, scenario, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
@@ -119,20 +120,12 @@ pub(crate) fn run_one(
     Ok(status)
 }
 
-/// Formats the JSON report. If the failing run, given by seed and digest, is one of a program that does not repeat, the report
-/// says so, and the same words are returned.
-fn confirmed_document(plan: &Plan, mut report: Value, failure: Option<(u64, Digest)>) -> (String, Option<String>) {
-    let doubt = failure.and_then(|(seed, digest)| programs::confirm_failure(plan, seed, digest));
-    if let Some(doubt) = &doubt {
-        report["does_not_repeat"] = doubt.as_str().into();
+/// Formats the JSON report. `doubt` says that the user's code does not repeat.
+fn document_with_doubt(mut report: Value, doubt: Option<&str>) -> String {
+    if let Some(doubt) = doubt {
+        report["does_not_repeat"] = doubt.into();
     }
-    (json_text(&with_commit(report)), doubt)
-}
-
-fn warn(doubt: Option<String>) {
-    let mut text = String::new();
-    doubt.iter().for_each(|doubt| append_wrapped(&mut text, "warning: ", doubt));
-    print_to_stderr(&text);
+    json_text(&with_commit(report))
 }
 
 /// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
@@ -217,8 +210,11 @@ fn run_many(
     }
     let reproduction = Reproduction::of_report(&summary);
     let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
-    let failure = (summary.verdict == VerdictStatus::Failed).then_some((reproduction.seed, digest_of(reproduction.seed)?));
-    let (document, doubt) = confirmed_document(plan, summary.to_json(), failure);
+    let doubt = match summary.verdict {
+        VerdictStatus::Failed => repetition::confirm_failure(plan, reproduction.seed, digest_of(reproduction.seed)?),
+        _ => repetition::confirm_sample(plan, first_seed, digest_of(first_seed)?),
+    };
+    let document = document_with_doubt(summary.to_json(), doubt.as_deref());
     if let Some(out) = out {
         out.finish_many(&programs::stored_report(plan, &document, flags.out.as_deref()))?;
     }
@@ -337,13 +333,11 @@ fn run_seed<'p>(
 
 /// Describes the first event that differs, to help locate the nondeterminism.
 fn describe_divergence(plan: &Plan, seed: u64) -> String {
-    match (programs::describe_difference(plan, seed), entry_of(plan).capabilities.has_outside_code) {
-        (Some(difference), true) => format!(". {difference}. {}", programs::remedy(plan)),
-        (Some(difference), false) => format!(
-            ". {difference}. An actor must take time and random choices only from its context, and must not depend on the iteration order of hash maps"
-        ),
-        (None, true) => format!(". {}", programs::remedy(plan)),
-        (None, false) => ": this is a bug in quorate; please report it with the scenario".to_string(),
+    let is_users = entry_of(plan).capabilities.has_outside_code || repetition::is_own_crate(plan);
+    match repetition::describe_difference(plan, seed) {
+        Some(difference) => format!(". {difference}. {}", repetition::remedy(plan)),
+        None if is_users => format!(". {}", repetition::remedy(plan)),
+        None => ": this is a bug in quorate; please report it with the scenario".to_string(),
     }
 }
 

@@ -23,6 +23,7 @@ const SHRINKING_RUNS_MIN: u64 = 20_000;
 /// the number of runs in the progress bar.
 pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<MeasuredTable, CliError> {
     let jobs = plan.jobs();
+    super::repetition::warn_unless_repeating(quorate_lab::internal::plans_of_table(plan));
     let results: Vec<RunRow> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
         run_table_job(plan, job).map_err(|failure| run_error(plan, job, &failure))

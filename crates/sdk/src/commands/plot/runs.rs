@@ -4,6 +4,7 @@
 use super::{Drawn, NAMED_BOUND, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::{Loader, RunResult, ScenarioInput, scenario_file};
+use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::{RunError, extract_from_seeds};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText};
@@ -100,6 +101,7 @@ impl Group<'_> {
         flags: &PlotFlags,
         extract: impl Fn(&RunReport<'_>) -> T + Sync,
     ) -> Result<(String, Vec<T>), CliError> {
+        warn_unless_repeating(self.seeds.map(|_| &self.plan));
         let extract = |report: &RunReport<'_>| (extract(report), caveats_of_run(report));
         let runs =
             extract_from_seeds(&self.plan, self.first_seed, self.seeds.unwrap_or(1), flags.threads, &self.run_error, extract)?;

@@ -3,6 +3,7 @@
 use super::{Drawn, NAMED_BOUND, SEEDS_DEFAULT, distributed_metric, reject_flags};
 use crate::flags::{PlotFlags, PlotKind};
 use crate::loading::Loader;
+use crate::running::repetition::warn_unless_repeating;
 use crate::sweeps::judge::{self, judge_points};
 use crate::sweeps::measures::draw_summaries;
 use crate::sweeps::read::Results;
@@ -37,6 +38,7 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRe
     let sweep = plan_sweep(loader, &request, &[&request.columns[..], flags.x.as_slice()].concat())?;
     // Validate the figure's flags before running anything.
     let figure = with_source(&sweep, |source| plan_figure(flags, &request.columns, source))?;
+    warn_unless_repeating(sweep.plans());
     draw_results(flags, &run_whole(loader, &request, sweep.into(), flags.threads, None)?, &figure)
 }
 

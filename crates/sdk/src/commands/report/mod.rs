@@ -11,6 +11,7 @@ use crate::loading::{Loader, RunResult, ScenarioInput};
 use crate::resources::parallel::thread_pool;
 use crate::resources::spill;
 use crate::running::page::{ScenarioSource, page};
+use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::{Seeds, run_seeds};
 use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
@@ -52,11 +53,13 @@ fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(S
     if !request.vary.is_empty() {
         let sweep = plan_sweep(loader, &request, &request.columns)?;
         check_columns(&request.columns, &sweep)?;
+        warn_unless_repeating(sweep.plans());
         return sweep::sweep_page(run_whole(loader, &request, sweep.into(), flags.threads, None)?, Path::new("results"));
     }
     let scenario = ScenarioInput::new(loader, path, &flags.set).with_texts(&request.texts);
     let mut plan = scenario.load()?;
     plan.seed = flags.seed.unwrap_or(plan.seed);
+    warn_unless_repeating([&plan]);
     // With --seed alone, only that seed runs.
     let seeds = Seeds::UntilDecided(flags.seeds.or(flags.seed.map(|_| 1)).unwrap_or(plan.ci.seeds).into());
     let run_error = |seed, failure: &RunFailure| scenario.run_error(seed, failure);

@@ -8,11 +8,11 @@ pub(crate) mod overview;
 pub(crate) mod print;
 pub(crate) mod score;
 
+use super::repetition::{confirm_failure, confirm_sample};
 use super::reproduction::Reproduction;
 use super::seeds::{Seeds, run_seeds};
 use crate::files::write_file;
 use crate::flags::CheckFlags;
-use crate::loading::programs::confirm_failure;
 use crate::loading::{Loader, ScenarioInput, scenario_file};
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, Status};
@@ -41,8 +41,10 @@ pub(crate) struct CheckedFile {
     pub(crate) difference: Option<String>,
     /// What was not compared, and why.
     pub(crate) remarks: Vec<String>,
-    /// Why the comparisons with the base may mislead.
+    /// Why the verdicts, or the comparisons with the base, may mislead.
     pub(crate) warnings: Vec<String>,
+    /// Whether a seed gave another run the second time.
+    pub(crate) does_not_repeat: bool,
     /// The name of the planted mistake, or "right" for the correct protocol.
     variant: &'static str,
     pub(crate) verdict: VerdictStatus,
@@ -123,9 +125,11 @@ pub(crate) fn judge_runs(
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
     let mut checked = describe_file(scenario, report, seed_budget, &digest_of)?;
     let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
-    if let Some(seed) = failed.find_map(|checked| checked.case.seed) {
-        checked.add_doubt(confirm_failure(report.plan, seed, digest_of(seed)?).as_deref());
-    }
+    let doubt = match failed.find_map(|checked| checked.case.seed) {
+        Some(seed) => confirm_failure(report.plan, seed, digest_of(seed)?),
+        None => confirm_sample(report.plan, report.first_seed, digest_of(report.first_seed)?),
+    };
+    checked.add_doubt(doubt.as_deref());
     cause::add_to(&mut checked, report.plan);
     Ok(checked)
 }
@@ -214,11 +218,15 @@ impl CheckedFile {
         self.remarks.extend(unjudged_comparisons(plan).filter(|(name, _)| !is_judged(name)).map(|(_, note)| note));
     }
 
-    /// Adds a remark to what was observed in each failed case.
+    /// Says that the user's code does not repeat: in each failed case, or else as a warning.
     fn add_doubt(&mut self, doubt: Option<&str>) {
-        for checked in self.cases.iter_mut().filter(|checked| checked.case.standing == VerdictStatus::Failed) {
-            checked.case.observed.extend(doubt.map(|doubt| format!("\n{doubt}")));
+        let Some(doubt) = doubt else { return };
+        self.does_not_repeat = true;
+        let mut failed = self.cases.iter_mut().filter(|checked| checked.case.standing == VerdictStatus::Failed).peekable();
+        if failed.peek().is_none() {
+            self.warnings.push(doubt.to_string());
         }
+        failed.for_each(|checked| checked.case.observed += &format!("\n{doubt}"));
     }
 }
 
@@ -257,6 +265,7 @@ fn describe_file(
         difference: None,
         remarks: Vec::new(),
         warnings: Vec::new(),
+        does_not_repeat: false,
         variant: report.plan.variant,
         verdict: report.verdict,
         seeds: report.seeds,
