@@ -16,8 +16,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from ._declaration import Declaration, Invalid, annotated_messages, classes_of_nodes
-from ._guards import content, fingerprint
-from ._source import is_users, misleading_patterns, never_fails
+from ._globals import content, fingerprint
+from ._source import is_conjunction, is_users, misleading_patterns, never_fails
 from ._values import SHAPES, warn, without_addresses
 from .actor import Actor
 from .context import Context
@@ -28,8 +28,8 @@ CLASSES_VARIABLE = "QUORATE_CLASSES"
 FRAMES_MAX = 8
 
 
-def load(name: str, invariants_file: str | None, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]]]:
-    """`name` is `FILE:CLASS`, `FILE` or `CLASS`. Also returns the namespaces of the user's modules."""
+def load(name: str, invariants_file: str | None, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]], dict[str, Any] | None]:
+    """`name` is `FILE:CLASS`, `FILE` or `CLASS`. Also returns the namespaces of the user's modules, and that of the invariants."""
     earlier_modules = set(sys.modules)
     if is_passed(name):
         actor, messages = unpickle(name, warns=warns)
@@ -38,8 +38,7 @@ def load(name: str, invariants_file: str | None, *, warns: bool) -> tuple[Declar
         file, class_name = (file, class_name) if class_name.isidentifier() else (name, "")
         actor = find_class(vars(import_file(file)), file, class_name)
         messages = list(map(annotated_messages, classes_of_nodes(actor)))
-    if invariants_file is not None:
-        add_properties(actor, invariants_file)
+    of_invariants = None if invariants_file is None else add_properties(actor, invariants_file)
     modules = [module for name, module in sys.modules.items() if name not in earlier_modules]
     namespaces = [vars(module) for module in modules if is_users(getattr(module, "__file__", None))]
     declaration, files = Declaration(actor, messages), {}
@@ -47,19 +46,22 @@ def load(name: str, invariants_file: str | None, *, warns: bool) -> tuple[Declar
         methods = [inspect.unwrap(value) for value in vars(base).values() if inspect.isfunction(value) and base is not Actor]
         namespaces += [method.__globals__ for method in methods if method.__globals__.get("__name__") == base.__module__]
         files.update({method.__code__.co_filename: method.__globals__ for method in methods})
+    # This also reads the sources once for all runs.
+    for claim in [*actor.invariants, *actor.eventually]:
+        is_conjunction(claim)
     if warns:
         for text in (text for file, namespace in files.items() for text in misleading_patterns(file, namespace)):
             warn(text)
         for claim in filter(never_fails, [*actor.invariants, *actor.eventually]):
             warn(f"{claim.__name__} can never fail: it returns True or None, and None holds; end it with `return False`")
-    return declaration, list({id(namespace): namespace for namespace in namespaces}.values())
+    return declaration, list({id(namespace): namespace for namespace in namespaces}.values()), of_invariants
 
 
-def add_properties(actor: Any, file: str) -> None:
-    """Gives the class the `invariants` and `eventually` of the scenario's file, beside its own."""
+def add_properties(actor: Any, file: str) -> dict[str, Any]:
+    """Gives the class the `invariants` and `eventually` of the scenario's file, beside its own. Returns the file's namespace."""
     if not os.path.isfile(file):
         raise Invalid(f"there is no file {file}; the path of invariants starts where that of the class does")
-    namespace = vars(import_file(file))
+    namespace: dict[str, Any] = vars(import_file(file))
     if not namespace.get("invariants") and not namespace.get("eventually"):
         raise Invalid(f"{file} lists no function; end it with a line such as invariants = [one_leader] or eventually = [all_agree]")
     for setting in ("invariants", "eventually"):
@@ -67,6 +69,7 @@ def add_properties(actor: Any, file: str) -> None:
         if not isinstance(own, list | tuple) or not isinstance(added, list | tuple):
             raise Invalid(f"{setting} must be a list or a tuple of functions, in the class and in {file}")
         setattr(actor, setting, (*own, *added))
+    return namespace
 
 
 def import_file(file: str) -> Any:

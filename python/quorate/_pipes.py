@@ -26,6 +26,7 @@ class Pipes:
         os.dup2(2, 1)
         self.buffer = memoryview(bytearray(1 << 16))
         self.content = self.buffer[LENGTH.size :]
+        self.has_own_engine = ENGINE in sys.builtin_module_names
 
     def exchange(self, reply: Any) -> Any:
         """Sends a reply, and returns the next request."""
@@ -40,7 +41,7 @@ class Pipes:
 
     def prefer_own_engine(self) -> None:
         """If this process has an engine, all further requests come from it. It never asks the worker to keep them."""
-        if ENGINE in sys.builtin_module_names:
+        if self.has_own_engine:
             self.exchange = __import__(ENGINE).exchange  # type: ignore[method-assign]
 
     def last_request(self) -> bytes:

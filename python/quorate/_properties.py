@@ -7,7 +7,7 @@ from typing import Any
 
 from ._debugger import Debugger
 from ._declaration import defines, sees_down
-from ._guards import Globals, fingerprint
+from ._globals import Globals, fingerprint
 from ._loading import frames_of
 from ._source import definition_of, is_conjunction
 from ._values import brief, flatten, warn, without_addresses
@@ -21,23 +21,27 @@ class Judge:
         self.ctx, self.globals, self.debugger = ctx, shared, debugger
         #: How many more nodes are compared before and after the call of a property.
         self.watched_count = 0
+        #: Those of the nodes since the last handler.
+        self.fingerprints: dict[int, Any] = {}
 
     def evidence_against(self, claim: Callable[..., Any], live: dict[int, Any], down: dict[int, Any]) -> str | None:
         arguments = (dict(live), dict(down)) if sees_down(claim) else (dict(live),)
         nodes = {**live, **down} if len(arguments) > 1 else live
         self.watched_count -= len(nodes)
-        before = fingerprint(nodes, self.globals.parts_of) if self.watched_count >= 0 else None
+        watched = nodes if self.watched_count >= 0 else {}
+        for node in watched.keys() - self.fingerprints.keys():
+            self.fingerprints[node] = fingerprint(nodes[node], self.globals.parts_of)
         try:
             result = claim(*arguments)
         except AssertionError as error:
             result = without_addresses(str(error)) or "".join(frames_of(error)[-1:]) or False
             self.debugger.show_exception(error)
-        if before is not None and not self.debugger.has_opened and before != fingerprint(nodes, self.globals.parts_of):
+        if watched and not self.debugger.has_opened and any(map(self.has_changed, watched.items())):
             raise Refusal(f"{claim.__name__} changed a node; a property may only look at the nodes")
         result = flatten(result) if type(result).__module__ == "numpy" else result
         if result is None and is_conjunction(claim):
             result = f"{claim.__name__} returned `a and b` with an operand that is None, which counts as false"
-        if result is None and before is not None and definition_of(claim) is None:
+        if result is None and definition_of(claim) is None:
             warn(f"{claim.__name__} has no source, so its result None holds even if it is an operand of `and`; return a bool")
         if result is None or result is True:
             return None
@@ -51,6 +55,10 @@ class Judge:
         lines = [f"  n{node}{' (down)' * (node not in live)}: {self.describe_node(nodes[node])}" for node in shown]
         more = [f"  and {len(nodes) - len(lines)} more"] if len(nodes) > len(lines) else []
         return "\n".join([result or f"{claim.__name__} returned False", *lines, *more])
+
+    def has_changed(self, entry: tuple[int, Any]) -> bool:
+        node, actor = entry
+        return bool(self.fingerprints[node] != fingerprint(actor, self.globals.parts_of))
 
     def describe_node(self, actor: Any) -> str:
         fields = type(actor).summary(actor) if defines(actor.__class__, "summary") else vars(actor)

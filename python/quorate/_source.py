@@ -19,6 +19,9 @@ def is_users(file: str | None) -> bool:
     """Whether a file is neither of Python, nor of an installed package."""
     if not file or file.startswith(("<frozen", "<quorate", "<string", os.path.dirname(os.__file__) + os.sep)):
         return False
+    # The frames of Cython's modules have the paths of their builds.
+    if file.endswith((".pyx", ".pxd", ".pxi")) and not os.path.isabs(file):
+        return False
     if {"site-packages", "dist-packages", "DLLs"} & set(file.split(os.sep)):
         return False
     folders = map(os.path.abspath, sys.path)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import dataclasses
 import enum
 import functools
-import os
 import re
 import sys
 from collections import deque
@@ -92,7 +91,7 @@ def path_of(kind: type) -> str:
 
 
 def forget_classes() -> None:
-    """Keeps the tags of a run independent of earlier runs. The engine knows those of the requests."""
+    """Keeps the tags of a run independent of the import. The engine knows those of the requests."""
     SHAPES.clear()
     PATHS.clear()
     for kind in Request.__subclasses__():
@@ -192,6 +191,9 @@ def without_addresses(text: str) -> str:
     return re.sub(r" at 0x[0-9a-fA-F]+", "", text)
 
 
-@functools.cache
+#: The warnings that have not been passed on, in their order.
+WARNINGS: dict[str, None] = {}
+
+
 def warn(text: str) -> None:
-    os.write(2, f"warning: {text}\n".encode(errors="replace"))
+    WARNINGS[text] = None

@@ -1,4 +1,4 @@
-"""The process that hosts all nodes of a run. The engine sends it one request at a time, and gets a list of effects.
+"""Hosts all nodes of one run. The engine sends it one request at a time, and gets a list of effects.
 
 The codes are those of session.rs.
 """
@@ -6,11 +6,8 @@ The codes are those of session.rs.
 from __future__ import annotations
 
 import enum
-import json
+import gc
 import os
-import signal
-import sys
-import threading
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterable, Iterator, ValuesView
 from marshal import loads
@@ -19,25 +16,24 @@ from typing import TYPE_CHECKING, Any
 from . import context as effect
 from . import operations
 from ._debugger import Debugger
-from ._declaration import Declaration, Invalid, dashed, defines, sees_down
+from ._declaration import Declaration, dashed, defines, sees_down
 from ._equality import Agreement, Published, with_value
-from ._guards import Globals, Guards
-from ._installation import describe_installation
-from ._loading import checksum, describe_error, files_of, frames_of, is_passed, load
+from ._files import Access, Files
+from ._globals import Globals, SharedObjects
+from ._guards import Guards
+from ._isolation import DISMISSED
+from ._loading import describe_error, frames_of
 from ._pipes import Output, Pipes
 from ._properties import Judge
 from ._source import is_conjunction
 from ._state import convert_like, describe_fields
-from ._values import BUILDERS, brief, encode, flatten, forget_classes, name_of, rebuild
+from ._values import BUILDERS, WARNINGS, brief, encode, flatten, name_of, rebuild
 from .context import FIRST_DRAW, Context, Refusal, has_form
 
 if TYPE_CHECKING:
     from ._copies import Copier
 
-if sys.platform == "win32":
-    import _winapi
-
-MESSAGE, TIMER, REQUEST, SYNCED, START, BEGIN, END, COPY, STATE, SUMMARY, CHECK, VARIABLES, FIELDS = range(13)
+MESSAGE, TIMER, REQUEST, SYNCED, START, BEGIN, END, COPY, STATE, SUMMARY, CHECK, VARIABLES, FIELDS, LEAVE = range(14)
 DROPPED, CRASHED, BYZANTINE, NEIGHBOURS = range(4)
 HANDLERS = ("on_message", "on_timer", "on_request", "on_synced", "on_start")
 
@@ -45,6 +41,7 @@ HANDLERS = ("on_message", "on_timer", "on_request", "on_synced", "on_start")
 FOLLOWED_NODES_MAX = 64
 #: In a search and in the first run of a class, this many nodes are compared before and after the calls of properties.
 WATCHED_NODES = 2000
+KEEP_IN_SELF = "which all nodes share; keep it in self, and set it in __init__ or on_start"
 #: A state may itself be None.
 NO_NEWS = object()
 
@@ -75,8 +72,12 @@ class Instance:
 
 
 class Worker:
-    def __init__(self, pipes: Pipes, output: Output, guards: Guards, declaration: Declaration, shared: Globals) -> None:
-        self.pipes, self.output, self.guards, self.declaration, self.globals = pipes, output, guards, declaration, shared
+    def __init__(self, pipes: Pipes, output: Output, guards: Guards, files: Files, declaration: Declaration, shared: Globals, of_handlers: Globals) -> None:
+        """`of_handlers` is the part of `shared` that handlers can reach."""
+        self.pipes, self.output, self.guards, self.files, self.declaration = pipes, output, guards, files, declaration
+        self.shared, self.globals = shared, of_handlers
+        self.shared_objects = SharedObjects(of_handlers)
+        of_handlers.remember()
         self.actor = declaration.actor
         self.tracks_updates = declaration.description["tracks_updates"]
         self.lists_applied = declaration.defines("applied_requests")
@@ -87,11 +88,9 @@ class Worker:
         #: What runs now, for the words of an exception.
         self.culprit = ""
         self.is_search = self.watches_globals = self.keeps_inputs = False
-        self.forget_run()
-
-    def forget_run(self) -> None:
+        #: In a search: whether invariants have run since the last look at the globals.
+        self.has_checked = False
         self.instances: dict[int, Instance] = {}
-        forget_classes()
         self.agreement = Agreement()
         self.known_copier: Copier | None = None
         #: That of the state which the running handler makes, if inputs are kept.
@@ -112,7 +111,7 @@ class Worker:
         self.invariants = dict(enumerate(self.actor.invariants))
         #: The id of each update, by the number under which a state lists it.
         self.updates: dict[int, int] = {}
-        self.ctx._neighbours, self.ctx._requests = {}, set()
+        self.eventually = self.actor.eventually
 
     def serve(self, first_reply: Any) -> None:
         ctx, exchange, reply = self.ctx, self.pipes.exchange, first_reply
@@ -125,6 +124,7 @@ class Worker:
             CHECK: self.check_states,
             VARIABLES: self.show_variables,
             FIELDS: self.show_fields,
+            LEAVE: lambda *_: os._exit(DISMISSED),
         }
         has_roles = bool(self.declaration.roles)
         is_observed = bool(self.declaration.has_state or self.actor.invariants or self.actor.eventually)
@@ -155,8 +155,10 @@ class Worker:
                     commands[code](state, content)
             except BaseException as error:  # noqa: BLE001
                 reply.append(self.failure(error))
+                if isinstance(error, Refusal):
+                    continue
             if self.watches_globals and code <= START and (change := self.globals.describe_change()):
-                reply.append((effect.REFUSED, f"{HANDLERS[code]} changed {change}"))
+                reply.append((effect.REFUSED, f"{HANDLERS[code]} changed {change}, {KEEP_IN_SELF}"))
 
     def failure(self, error: BaseException) -> tuple[int, str]:
         if isinstance(error, Refusal):
@@ -194,6 +196,8 @@ class Worker:
 
     def handle(self, code: int, state: int, argument: Any, content: Any) -> None:
         ctx = self.ctx
+        if self.has_checked:
+            self.refuse_memory_of_invariants()
         if code != START and self.unstarted_count:
             # The other nodes join later.
             self.unstarted_count = 0
@@ -282,7 +286,7 @@ class Worker:
         if self.known_copier is None:
             from ._copies import Copier
 
-            self.known_copier = Copier(self.globals.objects(), self.leave_out)
+            self.known_copier = Copier(self.shared.objects(), self.leave_out)
         return self.known_copier
 
     def leave_out(self, gap: str) -> None:
@@ -291,7 +295,7 @@ class Worker:
             self.ctx._effects.append((effect.LEFT_OUT, gap))
 
     def follow_eventual_properties(self) -> None:
-        for index, claim in enumerate(self.actor.eventually):
+        for index, claim in enumerate(self.eventually):
             arguments = (dict(self.live), dict(self.down))[: 1 + sees_down(claim)]
             try:
                 result = claim(*arguments)
@@ -394,6 +398,7 @@ class Worker:
         return self.judge.evidence_against(claim, live, down)
 
     def check_invariants(self, nodes: dict[int, Any], down: dict[int, Any]) -> None:
+        self.judge.fingerprints.clear()
         for index, invariant in list(self.invariants.items()):
             if evidence := self.evidence_against(invariant, nodes, down):
                 self.ctx._effects.append((effect.VIOLATED, index, evidence))
@@ -402,20 +407,25 @@ class Worker:
 
     def begin(self, _: int, settings: Any) -> None:
         options, variant, roles, self.ctx._region_of, self.ctx.nodes, self.is_search, self.watches_globals, *rest = settings
-        self.output.is_quiet, is_compared, keeps_inputs, self.debugger.awaits_failure = rest
+        is_compared, keeps_inputs, ignores_properties, self.debugger.awaits_failure = rest
         self.keeps_inputs = keeps_inputs or self.is_search
-        self.judge.watched_count = WATCHED_NODES if is_compared or self.is_search else 0
+        # Of the two processes of a comparison, one suffices.
+        is_watched = self.is_search or (is_compared and (self.pipes.has_own_engine or self.files.access == Access.WRITE))
+        self.judge.watched_count = WATCHED_NODES if is_watched else 0
         for role in self.declaration.roles:
             if role not in roles:
                 raise Refusal(f"role_classes has {role!r}, but the scenario's [roles] has {', '.join(roles) or 'none'}")
-        self.forget_run()
+        if ignores_properties:
+            self.invariants, self.eventually = {}, ()
+        if self.is_search:
+            self.globals = self.shared
+            self.globals.remember()
         self.unstarted_count = 0 if self.is_search else self.ctx.nodes
-        self.holding = [None] * len(self.actor.eventually) * (self.ctx.nodes <= FOLLOWED_NODES_MAX)
+        self.holding = [None] * len(self.eventually) * (self.ctx.nodes <= FOLLOWED_NODES_MAX)
         self.ctx._is_search, self.ctx._roles = self.is_search, roles
         self.ctx._role_of = {node: role for role, nodes in roles.items() for node in nodes}
         for actor, name in self.declaration.settable:
-            setattr(actor, name, options[dashed(name)] if name in self.declaration.options else dashed(name) == variant)
-        self.globals.remember()
+            self.globals.set_option(actor, name, options[dashed(name)] if name in self.declaration.options else dashed(name) == variant)
         self.guards.is_armed = True
 
     def end(self, _: int, has_failed: bool) -> None:
@@ -423,14 +433,27 @@ class Worker:
             if not has_failed and self.live:
                 self.check_invariants(self.live, self.down)
                 self.ctx._effects += [
-                    (effect.EVENTUALLY, self.evidence_against(claim, self.live, self.down)) for claim in self.actor.eventually
+                    (effect.EVENTUALLY, self.evidence_against(claim, self.live, self.down)) for claim in self.eventually
                 ]
         except Exception as error:  # noqa: BLE001
             self.ctx._effects.append(self.failure(error))
         self.debugger.end_run()
-        if change := self.globals.describe_change():
-            self.ctx._effects.append((effect.ANSWER, encode(f"the run changed {change}")))
-        self.forget_run()
+        self.guards.is_armed = False
+        if self.has_checked:
+            self.refuse_memory_of_invariants()
+        change = self.globals.describe_change()
+        changed_objects = self.shared_objects.describe_changes() + self.files.describe_memory()
+        self.drop_nodes()
+        if self.pipes.has_own_engine and self.files.has_withheld():
+            raise Refusal("the class writes files")
+        self.ctx._effects.append((effect.ANSWER, encode((change and f"{change}, {KEEP_IN_SELF}", changed_objects, list(WARNINGS)))))
+
+    def drop_nodes(self) -> None:
+        """Completes the files that they hold. Without a file, the end of the process is quicker."""
+        if self.files.streams:
+            self.instances, self.live, self.down = {}, {}, {}
+            gc.collect()
+        self.files.flush()
 
     def copy(self, state: int, new_state: int) -> None:
         instance, copier = self.instances[state], self.copier()
@@ -475,45 +498,16 @@ class Worker:
             if state is not None:
                 (live if index < self.ctx.nodes else down)[index % self.ctx.nodes] = self.instances[state].actor
         self.check_invariants(live, down)
+        self.has_checked = True
+        if self.ctx._effects:
+            self.refuse_memory_of_invariants()
+
+    def refuse_memory_of_invariants(self) -> None:
+        self.has_checked = False
+        if change := self.globals.describe_change():
+            problem = "a search visits states in the order of no run, so an invariant cannot remember them"
+            raise Refusal(f"an invariant changed {change}; {problem}. Judge it with run or check")
 
 
 def keeps_state(actor: Any) -> bool:
     return defines(actor.__class__, "replicated_state") and bool(type(actor).keeps_state(actor))
-
-
-def end_with_parent() -> None:
-    """A handler that never returns would not notice that the command has been killed."""
-    if sys.platform == "win32":
-        # On Windows, an orphan keeps the id of its parent.
-        command = _winapi.OpenProcess(_winapi.SYNCHRONIZE, False, int(os.environ["QUORATE_PARENT"]))
-        _winapi.WaitForSingleObject(command, _winapi.INFINITE)
-    else:
-        parent, never = os.getppid(), threading.Event()
-        while not never.wait(1) and os.getppid() == parent:
-            pass
-    os._exit(0)
-
-
-def main(compiled: bytes) -> None:
-    """The command passes `compiled` to the bootstrap script of later workers."""
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
-    threading.Thread(target=end_with_parent, daemon=True).start()
-    pipes, output = Pipes(), Output()
-    sys.stdout = sys.stderr = output
-    guards = Guards()
-    folder, name, invariants_file, is_first = pipes.exchange((json.dumps(describe_installation()), compiled))
-    try:
-        os.chdir(folder)
-        declaration, namespaces = load(name, invariants_file, warns=is_first)
-        shared, files = Globals(declaration.classes, namespaces), files_of(namespaces)
-        variables = [(label, value) for (_, label), value in shared.variables()]
-        code = checksum([], variables) if is_passed(name) else checksum(files, [])
-        description = json.dumps({**declaration.description, "files": files, "checksum": code})
-    except Invalid as problem:
-        pipes.exchange((False, str(problem)))
-    except BaseException as error:  # noqa: BLE001
-        pipes.exchange((False, describe_error("importing the class", error)))
-    else:
-        guards.guard_dates(namespaces)
-        pipes.prefer_own_engine()
-        Worker(pipes, output, guards, declaration, shared).serve((True, description))

@@ -13,8 +13,6 @@ pub(crate) enum Abort {
     ReadsClocks,
     /// A twin needs a node that has no copy, and so must be rebuilt from its inputs.
     NeedsInputs,
-    /// Some handler of the run has changed a global.
-    ChangedGlobal(String),
 }
 
 impl Abort {

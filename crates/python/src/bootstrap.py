@@ -43,5 +43,5 @@ class Importer:
 
 importer = Importer(*marshal.loads(read(int.from_bytes(read(4), "little"))))
 sys.meta_path.insert(0, importer)
-worker = __import__("quorate._worker", fromlist=["main"])
+worker = __import__("quorate._main", fromlist=["main"])
 worker.main(marshal.dumps(importer.codes))

@@ -6,14 +6,17 @@ use crate::embedded::{Installation, Pool};
 use crate::marshal;
 use crate::run;
 use crate::value::Value;
-use crate::worker::{Silence, Worker, frame_of, interpreter};
+use crate::worker::{Access, Silence, Worker, frame_of, interpreter};
+use quorate_engine::internal::scenario_id;
 use quorate_engine::nemesis::FaultModel;
+use quorate_engine::setup::Setup;
 use quorate_engine::state::StateVariable;
 use quorate_harness::extension;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
 use quorate_harness::internal::ProblemKind;
 use quorate_harness::registry::{CheckInfo, ObservedMetrics, Protocol};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -52,6 +55,8 @@ pub(crate) struct Class {
     /// The description as the first worker gave it, with a hash of the files.
     first_reply: String,
     idle_workers: Mutex<Vec<Worker>>,
+    /// The seed and the [`scenario_id`] of each run that could write.
+    originals: Mutex<BTreeSet<(u64, Option<u64>)>>,
 }
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -112,7 +117,7 @@ pub fn load_with_invariants(
     let (mut worker, installation) = start_python(false, None)?;
     let reply = source.import(&mut worker, true)?;
     let class = Box::leak(Box::new(Class::new(name, source, reply, installation).map_err(LoadError::Class)?));
-    class.release(worker);
+    class.keep(worker);
     classes.push(class);
     Ok(Loaded { protocol: &class.protocol, files: &class.description.files, namesakes: class.description.namesakes() })
 }
@@ -210,6 +215,7 @@ impl Class {
             embedded: Mutex::default(),
             first_reply,
             idle_workers: Mutex::default(),
+            originals: Mutex::default(),
         })
     }
 
@@ -217,14 +223,35 @@ impl Class {
         Duration::from_secs_f64(self.description.handler_limit)
     }
 
-    /// An idle worker, or else a new one. There are as many as there have been runs at the same time.
-    pub(crate) fn take_worker(&self) -> Result<Worker, LoadError> {
-        let idle = lock(&self.idle_workers).pop();
-        idle.map_or_else(|| self.start_worker(false), Ok)
+    /// Only the first run of a scenario with a seed prints and writes files. A run that is not measured, such as the one that
+    /// confirms a failure, is taken for a repetition of any other with its seed.
+    pub(crate) fn claim_output(&self, setup: &Setup) -> Access {
+        let (seed, scenario) = (setup.seed, scenario_id(setup));
+        let mut originals = lock(&self.originals);
+        let mut of_seed = originals.range((seed, None)..=(seed, Some(u64::MAX)));
+        if of_seed.any(|(_, other)| scenario.is_none() || other.is_none() || *other == scenario) {
+            return Access::Repeat;
+        }
+        originals.insert((seed, scenario));
+        Access::Write
     }
 
-    pub(crate) fn start_worker(&self, is_silent: bool) -> Result<Worker, LoadError> {
-        self.import_again(start_python(is_silent, self.installation.as_ref())?.0)
+    /// A new copy of an idle worker, or else of a new one. There are as many workers as there have been runs at the same time.
+    pub(crate) fn take_worker(&self, access: Access) -> Result<Worker, LoadError> {
+        let idle = lock(&self.idle_workers).pop();
+        idle.and_then(|worker| self.fork(worker, access).ok()).map_or_else(|| self.start_worker(false, access), Ok)
+    }
+
+    pub(crate) fn start_worker(&self, is_silent: bool, access: Access) -> Result<Worker, LoadError> {
+        let worker = self.import_again(start_python(is_silent, self.installation.as_ref())?.0)?;
+        self.fork(worker, access)
+    }
+
+    fn fork(&self, mut worker: Worker, access: Access) -> Result<Worker, LoadError> {
+        worker.set_limit(IMPORT_LIMIT);
+        worker.fork(access).map_err(import_error)?;
+        worker.set_limit(self.handler_limit());
+        Ok(worker)
     }
 
     pub(crate) fn import_again(&self, mut worker: Worker) -> Result<Worker, LoadError> {
@@ -236,8 +263,14 @@ impl Class {
         Ok(worker)
     }
 
+    /// The worker's copy must not be within a handler.
     pub(crate) fn release(&self, worker: Worker) {
-        worker.set_limit(self.handler_limit());
+        if let Some(worker) = worker.dismiss_copy() {
+            self.keep(worker);
+        }
+    }
+
+    fn keep(&self, worker: Worker) {
         lock(&self.idle_workers).push(worker);
     }
 }

@@ -23,9 +23,11 @@ mod node;
 mod objects;
 mod own;
 mod packed;
+mod process;
 mod run;
 mod scenario_checks;
 mod session;
+mod sharing;
 mod state;
 mod timers;
 mod value;
@@ -41,5 +43,6 @@ pub mod internal {
     pub use crate::class::{Loaded, load_with_invariants};
     pub use crate::debugger::debug_failures;
     pub use crate::embedded::{JobBuilder, Usage, end_embedded_workers, run_embedded, serve_if_embedded, usage_of};
-    pub use crate::worker::{round_trip_count, worker_ids};
+    pub use crate::process::worker_ids;
+    pub use crate::worker::round_trip_count;
 }

@@ -8,9 +8,10 @@ use crate::node::Node;
 use crate::objects::{Offer, Request, Response};
 use crate::scenario_checks::ScenarioChecks;
 use crate::session::{Channel, Mode, Shared};
+use crate::worker::Access;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::internal::{HasAdditions, end_storms};
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
@@ -29,6 +30,9 @@ use quorate_harness::registry::{Job, JobError, Replayed, Report, Traced};
 use quorate_harness::run::{self, CONVERGES, Prepared, RunView};
 use quorate_harness::settings::VALUE_SIZE;
 use quorate_program::internal::{judge_by_command, judge_expression};
+
+/// A class takes about half a minute to fill a queue of this length.
+const STORM_QUEUE_MAX: u64 = 1 << 22;
 
 /// The declaration that all classes share. Its hooks ask the session for what others have as constants.
 struct Python;
@@ -202,7 +206,9 @@ fn add_property(report: &mut Report, name: &'static str, finding: Finding) {
 /// Judges the class's own properties, and its conduct.
 fn judge_properties(run: &RunView<'_, Node>, report: &mut Report) {
     let (session, class) = (run.options, run.options.class);
-    let (at_end, steps) = (session.end(), report.outcome.events as usize + run.replicas.len());
+    let (at_end, changes) = session.end();
+    crate::sharing::judge(run.job, session, changes, &mut report.outcome);
+    let steps = report.outcome.events as usize + run.replicas.len();
     let failed_at_end = |property: &str| {
         at_end.iter().filter_map(|effect| session.violation_of(effect)).find(|violation| violation.property == property)
     };
@@ -284,7 +290,14 @@ pub(crate) fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<Traced, 
 }
 
 pub(crate) fn explore(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    drive(job, Mode { is_search: true, watches_globals: true, ..Mode::default() }, &|engine, _, _| Ok(engine.explore(bounds)))
+    drive(job, Mode { is_search: true, watches_globals: true, ..Mode::default() }, &|engine, _, session| {
+        let result = engine.explore(bounds);
+        for object in session.end().1.objects {
+            let gap = format!("The states of {object}, which handlers change and all nodes share.");
+            session.supervisor.iter().for_each(|supervisor| supervisor.0.leave_out(&gap));
+        }
+        Ok(result)
+    })
 }
 
 pub(crate) fn replay(job: &Job<'_>) -> Result<Replayed, JobError> {
@@ -310,13 +323,13 @@ pub(crate) fn run_through<T>(
 ) -> Result<T, String> {
     match Abort::catch(|| attempt(job, |session| _ = session.channel.set(channel), &driver)) {
         Ok(Ok(result)) => Ok(result),
-        Err(Abort::Input(reason) | Abort::ChangedGlobal(reason)) => Err(reason),
+        Err(Abort::Input(reason)) => Err(reason),
         Err(Abort::NeedsInputs) => Err("a twin must be rebuilt from its inputs".to_string()),
         _ => Err("the run has no result".to_string()),
     }
 }
 
-fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver: Driver<'_, T>) -> Result<T, JobError> {
+pub(crate) fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver: Driver<'_, T>) -> Result<T, JobError> {
     let lacks_values = || crate::compat::find_class(job).is_some_and(|class| !class.description.counts_values);
     if !job.setup.settings().value_size.is_default() && lacks_values() {
         let message = "the class does not say what carries values; give it a @staticmethod count_client_values(data) that counts \
@@ -325,21 +338,30 @@ fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver: Driver<'_,
     }
     let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job)?;
     run.is_quiescent = session.class.description.is_quiescent == Some(true);
+    end_storms(&mut run, STORM_QUEUE_MAX);
     configure(&session);
     driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
 }
 
 /// Hands a job to a driver, and does so again in another mode if the class turns out to need that.
-fn drive<T>(job: &Job<'_>, mode: Mode, driver: Driver<'_, T>) -> Result<T, JobError> {
-    let error = |message| Err(JobError::Options(OptionError { field: PYTHON, message }));
-    match Abort::catch(|| attempt(job, |session| session.mode.set(mode), driver)) {
-        Ok(result) => result,
-        Err(Abort::ReadsClocks) => drive(job, Mode { has_clocks: true, ..mode }, driver),
-        Err(Abort::NeedsInputs) => drive(job, Mode { keeps_inputs: true, ..mode }, driver),
-        // The second run names the handler.
-        Err(Abort::ChangedGlobal(_)) if !mode.watches_globals => drive(job, Mode { watches_globals: true, ..mode }, driver),
-        Err(Abort::Input(message) | Abort::ChangedGlobal(message)) => error(message),
-        Err(Abort::Job(error)) => Err(error),
-        Err(Abort::Machine(message)) => Err(machine_error(message)),
+fn drive<T>(job: &Job<'_>, mut mode: Mode, driver: Driver<'_, T>) -> Result<T, JobError> {
+    let access = match crate::compat::find_class(job) {
+        _ if mode.is_search => Access::Repeat,
+        Some(class) if job.setup.duration > 1 => class.claim_output(job.setup),
+        _ => Access::Rehearse,
+    };
+    loop {
+        let configure = |session: &Shared| {
+            session.mode.set(mode);
+            session.access.set(access);
+        };
+        match Abort::catch(|| attempt(job, configure, driver)) {
+            Ok(result) => return result,
+            Err(Abort::ReadsClocks) => mode.has_clocks = true,
+            Err(Abort::NeedsInputs) => mode.keeps_inputs = true,
+            Err(Abort::Input(message)) => return Err(JobError::Options(OptionError { field: PYTHON, message })),
+            Err(Abort::Job(error)) => return Err(error),
+            Err(Abort::Machine(message)) => return Err(machine_error(message)),
+        }
     }
 }

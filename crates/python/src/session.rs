@@ -2,15 +2,16 @@
 
 use crate::abort::Abort;
 use crate::agreement::Agreement;
-use crate::class::{Class, LoadError};
+use crate::class::{Class, LoadError, lock};
 use crate::debugger;
 use crate::effects::{self, Effect, Question};
 use crate::own::Operations;
 use crate::packed::Packed;
 use crate::scenario_checks::ScenarioChecks;
+use crate::sharing::Changes;
 use crate::timers::TimerNames;
 use crate::value::{Collection, Value};
-use crate::worker::{Silence, Worker, frame_ending_with, frame_of};
+use crate::worker::{Access, Silence, Worker, frame_ending_with, frame_of};
 use quorate_engine::collections::{ChunkMap, HashMap};
 use quorate_engine::explore::SupervisorRef;
 use quorate_engine::time::{SECOND, format_duration};
@@ -19,10 +20,11 @@ use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::options::{self, Field, OptionError, OptionValue, Options};
 use quorate_harness::registry::Job;
 use std::cell::{Cell, OnceCell, RefCell};
+use std::io::Write;
 use std::ops::Deref;
 use std::rc::Rc;
-use std::sync::MutexGuard;
 use std::sync::atomic::Ordering;
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 /// A second worker repeats this many requests of a class's first run, besides the starts of the nodes.
@@ -48,6 +50,7 @@ pub(crate) enum Command {
     Check,
     Variables,
     Fields,
+    Leave,
 }
 
 /// The last item of a request.
@@ -76,6 +79,8 @@ pub(crate) struct Mode {
     pub(crate) watches_globals: bool,
     /// Whether the worker keeps the inputs of the nodes in a run, as it does in a search.
     pub(crate) keeps_inputs: bool,
+    /// Whether the worker calls no invariant and no eventual property.
+    pub(crate) ignores_properties: bool,
 }
 
 /// Takes the place of the session's own workers, at either end of an [`crate::embedded`] run.
@@ -116,8 +121,9 @@ pub(crate) struct Session {
     seed: u64,
     /// The options, the planted mistake, the roles and the region of each node.
     settings: [Value; 4],
-    /// A run that only validates the scenario prints nothing.
+    /// Whether the run only validates the scenario.
     is_trial: bool,
+    pub(crate) access: Cell<Access>,
     pub(crate) channel: OnceCell<Channel>,
     link: RefCell<Link>,
     notices: RefCell<Vec<Value>>,
@@ -220,6 +226,7 @@ impl Options for Shared {
                 Value::Dict(regions.collect()),
             ],
             is_trial: job.setup.duration <= 1,
+            access: Cell::new(Access::Rehearse),
             channel: OnceCell::new(),
             link: RefCell::default(),
             notices: RefCell::default(),
@@ -302,28 +309,29 @@ impl Session {
     }
 
     /// Returns whether the run has a second worker.
-    fn take_workers(&self, is_quiet: bool) -> bool {
+    fn take_workers(&self) -> bool {
         let started = |worker: Result<Worker, LoadError>| match worker {
             Ok(worker) => worker,
             Err(LoadError::Class(problem)) => Abort::Input(problem).raise(),
             Err(LoadError::Machine(problem)) => Abort::Machine(problem).raise(),
         };
-        let is_compared = !is_quiet && !self.class.is_compared.swap(true, Ordering::Relaxed);
-        let worker = Some(started(self.class.take_worker()));
-        let shadow = is_compared.then(|| (started(self.class.start_worker(true)), COMPARED_REQUESTS + u64::from(self.nodes)));
+        let is_compared = !self.is_search() && !self.is_trial && !self.class.is_compared.swap(true, Ordering::Relaxed);
+        let worker = Some(started(self.class.take_worker(self.access.get())));
+        let shadow = is_compared
+            .then(|| (started(self.class.start_worker(true, Access::Repeat)), COMPARED_REQUESTS + u64::from(self.nodes)));
         self.link.replace(Link { worker, shadow, ..Link::default() });
         is_compared
     }
 
     fn begin(&self) {
-        let Mode { is_search, watches_globals, keeps_inputs, .. } = self.mode.get();
-        let is_quiet = is_search || self.is_trial;
-        let is_compared = self.channel.get().map_or_else(|| self.take_workers(is_quiet), |channel| channel.is_compared);
+        let Mode { is_search, watches_globals, keeps_inputs, ignores_properties, .. } = self.mode.get();
+        let is_compared = self.channel.get().map_or_else(|| self.take_workers(), |channel| channel.is_compared);
         self.link.borrow_mut().has_begun = true;
         let mut settings = self.settings.to_vec();
         settings.push(Value::Int(self.nodes.into()));
         settings.extend(
-            [is_search, watches_globals, is_quiet, is_compared, keeps_inputs, debugger::debugs_failures()].map(Value::Bool),
+            [is_search, watches_globals, is_compared, keeps_inputs, ignores_properties, debugger::debugs_failures()]
+                .map(Value::Bool),
         );
         // The notices so far concern this run, and so must follow.
         let notices = self.notices.take();
@@ -438,29 +446,34 @@ impl Session {
             || matches!(effect, Effect::Violated(index, _) if *index >= self.class.description.invariants.len())
     }
 
-    /// Ends a run. Returns the evidence against the invariants, for states that no handler has checked, and against each eventual
-    /// property.
-    pub(crate) fn end(&self) -> Vec<Effect> {
+    /// Ends a run or a search. Returns the evidence against the invariants, for states that no handler has checked, and against
+    /// each eventual property.
+    pub(crate) fn end(&self) -> (Vec<Effect>, Changes) {
         self.link.borrow_mut().shadow = None;
         let has_worker = self.link.borrow().worker.is_some() || self.channel.get().is_some();
         if !has_worker || !self.link.borrow().has_begun {
-            return Vec::new();
+            return Default::default();
         }
         let (at, node, _) = self.event.get();
         self.event.set((at, node, "the check of the final states"));
         let effects = self.command(Command::End, 0, &Value::Bool(self.has_failed()));
-        if let Some(Effect::Answer(change)) = effects.last() {
-            Abort::ChangedGlobal(change.as_text().unwrap_or_default()).raise();
+        if let Some(worker) = self.link.borrow_mut().worker.take() {
+            self.class.release(worker);
         }
-        effects
+        let Some(Effect::Answer(answer)) = effects.last() else { return (effects, Changes::default()) };
+        let Some([global, objects, warnings]) = answer.as_items() else { unreachable!("a worker ends a run with {answer:?}") };
+        let texts = |list: &Value| Vec::from_iter(list.parts().filter_map(Value::as_text));
+        texts(warnings).into_iter().for_each(warn_once);
+        let changes = Changes { global: global.as_text(), objects: texts(objects) };
+        (effects, changes)
     }
 }
 
-impl Drop for Session {
-    fn drop(&mut self) {
-        // After an abort, the worker may be within a handler, or have other globals.
-        if let Some(worker) = self.link.get_mut().worker.take().filter(|_| !std::thread::panicking()) {
-            self.class.release(worker);
-        }
+fn warn_once(warning: String) {
+    static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let mut printed = lock(&PRINTED);
+    if !printed.contains(&warning) {
+        _ = writeln!(std::io::stderr(), "warning: {warning}");
+        printed.push(warning);
     }
 }

@@ -1,31 +1,38 @@
 //! A Python process with the command's copy of the package, and the pipes to it. A frame is a length of four bytes and a value.
+//!
+//! After the import, the process forks a *copy* for each run, which takes over the pipes until it is dismissed (`_isolation.py`).
 
-use crate::class::lock;
 use crate::embedded::Installation;
 use crate::marshal;
+use crate::process::{Handle, Process};
 use crate::value::Value;
+use std::env;
 use std::ffi::OsString;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
-use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError, Weak};
+use std::process::{ChildStdin, ChildStdout, Command, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
-use std::{env, thread};
 
 macro_rules! modules {
     ($($name:literal),*) => { [$(($name, include_str!(concat!(env!("QUORATE_PACKAGE"), "/", $name, ".py")))),*] };
 }
 
-const MODULES: [(&str, &str); 21] = modules!(
+const MODULES: [(&str, &str); 26] = modules!(
     "__init__",
+    "_checksums",
     "_command",
     "_copies",
     "_debugger",
     "_declaration",
     "_equality",
+    "_files",
+    "_globals",
     "_guards",
     "_installation",
+    "_isolation",
     "_loading",
+    "_main",
     "_patches",
     "_pipes",
     "_properties",
@@ -43,16 +50,6 @@ const MODULES: [(&str, &str); 21] = modules!(
 /// The script reads [`MODULES`] from the first frame.
 pub(crate) const PYTHON_ARGUMENTS: [&str; 3] = ["-B", "-c", include_str!("bootstrap.py")];
 
-/// The watchdog counts these, and not the time itself, so that suspending the command ends no handler.
-const TICK: Duration = Duration::from_millis(50);
-
-static IDS: Mutex<Vec<u32>> = Mutex::new(Vec::new());
-
-/// The ids of the processes that host classes now.
-pub fn worker_ids() -> Vec<u32> {
-    lock(&IDS).clone()
-}
-
 static ROUND_TRIPS: AtomicU64 = AtomicU64::new(0);
 
 /// How often this process has sent a worker a frame and waited for the reply.
@@ -63,16 +60,29 @@ pub fn round_trip_count() -> u64 {
 pub(crate) struct Worker {
     input: ChildStdin,
     output: BufReader<ChildStdout>,
-    watched: Arc<Watched>,
+    process: Arc<Process>,
     frame: Vec<u8>,
+    /// Whether a copy serves the run. If not, the worker is of no use after it.
+    has_copy: bool,
+    /// Whether the reply to a dismissal is still to be read.
+    is_dismissing: bool,
 }
 
-struct Watched {
-    process: Mutex<Child>,
-    /// Counts requests and replies, so it is odd while the worker is busy.
-    steps: AtomicU64,
-    ticks_max: AtomicU64,
-    has_timed_out: AtomicBool,
+/// What a run may do to the user's files and terminal. The codes are those of `_files.py`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Write,
+    /// Another run has written the output.
+    Repeat,
+    /// Another run will.
+    Rehearse,
+}
+
+impl Access {
+    /// The request for a copy.
+    pub(crate) fn frame(self) -> Vec<u8> {
+        frame_of(&[&Value::Int(self as i64)])
+    }
 }
 
 /// Why a worker gave no reply.
@@ -108,19 +118,13 @@ impl Worker {
             // With `py` or a virtual environment, the worker's parent is only a launcher.
             command.env("QUORATE_PARENT", std::process::id().to_string());
         }
-        Worker::spawn(&mut command)
+        Worker::spawn(command)
     }
 
-    pub(crate) fn spawn(command: &mut Command) -> io::Result<Worker> {
-        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        lock(&IDS).push(process.id());
-        let (input, output) = process.stdin.take().zip(process.stdout.take()).expect("both are pipes");
-        let (steps, ticks_max, has_timed_out) = (AtomicU64::new(0), AtomicU64::new(u64::MAX), AtomicBool::new(false));
-        let watched = Arc::new(Watched { process: Mutex::new(process), steps, ticks_max, has_timed_out });
-        let worker = Worker { input, output: BufReader::with_capacity(1 << 16, output), watched, frame: Vec::new() };
-        let watched = Arc::downgrade(&worker.watched);
-        thread::Builder::new().spawn(move || watch(&watched))?;
-        Ok(worker)
+    pub(crate) fn spawn(command: Command) -> io::Result<Worker> {
+        let (process, input, output) = Process::spawn(command)?;
+        let output = BufReader::with_capacity(1 << 16, output);
+        Ok(Worker { input, output, process, frame: Vec::new(), has_copy: false, is_dismissing: false })
     }
 
     /// Must be the first request. Returns `None` for a Python that cannot be embedded.
@@ -130,13 +134,43 @@ impl Worker {
         Ok(Installation::read(self.exchange(&frame_of(&[&modules, &compiled]))?))
     }
 
+    /// Has a new copy serve the further requests. An embedded worker does that by itself, for each seed.
+    pub(crate) fn fork(&mut self, access: Access) -> Result<(), Silence> {
+        if std::mem::take(&mut self.is_dismissing) {
+            self.exchange(&[])?;
+        }
+        let greeting = marshal::read(self.exchange(&access.frame())?);
+        self.greet_copy(greeting);
+        Ok(())
+    }
+
+    /// `greeting` has the ids of the copy and of its parent, if there is a copy.
+    pub(crate) fn greet_copy(&mut self, greeting: Option<Value>) {
+        let id_at = |index: usize| u32::try_from(greeting.as_ref()?.as_items()?.get(index)?.as_number()?).ok();
+        let ids = id_at(0).zip(id_at(1));
+        self.has_copy = ids.is_some();
+        self.process.set_copy(ids);
+    }
+
+    /// Ends the copy without waiting for that. Returns the worker, if it can make another.
+    pub(crate) fn dismiss_copy(mut self) -> Option<Worker> {
+        let (command, none) = (Value::Int(crate::session::Command::Leave as i64), Value::None);
+        if !std::mem::take(&mut self.has_copy) {
+            return None;
+        }
+        self.process.set_copy(None);
+        self.is_dismissing = true;
+        self.input.write_all(&frame_of(&[&command, &none, &none, &none, &none, &none, &none, &none])).ok()?;
+        Some(self)
+    }
+
     pub(crate) fn handle(&self) -> Handle {
-        Handle(Arc::downgrade(&self.watched))
+        Handle::of(&self.process)
     }
 
     /// Sets the time after which a request ends the worker.
     pub(crate) fn set_limit(&self, limit: Duration) {
-        self.watched.ticks_max.store(limit.as_millis().div_ceil(TICK.as_millis()) as u64, Ordering::Relaxed);
+        self.process.set_limit(limit);
     }
 
     /// Sends a frame, and returns the content of the reply. An empty request only reads the next frame.
@@ -144,10 +178,10 @@ impl Worker {
         if !request.is_empty() {
             ROUND_TRIPS.fetch_add(1, Ordering::Relaxed);
         }
-        self.watched.steps.fetch_add(1, Ordering::Relaxed);
+        self.process.count_step();
         let result = self.input.write_all(request).and_then(|()| self.read_frame());
         let silence = result.err().map(|error| self.explain(&error));
-        self.watched.steps.fetch_add(1, Ordering::Relaxed);
+        self.process.count_step();
         silence.map_or(Ok(&self.frame), Err)
     }
 
@@ -164,60 +198,7 @@ impl Worker {
         if error.kind() == ErrorKind::InvalidData {
             return Silence::Ended("unexpected output".to_string());
         }
-        loop {
-            let status = self.watched.process().try_wait();
-            match status {
-                _ if self.watched.has_timed_out.load(Ordering::SeqCst) => return Silence::TimedOut,
-                Ok(None) => thread::sleep(Duration::from_millis(1)),
-                Ok(Some(status)) => return Silence::Ended(status.to_string()),
-                Err(error) => return Silence::Ended(error.to_string()),
-            }
-        }
-    }
-}
-
-/// Lets another thread end a worker.
-pub(crate) struct Handle(Weak<Watched>);
-
-impl Handle {
-    /// Returns whether the worker still existed.
-    pub(crate) fn end(self) -> bool {
-        self.0.upgrade().inspect(|watched| watched.end()).is_some()
-    }
-}
-
-impl Watched {
-    fn process(&self) -> MutexGuard<'_, Child> {
-        self.process.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn end(&self) {
-        let mut process = self.process();
-        lock(&IDS).retain(|id| *id != process.id());
-        _ = process.kill();
-        _ = process.wait();
-    }
-}
-
-impl Drop for Watched {
-    fn drop(&mut self) {
-        self.end();
-    }
-}
-
-fn watch(watched: &Weak<Watched>) {
-    let (mut last_steps, mut ticks) = (0, 0);
-    loop {
-        thread::sleep(TICK);
-        let Some(watched) = watched.upgrade() else { return };
-        let steps = watched.steps.load(Ordering::Relaxed);
-        ticks = if steps == last_steps && steps % 2 == 1 { ticks + 1 } else { 0 };
-        last_steps = steps;
-        if ticks >= watched.ticks_max.load(Ordering::Relaxed) {
-            watched.has_timed_out.store(true, Ordering::SeqCst);
-            _ = watched.process().kill();
-            return;
-        }
+        self.process.await_end().map_or(Silence::TimedOut, Silence::Ended)
     }
 }
 

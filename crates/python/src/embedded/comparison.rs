@@ -4,7 +4,7 @@
 use super::stream::effects_in;
 use crate::class::{Class, LoadError};
 use crate::session::COMPARED_REQUESTS;
-use crate::worker::Worker;
+use crate::worker::{Access, Worker};
 
 const PENDING_BYTES_MAX: usize = 1 << 20;
 
@@ -48,7 +48,7 @@ impl Comparison {
     }
 
     fn repeat_pending(&mut self) -> Result<Worker, String> {
-        let worker = self.worker.take().map_or_else(|| self.class.take_worker(), Ok);
+        let worker = self.worker.take().map_or_else(|| self.class.take_worker(Access::Rehearse), Ok);
         let mut worker = worker.map_err(|(LoadError::Class(problem) | LoadError::Machine(problem))| problem)?;
         self.pending_bytes = 0;
         for (request, reply) in self.pending.drain(..) {

@@ -4,7 +4,7 @@
 //! a seed, simulates them, and streams the replies of the handlers. The command simulates the same seed, and takes each reply from
 //! the `stream` if its own request has the same hash. So the report always comes from the command's own job.
 //!
-//! An embedded worker handles only uneventful runs. After a print, a failure or a differing request, an ordinary worker repeats the seed.
+//! An embedded worker handles only uneventful runs. After a print, a write to a file, a failure or a differing request, an ordinary worker repeats the seed.
 
 mod comparison;
 #[cfg(can_embed)]
@@ -78,9 +78,12 @@ fn attempt(class: &'static Class, job: &Job<'_>, scenario: &dyn Fn() -> String) 
         let stream = Rc::into_inner(stream).expect("the session has ended");
         stream.into_inner().finish().map(|()| report)
     });
-    if let Err(reason) = &result {
-        pool::count_failure(class, format!("with seed {}, {reason}", job.setup.seed));
-        class.is_compared.fetch_and(!is_compared, Ordering::Relaxed);
+    match &result {
+        Ok(_) => _ = class.claim_output(job.setup),
+        Err(reason) => {
+            pool::count_failure(class, format!("with seed {}, {reason}", job.setup.seed));
+            class.is_compared.fetch_and(!is_compared, Ordering::Relaxed);
+        }
     }
     result.ok()
 }

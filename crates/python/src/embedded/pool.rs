@@ -4,8 +4,9 @@ use super::{Arguments, FLAG};
 use crate::class::{Class, IMPORT_LIMIT, LoadError, lock};
 use crate::compat::CLASSES;
 use crate::marshal;
+use crate::process::Handle;
 use crate::value::Value;
-use crate::worker::{Handle, Worker};
+use crate::worker::Worker;
 use quorate_harness::registry::Protocol;
 use serde::Deserialize;
 use std::env;
@@ -98,7 +99,7 @@ pub(super) fn take(class: &Class) -> Option<Worker> {
 
 pub(super) fn release(class: &Class, worker: Worker, saved_round_trips: u64, streamed_bytes: u64) {
     let mut pool = lock(&class.embedded);
-    pool.idle.push(worker);
+    pool.idle.extend(worker.dismiss_copy());
     pool.saved_round_trips += saved_round_trips;
     pool.streamed_bytes += streamed_bytes;
     pool.usage.run_count += 1;
@@ -125,7 +126,7 @@ fn start(class: &Class) -> Result<Worker, String> {
     }
     let installation = class.installation.as_ref().ok_or("found no shared library (libpython) of this Python")?;
     let mut worker = spawn(class, installation).map_err(|error| format!("cannot start a process: {error}"))?;
-    lock(&STARTED).as_mut().ok_or(LACKS_MEMORY)?.push(worker.handle());
+    remember(&worker)?;
     worker.set_limit(IMPORT_LIMIT);
     let own = worker
         .install_package(Some(installation))
@@ -139,6 +140,14 @@ fn start(class: &Class) -> Result<Worker, String> {
     class.import_again(worker).map_err(|(LoadError::Class(problem) | LoadError::Machine(problem))| problem)
 }
 
+fn remember(worker: &Worker) -> Result<(), String> {
+    let mut started = lock(&STARTED);
+    let handles = started.as_mut().ok_or(LACKS_MEMORY)?;
+    handles.retain(Handle::exists);
+    handles.push(worker.handle());
+    Ok(())
+}
+
 fn spawn(class: &Class, installation: &Installation) -> std::io::Result<Worker> {
     let arguments = Arguments {
         library: installation.library.clone(),
@@ -149,5 +158,6 @@ fn spawn(class: &Class, installation: &Installation) -> std::io::Result<Worker> 
     let mut command = Command::new(env::current_exe()?);
     command.arg(FLAG).arg(serde_json::to_string(&arguments)?);
     command.env_clear().envs(installation.environment.iter().cloned());
-    Worker::spawn(command.stderr(Stdio::null()))
+    command.stderr(Stdio::null());
+    Worker::spawn(command)
 }

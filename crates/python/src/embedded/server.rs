@@ -1,16 +1,17 @@
 //! The process of an embedded worker. It starts like an ordinary worker, until Python has imported the class.
 
-use super::stream::{ASSIGNMENT, FAILED, FINISHED, REPLY, append_frame, effects_in, hash_of};
+use super::stream::{ASSIGNMENT, FAILED, FINISHED, GREETING, REPLY, append_frame, effects_in, hash_of};
 use super::{Arguments, Assignment, FLAG, JobBuilder, library};
 use crate::class::{Class, description_in, lock};
 use crate::compat::CLASSES;
 use crate::node::Node;
 use crate::session::Channel;
-use crate::worker::PYTHON_ARGUMENTS;
-use quorate_harness::registry::JobError;
+use crate::value::Value;
+use crate::worker::{Access, PYTHON_ARGUMENTS};
+use quorate_harness::registry::{Job, JobError};
 use std::cell::RefCell;
 use std::fs::File;
-use std::io::{self, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -34,7 +35,8 @@ pub(super) fn serve_if_asked(build_job: JobBuilder) {
 
 fn start(arguments: Arguments, build_job: JobBuilder) -> io::Result<()> {
     let Arguments { library, executable, protocol, source } = arguments;
-    let input = BufReader::new(File::from(io::stdin().as_fd().try_clone_to_owned()?));
+    // With a buffer, a copy could take the next assignment with it.
+    let input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
     let pipe = File::from(io::stdout().as_fd().try_clone_to_owned()?);
     let mut output = Output { pipe, prints: library::capture_stderr()?, batch: Vec::new(), flushed_at: Instant::now() };
     library::run(&library, &[&[executable.as_str()][..], &PYTHON_ARGUMENTS].concat(), move |first_reply| {
@@ -64,16 +66,27 @@ fn serve(class: &'static Class, mut input: impl Read, output: &Rc<RefCell<Output
 }
 
 fn simulate(class: &'static Class, assignment: &Assignment, output: &Rc<RefCell<Output>>, build_job: &mut JobBuilder) {
-    let mut result = Err("the scenario cannot be passed to another process".to_string());
+    let mut has_job = false;
     build_job(&class.protocol, &assignment.scenario, assignment.seed, &mut |job| {
-        let output = Rc::clone(output);
-        let channel = Channel {
-            is_compared: assignment.is_compared,
-            exchange: Box::new(move |request| effects_in(&output.borrow_mut().call_python(request), class)),
-        };
-        result = crate::run::run_through(channel, job, |engine, _, _| engine.simulate::<Node>().map(drop).map_err(JobError::Run));
+        has_job = true;
+        // Python forks here, so the original keeps the parsed scenario. It gets `None` once the copy has been dismissed.
+        let greeting = library::call(&Access::Rehearse.frame()[4..]);
+        if crate::marshal::read(&greeting) != Some(Value::None) {
+            append_frame(&mut output.borrow_mut().batch, &[&[GREETING], &greeting]);
+            output.borrow_mut().flush();
+            simulate_job(class, job, assignment.is_compared, output);
+        }
     });
-    match result {
+    if !has_job {
+        output.borrow_mut().fail("the scenario cannot be passed to another process");
+    }
+}
+
+fn simulate_job(class: &'static Class, job: &Job<'_>, is_compared: bool, output: &Rc<RefCell<Output>>) {
+    let stream = Rc::clone(output);
+    let exchange = Box::new(move |request: &[u8]| effects_in(&stream.borrow_mut().call_python(request), class));
+    let channel = Channel { is_compared, exchange };
+    match crate::run::run_through(channel, job, |engine, _, _| engine.simulate::<Node>().map(drop).map_err(JobError::Run)) {
         Ok(()) => append_frame(&mut output.borrow_mut().batch, &[&[FINISHED]]),
         Err(reason) => output.borrow_mut().fail(&reason),
     }

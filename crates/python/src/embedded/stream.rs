@@ -16,6 +16,8 @@ pub(super) const REPLY: u8 = 1;
 pub(super) const FINISHED: u8 = 2;
 /// Begins a frame with the reason why the run needs an ordinary worker.
 pub(super) const FAILED: u8 = 3;
+/// Begins the first frame of a run, with the greeting of the copy that serves it.
+pub(super) const GREETING: u8 = 4;
 
 const DIFFERS: &str = "the run depends on more than the text of its scenario";
 
@@ -62,6 +64,11 @@ impl Stream {
         })?;
         let reply = match frame {
             [REPLY, rest @ ..] => rest.strip_prefix(&hash_of(request)).ok_or(DIFFERS)?,
+            [GREETING, greeting @ ..] => {
+                let greeting = crate::marshal::read(greeting);
+                self.worker.greet_copy(greeting);
+                return self.exchange(request);
+            }
             [FINISHED] => {
                 self.is_finished = true;
                 return self.exchange(request);
