@@ -43,7 +43,9 @@ class Files:
         self.read_paths: set[str] = set()
         self.written_paths: set[str] = set()
         self.real_open, self.real_os_open = builtins.open, os.open
-        replacements: dict[str, Any] = {name: self.guarded(getattr(os, name)) for name in ("remove", "unlink", "rmdir", "truncate")}
+        replacements: dict[str, Any] = {
+            name: self.guarded(getattr(os, name)) for name in ("remove", "unlink", "rmdir", "truncate")
+        }
         replacements |= {name: functools.partial(self.rename, getattr(os, name), os.remove) for name in ("rename", "replace")}
         replacements["mkdir"] = functools.partial(self.make_folder, os.mkdir)
         vars(os).update(replacements, open=self.open_descriptor)

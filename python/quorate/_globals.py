@@ -19,6 +19,8 @@ from ._values import ATOMS, brief
 
 #: These are equal only to themselves, unlike 1.0 and True.
 EXACT = ATOMS - {float, bool}
+#: Their objects are annotations and declarations, or only write.
+STATELESS_MODULES = {"typing", "types", "__future__", "quorate.actor", "logging", "logging.handlers"}
 #: What owns a variable, and the words for it.
 Key = tuple[int, str]
 
@@ -120,7 +122,9 @@ class SharedObjects:
         self.next_numbers = {name: copy.deepcopy(generator).random() for name, generator in self.generators.items()}
         first = {name: self.checksums.of(objects, is_first=True) for name, objects in self.objects.items()}
         # Some objects change by being read.
-        self.remembered = {name: checksum for name, checksum in first.items() if checksum == self.checksums.of(self.objects[name])}
+        self.remembered = {
+            name: checksum for name, checksum in first.items() if checksum == self.checksums.of(self.objects[name])
+        }
         self.objects = {name: self.objects[name] for name in self.remembered}
         self.watch_imports()
 
@@ -169,7 +173,7 @@ def fingerprint(value: Any, parts_of: Callable[[Any], Any], path: tuple[int, ...
 def is_declaration(value: Any) -> bool:
     """Most files have only such objects of libraries, and so need no checksums."""
     is_member = isinstance(value, property | staticmethod | classmethod | types.MemberDescriptorType)
-    return is_member or isinstance(value, CONSTANTS) or type(value).__module__ in ("typing", "types", "__future__", "quorate.actor")
+    return is_member or isinstance(value, CONSTANTS) or type(value).__module__ in STATELESS_MODULES
 
 
 def key_of_attribute(kind: type, name: str, value: Any) -> Key:

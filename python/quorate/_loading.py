@@ -28,7 +28,9 @@ CLASSES_VARIABLE = "QUORATE_CLASSES"
 FRAMES_MAX = 8
 
 
-def load(name: str, invariants_file: str | None, *, warns: bool) -> tuple[Declaration, list[dict[str, Any]], dict[str, Any] | None]:
+def load(
+    name: str, invariants_file: str | None, *, warns: bool
+) -> tuple[Declaration, list[dict[str, Any]], dict[str, Any] | None]:
     """`name` is `FILE:CLASS`, `FILE` or `CLASS`. Also returns the namespaces of the user's modules, and that of the invariants."""
     earlier_modules = set(sys.modules)
     if is_passed(name):
@@ -63,7 +65,9 @@ def add_properties(actor: Any, file: str) -> dict[str, Any]:
         raise Invalid(f"there is no file {file}; the path of invariants starts where that of the class does")
     namespace: dict[str, Any] = vars(import_file(file))
     if not namespace.get("invariants") and not namespace.get("eventually"):
-        raise Invalid(f"{file} lists no function; end it with a line such as invariants = [one_leader] or eventually = [all_agree]")
+        raise Invalid(
+            f"{file} lists no function; end it with a line such as invariants = [one_leader] or eventually = [all_agree]"
+        )
     for setting in ("invariants", "eventually"):
         own, added = getattr(actor, setting), namespace.get(setting, ())
         if not isinstance(own, list | tuple) or not isinstance(added, list | tuple):

@@ -72,7 +72,16 @@ class Instance:
 
 
 class Worker:
-    def __init__(self, pipes: Pipes, output: Output, guards: Guards, files: Files, declaration: Declaration, shared: Globals, of_handlers: Globals) -> None:
+    def __init__(
+        self,
+        pipes: Pipes,
+        output: Output,
+        guards: Guards,
+        files: Files,
+        declaration: Declaration,
+        shared: Globals,
+        of_handlers: Globals,
+    ) -> None:
         """`of_handlers` is the part of `shared` that handlers can reach."""
         self.pipes, self.output, self.guards, self.files, self.declaration = pipes, output, guards, files, declaration
         self.shared, self.globals = shared, of_handlers
@@ -425,7 +434,9 @@ class Worker:
         self.ctx._is_search, self.ctx._roles = self.is_search, roles
         self.ctx._role_of = {node: role for role, nodes in roles.items() for node in nodes}
         for actor, name in self.declaration.settable:
-            self.globals.set_option(actor, name, options[dashed(name)] if name in self.declaration.options else dashed(name) == variant)
+            self.globals.set_option(
+                actor, name, options[dashed(name)] if name in self.declaration.options else dashed(name) == variant
+            )
         self.guards.is_armed = True
 
     def end(self, _: int, has_failed: bool) -> None:
@@ -446,7 +457,9 @@ class Worker:
         self.drop_nodes()
         if self.pipes.has_own_engine and self.files.has_withheld():
             raise Refusal("the class writes files")
-        self.ctx._effects.append((effect.ANSWER, encode((change and f"{change}, {KEEP_IN_SELF}", changed_objects, list(WARNINGS)))))
+        self.ctx._effects.append(
+            (effect.ANSWER, encode((change and f"{change}, {KEEP_IN_SELF}", changed_objects, list(WARNINGS))))
+        )
 
     def drop_nodes(self) -> None:
         """Completes the files that they hold. Without a file, the end of the process is quicker."""

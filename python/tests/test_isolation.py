@@ -175,7 +175,9 @@ class Memory(InFolder):
 
     def test_an_invariant_of_the_scenario_remembers_only_its_own_run(self) -> None:
         (self.folder / "memory.py").write_text(REMEMBERING + "invariants = [never_falls]")
-        self.write(COUNTER.format(invariants="[]", more="pass"), protocol={"node": {"python": "node.py", "invariants": "memory.py"}})
+        self.write(
+            COUNTER.format(invariants="[]", more="pass"), protocol={"node": {"python": "node.py", "invariants": "memory.py"}}
+        )
         self.call("run", "--seeds=3", "--threads=1")
         self.assertIn("it fell", self.call("run", RESTART, status=1))
 
