@@ -21,6 +21,10 @@ from ._values import ATOMS, brief
 EXACT = ATOMS - {float, bool}
 #: Their objects are annotations and declarations, or only write.
 STATELESS_MODULES = {"typing", "types", "__future__", "quorate.actor", "logging", "logging.handlers"}
+KEEP_IN_SELF = ", which all nodes share; keep it in self, and set it in __init__ or on_start"
+OWN_GENERATOR = (
+    ", and all nodes share it; use ctx.random, or set self.rng = numpy.random.default_rng(ctx.choose(2**32)) in on_start"
+)
 #: What owns a variable, and the words for it.
 Key = tuple[int, str]
 
@@ -40,11 +44,14 @@ class Globals:
         setattr(actor, name, value)
         self.remembered[key_of_attribute(actor, name, value)] = fingerprint(value, self.parts_of)
 
-    def describe_change(self) -> str | None:
-        """Sees only built-in collections and the user's own objects."""
+    def describe_change(self, advises: bool = False) -> str | None:
+        """Sees only built-in collections and the user's own objects. The text ends with the remedy, if it `advises`."""
         for key, value in self.variables():
             if key not in self.remembered or self.remembered[key] != fingerprint(value, self.parts_of):
-                return f"{key[1]} to {brief(self.parts_of(value) if isinstance(value, types.FunctionType) else value)}"
+                if type(value) is random.Random or type(value).__module__.startswith("numpy.random"):
+                    return f"{key[1]} by drawing from it" + OWN_GENERATOR * advises
+                shown = self.parts_of(value) if isinstance(value, types.FunctionType) else value
+                return f"{key[1]} to {brief(shown)}" + KEEP_IN_SELF * advises
         return None
 
     def library_objects(self, value: Any) -> list[Any]:

@@ -25,8 +25,8 @@ def main(compiled: bytes) -> None:
     pipes, output = Pipes(), Output()
     sys.stdout = sys.stderr = output
     isolation, guards = Isolation(), Guards()
-    folder, name, invariants_file, is_first = pipes.exchange((json.dumps(describe_installation()), compiled))
-    files = Files(Access.WRITE if is_first else Access.REPEAT)
+    folder, name, invariants_file, is_first, may_write = pipes.exchange((json.dumps(describe_installation()), compiled))
+    files = Files(Access.WRITE if may_write else Access.REPEAT)
     output.is_quiet = not is_first
     try:
         os.chdir(folder)

@@ -41,7 +41,6 @@ HANDLERS = ("on_message", "on_timer", "on_request", "on_synced", "on_start")
 FOLLOWED_NODES_MAX = 64
 #: In a search and in the first run of a class, this many nodes are compared before and after the calls of properties.
 WATCHED_NODES = 2000
-KEEP_IN_SELF = "which all nodes share; keep it in self, and set it in __init__ or on_start"
 #: A state may itself be None.
 NO_NEWS = object()
 
@@ -166,8 +165,8 @@ class Worker:
                 reply.append(self.failure(error))
                 if isinstance(error, Refusal):
                     continue
-            if self.watches_globals and code <= START and (change := self.globals.describe_change()):
-                reply.append((effect.REFUSED, f"{HANDLERS[code]} changed {change}, {KEEP_IN_SELF}"))
+            if self.watches_globals and code <= START and (change := self.globals.describe_change(advises=True)):
+                reply.append((effect.REFUSED, f"{HANDLERS[code]} changed {change}"))
 
     def failure(self, error: BaseException) -> tuple[int, str]:
         if isinstance(error, Refusal):
@@ -452,14 +451,12 @@ class Worker:
         self.guards.is_armed = False
         if self.has_checked:
             self.refuse_memory_of_invariants()
-        change = self.globals.describe_change()
+        change = self.globals.describe_change(advises=True)
         changed_objects = self.shared_objects.describe_changes() + self.files.describe_memory()
         self.drop_nodes()
         if self.pipes.has_own_engine and self.files.has_withheld():
             raise Refusal("the class writes files")
-        self.ctx._effects.append(
-            (effect.ANSWER, encode((change and f"{change}, {KEEP_IN_SELF}", changed_objects, list(WARNINGS))))
-        )
+        self.ctx._effects.append((effect.ANSWER, encode((change, changed_objects, list(WARNINGS)))))
 
     def drop_nodes(self) -> None:
         """Completes the files that they hold. Without a file, the end of the process is quicker."""

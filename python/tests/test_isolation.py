@@ -192,6 +192,10 @@ class Memory(InFolder):
         self.counter("if seen: ctx.halt()")
         self.assertIn("the handlers depend on a change of the global seen", self.call("run", status=2))
 
+    def test_a_shared_generator_has_its_own_remedy(self) -> None:
+        self.write("import random\nrng = random.Random(1)" + COUNTER.format(invariants="[]", more="rng.random()"))
+        self.assertIn("the global rng by drawing from it, and all nodes share it; use ctx.random", self.call("run", status=2))
+
     def test_a_search_blames_the_invariant(self) -> None:
         self.counter()
         self.assertIn("an invariant changed the global seen", self.call("explore", status=2))
@@ -230,6 +234,14 @@ class Output(WithSender):
                 self.assertEqual(self.count_rows(*line.split()), 3 + ROUNDS)
         self.assertEqual(self.count_rows("check", "--seeds=1", "--set=expect.few=messages.total < 1", status=1), 3 + ROUNDS)
         self.assertEqual(self.count_rows("run", "--seeds=1", "--vary=network.latency=1ms,2ms"), 2 * (3 + ROUNDS))
+
+    def test_a_command_that_runs_no_seed_leaves_the_file(self) -> None:
+        self.sender(*WRITERS["header"][:2])
+        self.call("run")
+        for command in ("validate", "show", "describe"):
+            with self.subTest(command):
+                self.call(command)
+                self.assertEqual((self.folder / "out.txt").read_text().count("row"), 1 + ROUNDS)
 
     def test_a_repetition_prints_nothing(self) -> None:
         self.sender("", "print('row') or 0")

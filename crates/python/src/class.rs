@@ -91,10 +91,11 @@ pub fn load(name: &str, folder: &Path, class: &str) -> Result<(&'static Protocol
 /// Like [`load`].
 #[doc(hidden)]
 pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
-    load_with_invariants(name, folder, class, None).map(|loaded| (loaded.protocol, loaded.files))
+    load_with_invariants(name, folder, class, None, true).map(|loaded| (loaded.protocol, loaded.files))
 }
 
-/// Like [`load_as`]. The class gains the properties of the file `invariants`.
+/// Like [`load_as`]. The class gains the properties of the file `invariants`. Unless it `may_write`, the import changes no file
+/// that exists.
 ///
 /// # Errors
 /// Like [`load`].
@@ -103,6 +104,7 @@ pub fn load_with_invariants(
     folder: &Path,
     class: &str,
     invariants: Option<&str>,
+    may_write: bool,
 ) -> Result<Loaded, LoadError> {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     let folder =
@@ -115,7 +117,7 @@ pub fn load_with_invariants(
         return Ok(Loaded { protocol: &known.protocol, files: &known.description.files, namesakes: Vec::new() });
     }
     let (mut worker, installation) = start_python(false, None)?;
-    let reply = source.import(&mut worker, true)?;
+    let reply = source.import(&mut worker, true, may_write)?;
     let class = Box::leak(Box::new(Class::new(name, source, reply, installation).map_err(LoadError::Class)?));
     class.keep(worker);
     classes.push(class);
@@ -151,13 +153,14 @@ pub(crate) fn description_in(reply: &[u8]) -> Result<String, LoadError> {
 
 impl Source {
     /// Gives a new worker the class, and returns its description. Only the first warns of slips in the class.
-    fn import(&self, worker: &mut Worker, is_first: bool) -> Result<String, LoadError> {
+    fn import(&self, worker: &mut Worker, is_first: bool, may_write: bool) -> Result<String, LoadError> {
         let invariants = self.invariants.as_deref().map_or(Value::None, Value::text);
         let request = frame_of(&[
             &Value::text(&self.folder.to_string_lossy()),
             &Value::text(&self.class),
             &invariants,
             &Value::Bool(is_first),
+            &Value::Bool(may_write),
         ]);
         description_in(worker.exchange(&request).map_err(import_error)?)
     }
@@ -255,7 +258,7 @@ impl Class {
     }
 
     pub(crate) fn import_again(&self, mut worker: Worker) -> Result<Worker, LoadError> {
-        if self.source.import(&mut worker, false)? != self.first_reply {
+        if self.source.import(&mut worker, false, false)? != self.first_reply {
             let problem = "the class has changed since this command first imported it; run the command again";
             return Err(LoadError::Class(problem.to_string()));
         }

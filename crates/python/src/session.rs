@@ -415,7 +415,8 @@ impl Session {
         });
         format!(
             "the protocol does not repeat: in one process {} {first}, and in another it {second}. Take time and chance only from \
-             ctx, read no files, and do not depend on id(), or on the order of a set of objects or of tuples with None",
+             ctx, not from numpy.random. Read no files, and do not depend on id(), or on the order of a set of objects or of tuples \
+             with None",
             self.event.get().2
         )
     }

@@ -152,7 +152,7 @@ impl ScenarioTest {
 
     fn loader(&self) -> Loader {
         let permission = if quorate_program::are_programs_allowed() { Permission::Granted } else { Permission::Missing };
-        Loader { registry: self.registry.clone(), permission }
+        Loader { registry: self.registry.clone(), permission, runs_seeds: true }
     }
 
     #[track_caller]

@@ -11,7 +11,7 @@ pub(super) fn judge(report: &mut Report) {
     let Some(storm) = &report.outcome.additions().storm else { return };
     let remedy = match storm.has_copies {
         true => "They are copies of earlier ones: let a node relay a message only if it is new",
-        false => "Let a node stop answering or relaying them",
+        false => "Let a node relay a message only if it is new, to fewer nodes, or for fewer hops",
     };
     let reason =
         format!("at {}, {}, and they still multiply. {remedy}", format_seconds(report.outcome.ended.seconds()), describe(storm));

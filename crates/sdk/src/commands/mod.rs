@@ -48,13 +48,15 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
     if let Err(error) = reserve_outputs(&command) {
         return error.report();
     }
+    let runs_seeds = match &command {
+        Command::Validate(_) | Command::Show(_) | Command::Describe(_) | Command::Merge(_) | Command::Diff(_) => false,
+        Command::Test(test) => !test.show,
+        _ => true,
+    };
     let permission = match &command {
         // The commands that a summary prints then have the flag.
         Command::Merge(_) if allow_programs => Permission::Granted,
-        Command::Validate(_) | Command::Show(_) | Command::Describe(_) | Command::Merge(_) | Command::Diff(_) => {
-            Permission::Unneeded
-        }
-        Command::Test(test) if test.show => Permission::Unneeded,
+        _ if !runs_seeds => Permission::Unneeded,
         Command::Test(_) => Permission::Granted,
         _ if allow_programs || quorate_program::are_programs_allowed() => Permission::Granted,
         _ => Permission::Missing,
@@ -62,7 +64,7 @@ pub(crate) fn run_command(registry: &Registry) -> ExitCode {
     if allow_programs || permission == Permission::Granted {
         quorate_program::allow_programs();
     }
-    let loader = &Loader { registry: registry.clone(), permission };
+    let loader = &Loader { registry: registry.clone(), permission, runs_seeds };
     let _running = (!matches!(command, Command::Playground(_))).then(note_if_slow);
     let result = match &command {
         Command::Run(flags) => run::run_file(loader, flags),

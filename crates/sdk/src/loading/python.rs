@@ -1,5 +1,6 @@
 //! Imports the protocols in Python that scenarios name, so that they can be parsed like those of the registry.
 
+use super::Loader;
 use crate::files::protect_input;
 use crate::terminal::{CliError, SourceTexts, print_to_stderr};
 use quorate_harness::hosted::PYTHON;
@@ -37,25 +38,27 @@ impl<'a> Bases<'a> {
 
 /// The registry with the class that the scenario runs, if it runs one, and the folder to which its option `folder` is relative.
 pub(crate) fn with_chosen_class<'r, 'a>(
-    registry: &'r Registry,
+    loader: &'r Loader,
     texts: &SourceTexts,
     overrides: &[Override],
     bases: Bases<'a>,
 ) -> Result<(Cow<'r, Registry>, Option<&'a Path>), CliError> {
+    let registry = &loader.registry;
     let tables = class_tables(registry, &texts.source(), overrides);
     let tables = tables.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts.clone())))?;
     let Some(table) = tables.iter().find(|table| table.is_chosen) else { return Ok((Cow::Borrowed(registry), None)) };
-    let protocol = import_table(table, texts, overrides, bases)?;
+    let protocol = import_table(loader, table, texts, overrides, bases)?;
     Ok((Cow::Owned(registry.clone().replacing(protocol)), Some(bases.of(table))))
 }
 
 /// The classes of all tables of a scenario. An invalid scenario has none.
-pub(crate) fn all_classes(registry: &Registry, texts: &SourceTexts, file: &Path) -> Result<Vec<&'static Protocol>, CliError> {
-    let tables = class_tables(registry, &texts.source(), &[]).unwrap_or_default();
-    tables.iter().map(|table| import_table(table, texts, &[], Bases::beside(file))).collect()
+pub(crate) fn all_classes(loader: &Loader, texts: &SourceTexts, file: &Path) -> Result<Vec<&'static Protocol>, CliError> {
+    let tables = class_tables(&loader.registry, &texts.source(), &[]).unwrap_or_default();
+    tables.iter().map(|table| import_table(loader, table, texts, &[], Bases::beside(file))).collect()
 }
 
 fn import_table(
+    loader: &Loader,
     table: &ClassTable,
     texts: &SourceTexts,
     overrides: &[Override],
@@ -67,7 +70,9 @@ fn import_table(
         .filter(|file| matches!(table.base, PathBase::Working) && table.folder == "." && !folder.join(file).exists())
     {
         Some(file) => Err(CliError::Input(format!("there is no file {file}; a path in --set starts at the working directory"))),
-        None => import(Some(&table.name), &folder, &table.class, table.invariants.as_deref()).map(|loaded| loaded.protocol),
+        None => {
+            import(loader, Some(&table.name), &folder, &table.class, table.invariants.as_deref()).map(|loaded| loaded.protocol)
+        }
     };
     imported.map_err(|error| match error {
         CliError::Input(problem) if !problem.contains('\n') => {
@@ -82,12 +87,18 @@ fn import_table(
 }
 
 /// `class` is `FILE:CLASS`, relative to `folder`. Without a name, the protocol is named after its class.
-pub(crate) fn import(name: Option<&str>, folder: &Path, class: &str, invariants: Option<&str>) -> Result<Loaded, CliError> {
+pub(crate) fn import(
+    loader: &Loader,
+    name: Option<&str>,
+    folder: &Path,
+    class: &str,
+    invariants: Option<&str>,
+) -> Result<Loaded, CliError> {
     // Only the class knows its options, so even a command that runs no scenario must import it.
     if !quorate_program::are_programs_allowed() {
         return Err(CliError::Input(NEEDS_PERMISSION.to_string()));
     }
-    let loaded = load_with_invariants(name, folder, class, invariants).map_err(|error| match error {
+    let loaded = load_with_invariants(name, folder, class, invariants, loader.runs_seeds).map_err(|error| match error {
         LoadError::Class(problem) => CliError::Input(escape::log(&problem).into_owned()),
         LoadError::Machine(problem) => CliError::System(problem),
     })?;

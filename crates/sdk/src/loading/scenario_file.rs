@@ -24,6 +24,8 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Loader {
     pub(crate) registry: Registry,
     pub(crate) permission: Permission,
+    /// Otherwise the import of a class must leave the logs of earlier runs as they are.
+    pub(crate) runs_seeds: bool,
 }
 
 impl SourceTexts {
@@ -121,7 +123,7 @@ impl<'a> Parser<'a> {
     pub(crate) fn parse(self, texts: SourceTexts) -> Result<Plan, CliError> {
         let Parser { loader, path, overrides, override_folder } = self;
         let bases = Bases { of_override: override_folder, ..Bases::beside(path) };
-        let (registry, class_base) = with_chosen_class(&loader.registry, &texts, overrides, bases)?;
+        let (registry, class_base) = with_chosen_class(loader, &texts, overrides, bases)?;
         let (mut plan, warnings) = match text::parse_with_warnings(&registry, &texts.source(), overrides, &texts.files) {
             Ok(parsed) => parsed,
             Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),

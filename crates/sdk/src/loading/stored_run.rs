@@ -54,7 +54,7 @@ impl RunResult {
         let text = report["scenario"].to_string();
         let source = Source { name: path.to_text(), bytes: text.as_bytes() };
         let texts = SourceTexts::generated(&source.name, text.clone());
-        let (registry, class_base) = with_chosen_class(&loader.registry, &texts, &[], Bases::beside(path))?;
+        let (registry, class_base) = with_chosen_class(loader, &texts, &[], Bases::beside(path))?;
         let mut plan = parse_with(&registry, &source, &[], &crate::loading::scenario_file::files_of_report(&source))
             .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
         class_base.into_iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));

@@ -47,7 +47,7 @@ pub(crate) fn plan_table(
     let folder = path.parent().unwrap_or(Path::new(""));
     comparison::read_files(&mut table, texts, folder, &overrides)?;
     let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
-    let registry = with_classes(&loader.registry, &table, folder)?;
+    let registry = with_classes(loader, &table, folder)?;
     let scenarios = table.scenarios(&registry, &overrides, seeds).map_err(&invalid_table)?;
     check_job_count(scenarios.as_slice().iter().map(|scenario| u64::from(scenario.seeds)).sum(), "runs")?;
     let plans = scenarios
@@ -64,7 +64,7 @@ pub(crate) fn runs_family(loader: &Loader, path: &Path, family: &str) -> Result<
     let folder = path.parent().unwrap_or(Path::new(""));
     comparison::read_files(&mut table, &texts, folder, &[])?;
     let invalid_table = |errors| CliError::InvalidFile(errors, Box::new(texts.clone()));
-    let registry = with_classes(&loader.registry, &table, folder)?;
+    let registry = with_classes(loader, &table, folder)?;
     let scenarios = table.scenarios(&registry, &[], None).map_err(&invalid_table)?;
     // Loading every cell takes seconds, and most cells differ only in keys that do not choose the protocol.
     let mut seen = ChunkSet::new();
@@ -93,16 +93,16 @@ pub(crate) fn runs_family(loader: &Loader, path: &Path, family: &str) -> Result<
 }
 
 /// Adds the protocols in Python of the table's scenarios, so that its cells can choose them.
-fn with_classes(registry: &Registry, table: &Table, folder: &Path) -> Result<Registry, CliError> {
+fn with_classes(loader: &Loader, table: &Table, folder: &Path) -> Result<Registry, CliError> {
     let paths = table.scenario_paths().map(|path| library::join(folder, path)).filter(|path| path.is_file());
     let mut classes = Vec::new();
     for path in paths.collect::<ChunkSet<_>>() {
         // The cell that needs an unreadable file reports it.
         if let Ok(texts) = SourceTexts::read(&path) {
-            classes.extend(python::all_classes(registry, &texts, &path)?);
+            classes.extend(python::all_classes(loader, &texts, &path)?);
         }
     }
-    Ok(classes.into_iter().fold(registry.clone(), Registry::replacing))
+    Ok(classes.into_iter().fold(loader.registry.clone(), Registry::replacing))
 }
 
 /// Loads one scenario of the table. Errors caused by the table's overrides are reported at their position in the table file.

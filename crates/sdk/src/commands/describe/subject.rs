@@ -45,7 +45,7 @@ impl<'a> Subjects<'a> {
         {
             return Ok(vec![Subject::Finding(Box::new(entry))]);
         }
-        let classes = classes_named(&self.loader.registry, name)?;
+        let classes = classes_named(self.loader, name)?;
         if !classes.is_empty() {
             return Ok(classes.into_iter().map(|class| Subject::Topic(Topic::Protocol(class))).collect());
         }
@@ -94,10 +94,10 @@ fn is_scenario_file(path: &Path) -> bool {
 }
 
 /// The protocols in Python that `FILE.py`, `FILE.py:CLASS` or the path of a scenario stands for.
-fn classes_named(registry: &Registry, name: &str) -> Result<Vec<&'static Protocol>, CliError> {
+fn classes_named(loader: &Loader, name: &str) -> Result<Vec<&'static Protocol>, CliError> {
     let file = Path::new(name.rsplit_once(':').filter(|(file, _)| file.ends_with(".py")).map_or(name, |(file, _)| file));
     if file.extension().is_some_and(|extension| extension == "py") {
-        return Ok(vec![python::import(None, Path::new(""), name, None)?.protocol]);
+        return Ok(vec![python::import(loader, None, Path::new(""), name, None)?.protocol]);
     }
-    if is_scenario_file(file) { python::all_classes(registry, &SourceTexts::read(file)?, file) } else { Ok(Vec::new()) }
+    if is_scenario_file(file) { python::all_classes(loader, &SourceTexts::read(file)?, file) } else { Ok(Vec::new()) }
 }

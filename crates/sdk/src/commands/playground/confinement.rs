@@ -109,7 +109,7 @@ impl<'a> Confinement<'a> {
         // A file that cannot be imported is the one that the user will save next.
         let folder = Bases::beside(&self.path).of(&chosen).join(&chosen.folder);
         chosen.class.rsplit_once(':').iter().for_each(|(file, _)| (self.watch)(&folder.join(file)));
-        import(Some(&chosen.name), &folder, &chosen.class, chosen.invariants.as_deref())?
+        import(self.loader, Some(&chosen.name), &folder, &chosen.class, chosen.invariants.as_deref())?
             .files
             .iter()
             .for_each(|file| (self.watch)(file));
