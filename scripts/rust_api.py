@@ -25,6 +25,9 @@ Names = tuple[str, ...]
 # Stable Rust has this format only with RUSTC_BOOTSTRAP.
 RUSTDOC_FLAGS = "-Z unstable-options --output-format json --document-hidden-items --cap-lints allow --document-private-items"
 
+# These crates offer their items only through quorate_lab_core.
+PARTS_OF_LAB = ("quorate_scenario", "quorate_run")
+
 # JSON has no cycles, and searching for them takes longer than parsing.
 gc.disable()
 
@@ -101,10 +104,10 @@ class Api:
         ranked = sorted(((self.rank(path, key), path, key) for path, key in self.paths if key), reverse=True)
         self.main_path = {key: path for _, path, key in ranked}
 
-    def rank(self, path: Names, key: Key) -> tuple[bool, bool, bool, int]:
-        """Prefers the item's own crate and name. Private modules have no influence."""
+    def rank(self, path: Names, key: Key) -> tuple[bool, bool, bool, bool, int]:
+        """Prefers the item's own crate and name, then the crate that offers it first. Private modules have no influence."""
         has_alias = any(path[: index + 1] in self.aliases for index in range(len(path)))
-        return path[0] != key[0], has_alias, "prelude" in path, len(path)
+        return path[0] != key[0], path[0] != "quorate_lab_core" and key[0] in PARTS_OF_LAB, has_alias, "prelude" in path, len(path)
 
     def item(self, key: Key) -> Json:
         return self.crates[key[0]]["index"].get(key[1])

@@ -36,34 +36,34 @@ RARE_FUNCTIONS = [
     r"quorate_playground\d+scenario.*Scenario6locate",
     r"jsonc_parser\d+parse_to_ast\d+parse_to_ast",
     # Parsers of what few scenarios have, and the explanations of violated checks.
-    r"quorate_lab_core\d+text\d+request_trace\d+(rows|values)",
-    r"quorate_lab_core\d+text\d+topology\d+edge_list\d+parse_graph",
+    r"quorate_scenario\d+text\d+request_trace\d+(rows|values)",
+    r"quorate_scenario\d+text\d+topology\d+edge_list\d+parse_graph",
     r"quorate_check\d+(linearizable|isolation)\d+(explain|shrink|timeline)",
-    r"quorate_lab_core\d+text\d+matrix4file\d+parse_measurements",
-    r"quorate_lab_core\d+text\d+samples\d+parse_sample_file",
-    r"^_RINv\w{0,40}quorate_lab_core4text5cells6source10read_sheet",
+    r"quorate_scenario\d+text\d+matrix4file\d+parse_measurements",
+    r"quorate_scenario\d+text\d+samples\d+parse_sample_file",
+    r"^_RINv\w{0,40}quorate_scenario4text5cells6source10read_sheet",
     # Steering, bills, and lies about fields.
     r"quorate_lab_core\d+steering5steer",
     r"^_RNvM\w{0,40}quorate_engine\d+(waits8recorder|falsify4liar)",
     r"quorate_playground\d+changes7changes",
     # Monitoring, the pictures of programs, and the last resorts of the solver for isolation.
-    r"quorate_lab_core\d+monitoring.*(SignalParser4term|Signal\d+values_in_ns)",
+    r"quorate_scenario\d+monitoring.*(SignalParser4term|Signal\d+values_in_ns)",
     r"quorate_trace\d+program\d+(novelty8classify|content)",
     r"quorate_check\d+isolation5solve.*(SatSearch3run|UnitPropagation9run_round|PairOrderSearch)",
     r"quorate_check\d+sessions.*describe_reasons",
     # Isolation if the order of versions is unknown, and the error for an unknown key.
     r"^_RNv\w{0,40}quorate_check9isolation(7witness14find_execution|5solve5guess17initial_positions)$",
-    r"^_RNvM\w{0,40}quorate_lab_core4text12unknown_keys.*9KnownKeys6report$",
+    r"^_RNvM\w{0,40}quorate_scenario4text12unknown_keys.*9KnownKeys6report$",
     # Measures of events.
-    r"quorate_lab_core\d+events5calls\d+parse_(selection|arguments)",
+    r"quorate_scenario\d+events5calls\d+parse_(selection|arguments)",
     # Checks that mainly judge the histories of programs.
     r"quorate_check\d+(add_wins|bank|causal|convergence|echo|final_reads|log|monotonic|queues|snapshots)\d+judge",
     r"quorate_check\d+membership\d+nothing_",
     # Sequential consistency, recorded editing sessions, dishonest nodes, and the debug output of a plan.
     r"quorate_check\d+linearizable4part.*new_search_with_order.*ProgramOrder",
-    r"^_RNv\w{0,40}quorate_lab_core4text15editing_session5parse$",
+    r"^_RNv\w{0,40}quorate_scenario4text15editing_session5parse$",
     r"^_RNvM\w{0,40}quorate_engine5world9byzantine.*(deliver_to|send|reply)_byzantine",
-    r"quorate_lab_core6compat4plan.*8Attached.*Debug3fmt",
+    r"quorate_scenario6compat4plan.*8Attached.*Debug3fmt",
     # Checks of histories that are not linearizable or have lists, and the objects that only programs have.
     r"^_RNv\w{0,40}quorate_check(9isolation20judge_with_key_order|8sessions5judge|9exclusion13judge_history|14counter_bounds5judge)$",
     r"quorate_check12linearizable.*(4text(4Text|2Op)|8sequence12QueueOrStack|3set3Set|9lookahead12text_origins)",

@@ -23,6 +23,7 @@ pub use crate::measure::estimate::Estimate;
 pub use crate::measure::notes::RunNotes;
 pub use crate::measure::row::RunRow;
 pub use crate::measure::stored::may_be_derived;
+use crate::methods::*;
 pub use crate::metrics::headlines::{HEADLINES, Twin, is_headline, twin_of};
 pub use crate::numbers::count_with_noun;
 pub use crate::outcomes::moments::{MomentQuestion, Occurrence, RunValues};

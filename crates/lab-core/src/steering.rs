@@ -1,5 +1,6 @@
 //! Adds a user's interventions to one run, so that everything before them stays as it was. The result is an ordinary scenario.
 
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::resolved::layout::format_inline;
 use crate::run::simulate;

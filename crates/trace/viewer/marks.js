@@ -1,4 +1,4 @@
-// The marks of safety and progress. crates/lab-core/src/report/synopsis writes their sentences.
+// The marks of safety and progress. crates/run/src/report/synopsis writes their sentences.
 
 import { button, element } from './elements.js';
 import { formatTime } from './time.js';

@@ -3,6 +3,7 @@
 use super::relative::{GateTerms, Terms};
 use super::verdict::ComparisonVerdict;
 use crate::expect::{BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule};
+use crate::methods::*;
 use crate::metrics::headlines::*;
 use crate::metrics::{self, Direction, LOAD_OPERATIONS_MIN, Unit};
 use crate::numbers::{format_number, format_seconds};

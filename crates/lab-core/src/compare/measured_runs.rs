@@ -4,6 +4,7 @@ use super::sides::Sides;
 use super::{Compared, ComparisonRules, MetricComparison};
 use crate::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
 use crate::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
+use crate::methods::*;
 use crate::metrics::{self, Direction, Unit};
 use crate::plan::Plan;
 use crate::reading::{Limit, Qualifier, Reading};

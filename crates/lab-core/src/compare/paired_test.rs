@@ -35,6 +35,7 @@ pub(super) fn contrast_of(statistic: Statistic, pairs: &[[f64; 2]], level: f64) 
     }
 }
 
+#[easy_ext::ext(RuleTestExt)]
 impl Rule {
     /// `is_exact` says that no pair shows any chance: the sides are equal in each pair, or all pairs are equal. `quantile` is the
     /// quantile over runs that the contrast compares, if any.

@@ -1,10 +1,11 @@
 //! Judges a [`RelativeBound`] on two sets of runs.
 
 use super::measured_runs::MeasuredRuns;
-use super::paired_test::{Decision, are_equal, contrast_of};
+use super::paired_test::{Decision, RuleTestExt, are_equal, contrast_of};
 use super::sides::Sides;
 use super::verdict::{Change, ComparisonVerdict, WorstPair};
 use crate::expect::{Aggregate, Comparator, RelativeBound, Rule, Statistic, VerdictStatus};
+use crate::methods::*;
 use crate::metrics::{Direction, Unit};
 use crate::numbers::format_value;
 use crate::reading::Reading;
@@ -34,6 +35,7 @@ pub(super) struct GateTerms {
     pub(super) level_of_failure: f64,
 }
 
+#[easy_ext::ext(RelativeBoundExt)]
 impl RelativeBound {
     /// The sides are the reference and the subject. `are_identical` says that each pair is the same run twice.
     pub fn judge(&self, sides: [&MeasuredRuns; 2], pairs: &[Pair], are_identical: bool, terms: Terms) -> ComparisonVerdict {
@@ -98,6 +100,7 @@ impl RelativeBound {
     }
 }
 
+#[easy_ext::ext]
 impl Rule {
     /// The rule that tolerates a rise by `resolution`. `None` unless this one is a plain margin for getting worse.
     fn tolerating(&self, resolution: f64) -> Option<Rule> {

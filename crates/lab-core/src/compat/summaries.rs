@@ -1,43 +1,20 @@
-//! [`MultiRunReport`], [`CheckSummary`] and a table's [`Cell`] have only public fields, and no member with room for a private one.
-//! Their released methods must print them from those fields alone. No verdict depends on this file.
+//! [`MetricSummary`] and a table's [`Cell`] have only public fields, so their methods must work from those alone.
 
-use crate::run::{CheckSummary, MultiRunReport, OperationLatencies, Overloaded, Unanswered};
-use crate::statistics::{Summary, Support};
+use crate::methods::*;
+use crate::run::{Overloaded, Unanswered};
+use crate::statistics::{MeanMethod, Moments};
+use crate::sweep::MetricSummary;
 use crate::table::Cell;
-use quorate_check::Verdict;
-use quorate_harness::internal::finding_behind;
-use quorate_harness::judge::{Finding, Status};
+use quorate_scenario::internal::recognise_method;
 
-impl MultiRunReport<'_> {
-    /// Like [`MultiRunReport::operations`], for the operations that were requested in the measurement window.
-    pub fn window_latencies(&self) -> Option<OperationLatencies> {
-        if self.plan.window_margins().is_none() {
-            return self.operations.clone();
-        }
-        let summaries = self.slices.get(self.plan.slices.len()..)?;
-        let first = summaries.first()?.as_ref()?;
-        let quantiles = OperationLatencies::QUANTILES.into_iter().zip(summaries.iter().flatten());
-        let quantiles = quantiles.map(|(quantile, summary)| (quantile, summary.mean, summary.ci95)).collect();
-        Some(OperationLatencies { answered: first.count, quantiles, longest: first.max })
-    }
-
-    /// Appends one summary for each quantile to `slices`, with the quantile as its mean.
-    pub(crate) fn add_window_latencies(&mut self, window: &OperationLatencies) {
-        self.slices.extend(window.quantiles.iter().map(|&(_, value, ci95)| {
-            Some(Summary { count: window.answered, max: window.longest, ci95, ..Summary::of(&[value], Support::NonNegative)? })
-        }));
-    }
-}
-
-impl CheckSummary {
-    /// The finding that `evidence` quotes if no run failed or is undecided.
-    pub(crate) fn unjudged_finding(&self) -> Finding {
-        finding_behind(self.name, &Verdict::NotJudged(self.evidence.clone()), &[]).into_owned()
-    }
-
-    /// The first violation, if the check counts as held although a run violated it, because the protocol did not promise it there.
-    pub fn unpromised_violation(&self) -> Option<Finding> {
-        Some(self.unjudged_finding()).filter(|finding| finding.status == Status::Unpromised)
+impl MetricSummary {
+    /// The method of `interval`. A summary lacks the third moment, so the two extreme runs stand in for it.
+    pub(crate) fn method(&self) -> Option<MeanMethod> {
+        let MetricSummary { values: count, mean, min, max, .. } = *self;
+        let sum_of_squares = self.stddev.map_or(0.0, |stddev| stddev * stddev * (count as f64 - 1.0));
+        let sum_of_cubes = [min - mean, max - mean].map(|deviation| deviation * deviation * deviation).iter().sum();
+        let moments = Moments { count, mean, sum_of_squares, sum_of_cubes, min, max, is_binary: false };
+        recognise_method(self.interval, count, mean, [min, max], moments.rough_below().is_some())
     }
 }
 

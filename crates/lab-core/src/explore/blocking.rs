@@ -4,6 +4,7 @@
 //! longest timer counts as blocked.
 
 use crate::expect::{Claim, Comparator, Comparison, Expectation, MetricRef, RunResults, Subject};
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, longest_timer, run_seed_with_detail};

@@ -2,6 +2,7 @@
 
 use super::plans::{self, Continuation};
 use super::{Counterexample, Proceed, blocking};
+use crate::methods::*;
 use crate::outcomes::moments::OUTCOMES_MAX;
 use crate::outcomes::{OutcomeQuestion, has_retried};
 use crate::plan::Plan;

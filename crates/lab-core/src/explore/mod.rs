@@ -12,6 +12,7 @@ mod watcher;
 
 use crate::expect::{Expectation, VerdictStatus};
 use crate::launch::run_protocol;
+use crate::methods::*;
 use crate::outcomes::OutcomeQuestion;
 use crate::outcomes::moments::MomentQuestion;
 use crate::plan::Plan;

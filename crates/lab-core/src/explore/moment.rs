@@ -1,6 +1,7 @@
 //! Turns a moment of a run into a scenario with `[initial]`.
 
 use super::plans::to_operation_entry;
+use crate::methods::*;
 use crate::outcomes::start::states_at;
 use crate::plan::{OperationEntry, Plan, Schedule};
 use crate::run::RunFailure;

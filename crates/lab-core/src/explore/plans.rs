@@ -1,5 +1,6 @@
 //! Derives plans from a scenario: the one that is searched, the schedule of a path, and a plain run.
 
+use crate::methods::*;
 use crate::plan::{FaultAction, FaultEntry, OperationEntry, Plan, Schedule};
 use crate::run::RunFailure;
 use crate::schedule::{rebuild, with_listed_operations};

@@ -3,6 +3,7 @@
 use super::plans::Operations;
 use super::{Counterexample, Explored};
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::numbers::{count_with_noun, format_count};
 use crate::text::explore::UNSET;
 use crate::text::schema::scenario::EXPLORE;

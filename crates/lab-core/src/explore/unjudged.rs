@@ -3,6 +3,7 @@
 use super::Explored;
 use crate::expect::checks::ANSWERED;
 use crate::expect::{Claim, Expectation};
+use crate::methods::*;
 
 impl Explored {
     /// The checks that depend on time. The search has judged them only at the times that its paths happen to have.

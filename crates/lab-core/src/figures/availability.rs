@@ -149,7 +149,7 @@ mod tests {
     use super::*;
     use crate::figures::RunData;
     use crate::run::{Verify, run_seed};
-    use crate::scenario::parse;
+    use crate::scenario::parse_with;
     use crate::text::{Files, Source};
 
     /// The leader is down for 3 of 10 seconds, and clients send an operation every 20 ms.
@@ -158,7 +158,13 @@ mod tests {
         let text = "schema = 1\nname = \"x\"\nduration = \"10s\"\nnodes = 3\n[protocol.raft]\n[[faults]]\nat = \"4s\"\nfor = \"3s\"\n\
             crash = [0, 1]\n[[workload.clients]]\nat = \"2s\"\nrate = \"50/s\"\ntimeout = \"8s\"\n\
             [workload.clients.retries]\nattempts = 100\npatience = \"100ms\"\nelsewhere = true\n";
-        let plan = parse(&Source { name: "x.toml".to_string(), bytes: text.as_bytes() }, &[], &Files::default()).unwrap();
+        let plan = parse_with(
+            &quorate_protocols::registry::builtin(),
+            &Source { name: "x.toml".to_string(), bytes: text.as_bytes() },
+            &[],
+            &Files::default(),
+        )
+        .unwrap();
         let run = RunData::of(&run_seed(&plan, 1, Verify::IfExpected).unwrap());
         assert_eq!(run.faults, [("crash", vec![(Time(4_000_000_000), Time(7_000_000_000))])]);
         let points = availability_points(std::slice::from_ref(&run), run.availability.slice_length);

@@ -3,6 +3,7 @@
 use super::labels::{capitalise, expression_label, metric_label};
 use super::{Figure, figure, format_seed_count, scale_for};
 use crate::expect::{ClaimBuilder, Place};
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::monitoring::check_inputs;
 use crate::numbers::count_with_noun;

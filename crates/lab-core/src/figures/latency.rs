@@ -3,6 +3,7 @@
 
 use super::run_data::{RunData, RunGroup};
 use super::{Figure, figure, format_seed_count, is_overloaded, line_name, scale_for};
+use crate::methods::*;
 use crate::numbers::count_with_noun;
 use crate::plan::Plan;
 use crate::run::Unanswered;

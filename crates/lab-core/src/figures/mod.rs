@@ -43,7 +43,7 @@ pub use sweep::{
     SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable, default_measure, describe_point, expected_measure,
 };
 
-use crate::metrics;
+use crate::methods::*;
 use crate::numbers::count_with_noun;
 use crate::run::Overloaded;
 use crate::statistics::Quantile;
@@ -52,17 +52,6 @@ use quorate_figure::{Mark, NEUTRAL, Panel, Point, Scale, Series};
 
 /// The metric that is 1 in a run whose backlog grows.
 const OVERLOADED_METRIC: &str = Overloaded::METRIC;
-
-impl From<metrics::Unit> for quorate_figure::Unit {
-    fn from(unit: metrics::Unit) -> quorate_figure::Unit {
-        match unit {
-            metrics::Unit::Seconds => quorate_figure::Unit::Seconds,
-            metrics::Unit::Bytes => quorate_figure::Unit::Bytes,
-            metrics::Unit::Ratio => quorate_figure::Unit::Share,
-            metrics::Unit::Count => quorate_figure::Unit::Count,
-        }
-    }
-}
 
 fn figure(title: impl Into<String>, note: String, panels: Vec<Panel>) -> Figure {
     Figure { title: title.into(), note, panels, corner_text: None, width: Width::Single }

@@ -2,6 +2,7 @@
 
 use super::labels::signal_label;
 use super::{band_of_runs, format_seed_count};
+use crate::methods::*;
 use crate::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser};
 use crate::plan::{Plan, PlanScope};
 use crate::run::RunReport;

@@ -4,6 +4,7 @@ use super::availability::Availability;
 use super::operations::{self, Operation, few_operations};
 use super::{Chart, Figure, availability, convergence, latency};
 use crate::expect::RunResults;
+use crate::methods::*;
 use crate::monitoring::fault_periods::{FaultPeriods, fault_periods};
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;

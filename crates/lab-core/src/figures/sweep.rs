@@ -19,6 +19,7 @@ mod verdicts;
 
 use super::Figure;
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::sweep::{Manifest, PointSummariser, PointSummary};
 pub use chart::SweepChart;

@@ -8,6 +8,7 @@ mod features;
 mod report;
 
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::plan::{Plan, branch_off};
 use crate::run::{MarkTally, ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use features::FeatureTable;

@@ -2,6 +2,7 @@
 
 use super::Guide;
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::numbers::{count_with_noun, format_count};
 use crate::report::json::SCHEMA;
 use crate::report::text::{Style, describe_protocol, headline, paragraph_with_label};

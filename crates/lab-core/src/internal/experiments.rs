@@ -3,7 +3,7 @@
 pub use crate::compare::doubt::Doubt;
 pub use crate::compare::gate::{GATE_ERROR_RATE, Looks, Lookup, Presence, bounds_on_headlines, bounds_on_totals};
 pub use crate::compare::gate::{coarse_probes, excuse_artefacts_of_program, unmeasured_convergence};
-pub use crate::compare::relative::{Pair, Terms};
+pub use crate::compare::relative::{Pair, RelativeBoundExt, Terms};
 pub use crate::compare::sides::Sides;
 pub use crate::compare::verdict::ComparisonVerdict;
 pub use crate::expect::relative::RelativeBound;
@@ -21,6 +21,7 @@ pub use crate::text::experiment::Design;
 
 use crate::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
 use crate::measure::{Estimate, RunNotes, RunRow};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::sweep::{Evidence, PointJudge, PointVerdict, Rows, Sweep};
 use std::io;

@@ -7,6 +7,7 @@ use crate::arithmetic::list::split_list;
 use crate::events::StateReading;
 use crate::expect::MetricRef;
 use crate::measure::{Measure, Released, RunRow};
+use crate::methods::*;
 use crate::numbers::format_value;
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};

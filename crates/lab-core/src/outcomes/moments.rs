@@ -4,6 +4,7 @@ use super::{NONE, SEPARATOR, Subject, describe_number, describe_values};
 use crate::events::StateReading;
 use crate::expect::{Formula, Infinite};
 use crate::measure::{Measure, RunRow};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{RunFailure, trace_adjusted_seed};
 use quorate_engine::Time;

@@ -1,6 +1,7 @@
 //! What `[initial]` assumes beyond the values that it gives.
 
 use crate::measure::Measure;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use quorate_engine::internal::{Initial, Query};

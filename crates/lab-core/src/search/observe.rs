@@ -5,6 +5,7 @@ use super::sample::Sample;
 use super::trial::judge;
 use crate::expect::{Claim, Comparator, Comparison, EventCounts, Expectation, RunResults, Statistic, Subject, VerdictStatus};
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope, Quantile, Support};
 

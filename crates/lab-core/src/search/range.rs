@@ -2,6 +2,7 @@
 //! 0 and 1 to them. Numbers are rounded, so that a result is short and a command with it reproduces the runs.
 
 use crate::arithmetic::{Dimension, Quantity, Rational};
+use crate::methods::*;
 use crate::sweep::Axis;
 use crate::text::Override;
 use crate::text::schema::needs_percent_sign;

@@ -2,6 +2,7 @@
 
 use super::Simulator;
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{RunFailure, SeedResult};
 use crate::text::Override;

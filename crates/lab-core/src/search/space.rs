@@ -4,6 +4,7 @@ use super::SearchError;
 use super::random::Random;
 use super::range::Range;
 use super::runner::Runner;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::text::Override;
 

@@ -4,6 +4,7 @@ use super::SearchError;
 use super::runner::Runner;
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, StoppingRule, VerdictStatus};
 use crate::measure::{Caveats, Estimate, Measure, RunRow};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{Judgement, NO_IO, RunSet, Unanswered, has_only_rate_expectations};
 use crate::statistics::{Latencies, LatencyScope};

@@ -10,6 +10,7 @@ use super::{Budget, SearchError, Simulator};
 use crate::expect::VerdictStatus;
 use crate::measure::CaveatKind;
 use crate::measure::{Estimate, MARK, Measure, Released, RunRow};
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::run::{NO_IO, RunSet};
 

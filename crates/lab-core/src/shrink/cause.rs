@@ -7,6 +7,7 @@ use super::simplify::keep_only_property;
 use super::{FindFirst, Request, remove_idle_clients};
 use crate::draw::{DrawnValue, kept_promises};
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::plan::{FaultAction, FaultEntry, Plan};
 use crate::run::{RunFailure, RunReport, status_of_check};
 use crate::schedule::{ScheduleScope, rebuild, with_margins, write_out};

@@ -2,6 +2,7 @@
 //! rate.
 
 use crate::expect::{Claim, Comparator, Comparison, Expectation, Subject};
+use crate::methods::*;
 use crate::metrics::Unit;
 
 /// Returns the expectation that a single run fails if it counts against `expectation`. For `rate(convergence.time <= 3s) >= 99%`,

@@ -2,6 +2,7 @@
 //! cause only if it holds under the control too. Controls apply to the scenario as it will be written, just as `--set` would.
 
 use crate::document::{self, Step};
+use crate::methods::*;
 use crate::plan::{FaultAction, FaultEntry, Plan, ProtocolRef};
 use crate::report::fault_text::describe_fault;
 use crate::schedule::{parse_for_protocol, rebuild};

@@ -5,6 +5,7 @@ use super::control::Control;
 use super::failure::{Symptom, run};
 use super::{FindFirst, Request, guess, has_closed_loop, is_listed};
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::RunFailure;
 use crate::text::short_keys::with_full_keys;

@@ -3,6 +3,7 @@
 use super::failure::{Recurrence, check_of, run};
 use super::{Shrinker, is_listed, remove_idle_clients};
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::trace_seed;
 use crate::schedule::rebuild;

@@ -6,6 +6,7 @@ use super::{count_closed_clients, first_failure};
 use crate::events::Missing;
 use crate::expect::checks::check_name;
 use crate::expect::{Claim, Expectation, VerdictStatus};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
 use quorate_check::Verdict;

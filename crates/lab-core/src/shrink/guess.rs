@@ -2,6 +2,7 @@
 
 use super::control::Control;
 use crate::document;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::resolved::option_json;
 use quorate_engine::time::SECOND;

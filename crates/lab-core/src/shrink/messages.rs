@@ -3,6 +3,7 @@
 
 use super::simplify::quiet_network;
 use super::{Shrinker, is_degradation};
+use crate::methods::*;
 use crate::plan::{Plan, Schedule};
 use crate::run::record_seed;
 use quorate_engine::latency::Distribution;

@@ -25,6 +25,7 @@ mod simplify;
 mod trials;
 
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::plan::{FaultAction, Plan};
 use crate::run::{RunFailure, RunReport};
 use crate::text::short_keys::stands_for;

@@ -1,6 +1,7 @@
 //! The shrinking pass that removes nodes from a failing scenario. Removing a node decrements all higher node IDs.
 
 use super::{Shrinker, remove_idle_clients};
+use crate::methods::*;
 use crate::plan::{FaultAction, Plan};
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};

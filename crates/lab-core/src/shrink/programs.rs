@@ -5,6 +5,7 @@ use super::cut::round_up;
 use super::failure::run;
 use super::{Shrinker, Shrunk};
 use crate::expect::Claim;
+use crate::methods::*;
 use crate::plan::{FaultAction, OperationEntry, Plan};
 use crate::schedule::parse_json_scenario;
 use crate::text::ending_fault;

@@ -3,6 +3,7 @@
 use super::nodes::remove_range;
 use super::sample::Rng;
 use super::{Shrinker, count_listed};
+use crate::methods::*;
 use crate::plan::{Plan, body_of};
 use crate::schedule::bodies::Bodies;
 use quorate_engine::workload::{ListedOperation, LoadModel};

@@ -3,6 +3,7 @@
 
 use super::FindFirst;
 use super::failure::{Failure, Recurrence};
+use crate::methods::*;
 use crate::plan::Plan;
 use std::sync::atomic::{AtomicU32, Ordering};
 

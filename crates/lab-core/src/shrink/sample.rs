@@ -6,6 +6,7 @@ use super::Shrinker;
 use super::cut::{truncate_after, truncate_before};
 use super::nodes::remove_range;
 use super::simplify::quiet_network;
+use crate::methods::*;
 use crate::plan::Plan;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey};

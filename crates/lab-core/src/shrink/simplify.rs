@@ -6,6 +6,7 @@ use crate::arithmetic::NameResolver;
 use crate::document;
 use crate::draw::DrawnValue;
 use crate::expect::{Claim, DURATION, Expectation, MetricRef};
+use crate::methods::*;
 use crate::plan::{Ci, NetworkPlan, Plan, PlanScope, PopulationEntry};
 use crate::resolved::option_json;
 use crate::schedule::parse_json_scenario;

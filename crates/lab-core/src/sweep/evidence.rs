@@ -6,6 +6,7 @@ use super::checks::{Checks, Kind};
 use super::stored_notes::StoredNotes;
 use crate::expect::{Expectation, Intern, NotApplied};
 use crate::measure::{RunNotes, RunRow};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
 use quorate_engine::collections::ChunkMap;

@@ -4,6 +4,7 @@ use super::checks::{Checks, Kind, Pattern, kind_of};
 use super::evidence::PointEvidence;
 use super::{Evidence, Manifest, Rows};
 use crate::expect::{Claim, Expectation, RunResults, VerdictStatus};
+use crate::methods::*;
 use crate::run::{has_only_rate_expectations, status_of_check};
 use quorate_check::Verdict;
 use quorate_engine::collections::{ChunkMap, CompactSort};

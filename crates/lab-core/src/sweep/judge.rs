@@ -4,6 +4,7 @@ use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Evidence, Manifest, PointSummary, Rows};
 use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, NotApplied, StoppingRule, Subject, VerdictStatus};
 use crate::measure::{Caveats, Distribution, Estimate, MARK, RunNotes, RunRow};
+use crate::methods::*;
 use crate::metrics;
 use crate::run::run_set::RunSet;
 use crate::run::{

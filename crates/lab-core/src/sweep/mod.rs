@@ -24,7 +24,7 @@ mod rows;
 mod shared_runs;
 mod stored_notes;
 pub(crate) mod stored_rows;
-mod summary;
+pub(crate) mod summary;
 mod verdicts;
 
 pub use cells::{Cell, Cells};
@@ -47,6 +47,7 @@ pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdi
 
 use crate::expect::Expectation;
 use crate::measure::{RunNotes, RunRow};
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{RunFailure, SeedResult, run_seed_row, simulate};
 use quorate_engine::outcome::Digest;
@@ -299,7 +300,7 @@ mod tests {
     use super::*;
     use crate::expect::VerdictStatus;
     use crate::run::{Verify, run_seed};
-    use crate::scenario::parse;
+    use crate::scenario::parse_with;
     use crate::text::{Files, Override, Source};
 
     fn sweep(text: &str, vary: &str, set: &[(&str, &str)], seeds: u64, first: u64) -> Sweep {
@@ -308,7 +309,7 @@ mod tests {
         let plan = |value: &String| {
             let change = |(key, value): (&str, &str)| Override { key: key.to_string(), value: value.to_string() };
             let overrides: Vec<_> = set.iter().copied().chain([(axes[0].key.as_str(), value.as_str())]).map(change).collect();
-            parse(&source, &overrides, &Files::default()).unwrap()
+            parse_with(&quorate_protocols::registry::builtin(), &source, &overrides, &Files::default()).unwrap()
         };
         let plans = axes[0].values.iter().map(plan).collect();
         Sweep::new("x.toml", &[], axes, plans, seeds, first).unwrap()
@@ -359,7 +360,7 @@ mod tests {
         let axes = ["protocol.gossip.fanout=1,2", "case=a,b"].map(|axis| Axis::parse(axis).unwrap()).to_vec();
         let plan = |point| {
             let sets = settings(&axes, point).into_iter().map(|(key, value)| Override { key: key.into(), value: value.into() });
-            parse(&source, &Vec::from_iter(sets), &Files::default()).unwrap()
+            parse_with(&quorate_protocols::registry::builtin(), &source, &Vec::from_iter(sets), &Files::default()).unwrap()
         };
         let sweep = Sweep::temporary("x.toml", &[], axes.clone(), (0..4).map(plan).collect(), 1, 1).unwrap();
         let runner_of =

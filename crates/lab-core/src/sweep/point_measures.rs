@@ -4,6 +4,7 @@ use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Manifest, PointVerdict};
 use crate::expect::{MetricRef, Statistic, VerdictStatus};
 use crate::measure::{Estimate, Measure, Released};
+use crate::methods::*;
 use crate::run::SpillFile;
 use crate::run::run_set::RunSet;
 

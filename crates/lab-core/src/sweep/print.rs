@@ -7,6 +7,7 @@ use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_no
 use crate::escape;
 use crate::expect::NotApplied;
 use crate::measure::{Distribution, Estimate, MARK};
+use crate::methods::*;
 use crate::metrics::unit_name;
 use crate::numbers::{format_count, format_value};
 use crate::report::grid::{Footnotes, Grid, csv_line, finite_cell};

@@ -4,6 +4,7 @@
 use super::grid::parse_number;
 use super::{Axis, Manifest};
 use crate::arithmetic::{Dimension, Quantity, Rational};
+use crate::methods::*;
 use crate::report::grid::finite_cell;
 use crate::units::{float_to_rational, parse_any_quantity};
 use serde_json::{Value, json};

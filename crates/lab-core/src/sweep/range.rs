@@ -4,6 +4,7 @@
 use super::grid::parse_number;
 use super::quantities::parse_quantity;
 use crate::arithmetic::{Dimension, Quantity, Rational};
+use crate::methods::*;
 use crate::text::schema::needs_percent_sign;
 use crate::units::quoted;
 use quorate_engine::collections::CompactSort;

@@ -2,6 +2,7 @@
 
 use super::Manifest;
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::RunFailure;
 use crate::text::cases::CASE;

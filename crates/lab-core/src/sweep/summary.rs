@@ -4,6 +4,7 @@
 use super::column_totals::{ColumnTotals, Ranks};
 use super::{Cells, Manifest, Rows};
 use crate::expect::VerdictStatus;
+use crate::methods::*;
 use crate::run::{Overloaded, Unanswered};
 use crate::statistics::{Interval, LatencyScope, Quantile};
 use quorate_engine::collections::ChunkMap;
@@ -132,6 +133,7 @@ impl PointSummary {
     }
 }
 
+#[easy_ext::ext(UnansweredSweepExt)]
 impl Unanswered {
     /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
     pub(crate) fn of_point_in(scope: LatencyScope, manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
@@ -140,6 +142,7 @@ impl Unanswered {
     }
 }
 
+#[easy_ext::ext(OverloadedSweepExt)]
 impl Overloaded {
     /// The index of [`Overloaded::METRIC`] among the columns of a sweep. The sweeps of earlier releases lack it.
     pub(crate) fn column(manifest: &Manifest) -> Option<usize> {

@@ -1,6 +1,7 @@
 //! Tells a diagram which part of a run a cell has measured.
 
 use crate::expect::{MessageFilter, MetricRef, MetricSource};
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count, format_value};
 use crate::plan::Plan;

@@ -8,6 +8,7 @@ use super::{Bug, RunSettings, Table};
 use crate::expect::VerdictStatus;
 use crate::explore::{ExploreRequest, Explored, explore};
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::run::{RunFailure, SeedResult, Verify, run_seed};
 use crate::shrink::shrink;

@@ -9,6 +9,7 @@ use crate::expect::Statistic;
 use crate::expect::checks::ANSWERED;
 use crate::measure::Measure;
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::{Plan, PlanScope};
 use crate::run::{Overloaded, RunFailure, SeedResult, run_seed_row};
 use crate::scenario::{copy_for_cell, with_defaults};

@@ -9,6 +9,7 @@ use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKi
 use crate::expect::{Rigour, VerdictStatus, in_unit, unit_of};
 use crate::measure::RunRow;
 use crate::measure::{Estimate, Released, Statistics};
+use crate::methods::*;
 use crate::metrics;
 use crate::metrics::Unit;
 use crate::numbers::format_count;

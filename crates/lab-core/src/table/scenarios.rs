@@ -3,6 +3,7 @@
 
 use super::museum::BugRuns;
 use super::{RunSettings, ScenarioChange, Table};
+use crate::methods::*;
 use crate::suggest::did_you_mean;
 use crate::table::parse::UnparsedValue;
 use crate::text::short_keys::stands_for;

@@ -1,6 +1,7 @@
 //! Finds out when a failure became inevitable. Branches the failing run at many moments, each time with several seeds, and counts
 //! the branches that still fail. After an even grid of moments, bisection locates the steepest rises of that share.
 
+use crate::methods::*;
 use crate::plan::{Plan, branch_off};
 use crate::run::{RunFailure, simulate};
 use crate::shrink::{Failure, Recurrence};

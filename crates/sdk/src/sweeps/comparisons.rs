@@ -7,7 +7,9 @@ use super::varied_set_args;
 use crate::loading::Loader;
 use crate::terminal::{CliError, warn_once};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_lab::internal::{CASE, ComparisonVerdict, MeasuredRuns, Pair, Presence, RelativeBound, Terms, relative_bounds};
+use quorate_lab::internal::{
+    CASE, ComparisonVerdict, MeasuredRuns, Pair, Presence, RelativeBound, RelativeBoundExt, Terms, relative_bounds,
+};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::PointVerdict;
 use std::cell::OnceCell;

@@ -13,6 +13,7 @@ use crate::escape::one_line;
 use crate::expect::{Expectation, Subject};
 use crate::figures::{Appearance, format_seed_count, labels, latency};
 use crate::measure::{Estimate, MARK};
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::metrics::headlines::COST_MESSAGES;
 use crate::numbers::count_with_noun;

@@ -2,6 +2,7 @@
 
 use crate::arithmetic::{Dimension, Quantity, Rational};
 use crate::figures::labels;
+use crate::methods::*;
 use crate::sweep;
 use crate::units::parse_any_quantity;
 use quorate_engine::time::SECOND;

@@ -4,6 +4,7 @@ use super::expression::{Expression, PlanAt};
 use crate::expect::{Aggregate, MetricRef, Statistic};
 use crate::figures::labels;
 use crate::measure::{Estimate, Measure, Refusal, Statistics};
+use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::statistics::{MeanMethod, Quantile, Support, share_interval};
 use crate::sweep::point_measures::{FAILED, PointMeasures};

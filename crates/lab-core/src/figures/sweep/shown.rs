@@ -4,6 +4,7 @@
 use super::measure::{SweepMeasure, statistic_name};
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::figures::labels;
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::run::Unanswered;
 use crate::statistics::Quantile;

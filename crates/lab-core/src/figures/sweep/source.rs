@@ -7,6 +7,7 @@ use crate::arithmetic::list::split_list;
 use crate::escape::one_line;
 use crate::expect::{Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, RelativeBound, Statistic, Subject};
 use crate::measure::Refusal;
+use crate::methods::*;
 use crate::sweep::Manifest;
 use crate::text::cases::CASE;
 

@@ -2,6 +2,7 @@
 
 use super::keys::unquoted;
 use super::source::SweepSource;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::sweep::print::place_of;
 use quorate_engine::workload::{Access, Mix};

@@ -4,6 +4,7 @@ use super::measure::{Read, SweepMeasure, share_of_runs};
 use super::shown::{Shown, comparison, finding};
 use crate::figures::{OVERLOADED_METRIC, is_overloaded};
 use crate::measure::{Estimate, Statistics, Unanswered};
+use crate::methods::*;
 use crate::run::refused_percent;
 use crate::statistics::{LatencyScope, Support};
 use crate::sweep::{Manifest, PointVerdict};

@@ -7,6 +7,7 @@
 use super::probe::WINDOW_MS;
 use super::{Mechanism, QuantityKind, TRAFFIC_CLASSES};
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
 use crate::table::counted::{CountedMessages, MeasuredPart};

@@ -5,6 +5,7 @@ use super::probe::{Cluster, OBSERVED_MS, Probe};
 use super::quantity::ClientGroup;
 use super::{Guarantee, QuantityKind};
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::Plan;
 use crate::run::sides::{Reachability, Sides};
 use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};

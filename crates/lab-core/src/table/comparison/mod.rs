@@ -26,6 +26,7 @@ pub(crate) use report::NOT_DOMINATED;
 pub use report::{ComparisonReport, QuantityReport};
 
 use super::RunSettings;
+use crate::methods::*;
 use crate::suggest::did_you_mean;
 use crate::table::parse::UnparsedValue;
 use crate::text::Errors;

@@ -5,6 +5,7 @@ use super::probe::{Cluster, Probe};
 use super::{ClaimTest, Comparison, NODES_MAX, NODES_MIN, QuantityColumn, QuantityKind, cost, faults, find_declared};
 use crate::expect::{dimension_of, in_unit};
 use crate::measure::RunRow;
+use crate::methods::*;
 use crate::plan::{Plan, PlanScope};
 use crate::run::RunFailure;
 use crate::suggest::did_you_mean;

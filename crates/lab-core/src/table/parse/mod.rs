@@ -9,6 +9,7 @@ mod references;
 pub(crate) use prices::parse_price_file;
 
 use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
+use crate::methods::*;
 use crate::search::{self, Goal, Method};
 use crate::table::{
     Basis, Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,

@@ -1,6 +1,7 @@
 //! Parses price files. Each row is a price tier: a traffic class, the monthly volume at which the tier starts, and the price. The
 //! price is in dollars per GB, unless a header states another unit.
 
+use crate::methods::*;
 use crate::suggest::did_you_mean;
 use crate::table::{Prices, TRAFFIC_CLASSES, Tier};
 use crate::text::cells::numbers::{self, NumberFormat, words};

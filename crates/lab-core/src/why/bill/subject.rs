@@ -2,6 +2,7 @@
 
 use crate::events::EventStatistic;
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
+use crate::methods::*;
 use crate::metrics::Unit;
 use crate::metrics::headlines::{CATCHUP_TIME, PROPAGATION_MAX, PROPAGATION_P50};
 use crate::plan::Plan;

@@ -1,0 +1,4 @@
+//! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
+
+pub(crate) mod seed_result;
+mod summaries;

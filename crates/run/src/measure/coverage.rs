@@ -1,0 +1,174 @@
+//! Counts what a statistic over many runs rests on, and what it leaves out.
+
+use super::caveats::runs_among;
+use super::unanswered::{Unanswered, refused_percent};
+use crate::methods::*;
+use crate::reading::{Limit, Qualifier, Reading, describe_share, describe_unfinished, describe_upper_bound};
+use crate::statistics::LatencyScope;
+use quorate_engine::internal::{Share, ShareKind};
+
+/// A smaller share of unfinished waits is not reported. The end of a run usually cuts off a few.
+const UNFINISHED_SHARE_MIN: f64 = 0.05;
+
+/// A share over the runs that have it.
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+struct PooledShare {
+    runs: u64,
+    count: u64,
+    total: u64,
+}
+
+impl PooledShare {
+    fn add(&mut self, other: PooledShare) {
+        self.runs += other.runs;
+        self.count += other.count;
+        self.total += other.total;
+    }
+}
+
+/// Each count is one of runs, unless it says otherwise.
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+pub struct Coverage {
+    pub runs: u64,
+    /// The value is *never*.
+    pub never: u64,
+    /// A statistic that falls on those runs exceeds this. Meaningless unless there are any.
+    pub exceeded: Option<f64>,
+    /// The run has a number, but its formula has taken a value that is *never* as infinite.
+    pub(crate) compared_never: u64,
+    /// A condition has a value although one of its metrics is undefined.
+    pub(crate) incomplete: u64,
+    pub(crate) undecided: u64,
+    pub undefined: u64,
+    lower_bounds: u64,
+    estimates: u64,
+    /// The most by which a value that is an upper bound may be too high, in seconds.
+    resolution: f64,
+    /// In the order of [`Limit::ALL`].
+    limits: [u64; Limit::ALL.len()],
+    /// The waits that outlasted their runs, and all waits of those runs.
+    waits: [u64; 2],
+    oldest_wait: Option<f64>,
+    /// In the order of [`ShareKind::ALL`].
+    shares: [PooledShare; ShareKind::ALL.len()],
+    /// Only for a latency: the operations of all runs that it omits, if they are many.
+    pub(crate) unanswered: Option<Unanswered>,
+    /// Only for a latency: the percentage of refusals among the answers, if it is large.
+    pub(crate) refused: Option<f64>,
+}
+
+impl Coverage {
+    pub(crate) fn complete(runs: u64) -> Coverage {
+        Coverage { runs, ..Coverage::default() }
+    }
+
+    pub(crate) fn without_operations(self) -> Coverage {
+        Coverage { unanswered: None, refused: None, ..self }
+    }
+
+    pub(crate) fn add_run(&mut self, reading: Reading) {
+        self.runs += 1;
+        match reading {
+            Reading::Number(_) => {}
+            Reading::Never(exceeded) => self.add_never(1, exceeded),
+            Reading::Undefined | Reading::NoTime => self.undefined += 1,
+        }
+    }
+
+    fn add_never(&mut self, count: u64, exceeded: Option<f64>) {
+        self.exceeded = if self.never == 0 { exceeded } else { self.exceeded.zip(exceeded).map(|(one, other)| one.min(other)) };
+        self.never += count;
+    }
+
+    /// Counts what qualifies the number of one run.
+    pub(crate) fn add_qualifier(&mut self, qualifier: Qualifier) {
+        match qualifier {
+            Qualifier::Reading(_) => {}
+            Qualifier::LowerBound => self.lower_bounds += 1,
+            Qualifier::UpperBound(resolution) => self.resolution = self.resolution.max(resolution),
+            Qualifier::Estimate => self.estimates += 1,
+            Qualifier::Limited(limit) => self.limits[limit as usize] += 1,
+            Qualifier::UnfinishedWaits { count, total, oldest } => self.add_waits([count, total], oldest),
+            Qualifier::Share(Share { kind, count, total }) => {
+                self.shares[kind as usize].add(PooledShare { runs: 1, count, total })
+            }
+        }
+    }
+
+    fn add_waits(&mut self, [count, total]: [u64; 2], oldest: Option<f64>) {
+        self.waits = [self.waits[0] + count, self.waits[1] + total];
+        self.oldest_wait = self.oldest_wait.into_iter().chain(oldest).reduce(f64::max);
+    }
+
+    /// Notes what a latency omits and includes. `total_of` sums a metric over the runs.
+    pub(crate) fn add_operations(&mut self, scope: LatencyScope, total_of: impl Fn(&str) -> f64) {
+        self.unanswered = Unanswered::in_scope(scope, &total_of);
+        let [ok, refused] = ["ops.ok", "ops.refused"].map(|name| total_of(name) / self.runs as f64);
+        self.refused = refused_percent(ok, refused);
+    }
+
+    /// Adds the runs of another point, without their operations.
+    pub(crate) fn merge(&mut self, other: &Coverage) {
+        if other.never > 0 {
+            self.add_never(other.never, other.exceeded);
+        }
+        self.runs += other.runs;
+        self.compared_never += other.compared_never;
+        self.incomplete += other.incomplete;
+        self.undecided += other.undecided;
+        self.undefined += other.undefined;
+        self.lower_bounds += other.lower_bounds;
+        self.estimates += other.estimates;
+        self.resolution = self.resolution.max(other.resolution);
+        self.limits.iter_mut().zip(other.limits).for_each(|(count, more)| *count += more);
+        self.add_waits(other.waits, other.oldest_wait);
+        self.shares.iter_mut().zip(other.shares).for_each(|(share, more)| share.add(more));
+    }
+
+    pub(crate) fn unfinished(&self) -> u64 {
+        self.never + self.compared_never
+    }
+
+    pub(crate) fn is_lower_bound(&self) -> bool {
+        self.lower_bounds > 0
+    }
+
+    /// Whether every run has a number of its own, so that no rule for missing values applies.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.unfinished() + self.incomplete + self.undecided + self.undefined == 0
+    }
+
+    /// The clause on the unfinished runs. `is_ranked` says whether the statistic counts them.
+    pub(crate) fn remark_on_unfinished(&self, is_ranked: bool) -> Option<String> {
+        let treatment = if is_ranked { "ranked above every number" } else { "left out" };
+        (self.unfinished() > 0).then(|| format!("{} unfinished, and {treatment}", runs_among(self.unfinished(), self.runs)))
+    }
+
+    /// One clause for each other thing that is amiss.
+    pub(crate) fn remarks(&self) -> Vec<String> {
+        let counted = [
+            (self.undecided, "undecided, and counted as not holding"),
+            (self.undefined, if self.undefined == self.runs { "without a value" } else { "without a value, and left out" }),
+            (self.incomplete, "counted although a metric has no value, with a missing time as infinite"),
+            (self.lower_bounds, "with only a lower bound, because the run ended first"),
+            (self.estimates, "with only the largest sample, which may miss a peak"),
+        ];
+        let limits = self.limits.into_iter().zip(Limit::ALL.map(Limit::remark));
+        let counted = counted.into_iter().chain(limits).filter(|(count, _)| *count > 0);
+        let mut remarks: Vec<String> =
+            counted.map(|(count, words)| format!("{} {words}", runs_among(count, self.runs))).collect();
+        remarks.extend((self.resolution > 0.0).then(|| describe_upper_bound(self.resolution)));
+        let [unfinished, waits] = self.waits;
+        if unfinished > 0 && (self.oldest_wait.is_some() || unfinished as f64 >= UNFINISHED_SHARE_MIN * waits as f64) {
+            remarks.push(describe_unfinished(unfinished, waits, self.oldest_wait, "their runs"));
+        }
+        for (kind, PooledShare { runs, count, total }) in ShareKind::ALL.into_iter().zip(self.shares) {
+            let scope = if runs < self.runs { format!("in {}, ", runs_among(runs, self.runs)) } else { String::new() };
+            remarks.extend((runs > 0).then(|| scope + &describe_share(Share { kind, count, total })));
+        }
+        remarks.extend(self.unanswered.map(|unanswered| format!("the latency {unanswered}")));
+        remarks
+            .extend(self.refused.map(|percent| format!("the latency includes refusals, which are {percent} % of the answers")));
+        remarks
+    }
+}

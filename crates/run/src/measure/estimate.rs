@@ -1,0 +1,243 @@
+//! The value of a measure over many runs, with all that qualifies it. Every output takes its words and fields from here.
+
+use super::caveats::{Caveats, MARK};
+use super::coverage::Coverage;
+use crate::metrics::{Direction, Unit};
+use crate::numbers::{format_count, format_value, interval_json, number_json};
+use crate::reading::Reading;
+use crate::statistics::{Interval, MeanMethod, Support, error_bar};
+use serde_json::{Value, json};
+
+/// A statistic over some numbers.
+#[derive(Clone, Copy, PartialEq, Default, Debug)]
+pub struct Statistics {
+    /// `None` if there are no numbers.
+    pub value: Option<f64>,
+    /// The confidence interval, if the statistic has one and there are enough runs.
+    pub interval: Option<Interval>,
+    /// The method of `interval`, if the statistic is a mean.
+    pub method: Option<MeanMethod>,
+    /// The number of runs that count.
+    pub count: u64,
+    /// Whether this is the mean of several equal values, whose interval would depend only on their number.
+    pub is_constant: bool,
+    /// The standard error, if the statistic is a mean.
+    pub standard_error: Option<f64>,
+    /// Whether this is a share of several runs.
+    pub is_proportion: bool,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct Estimate {
+    /// The value is infinite if it falls on an unfinished run.
+    pub statistics: Statistics,
+    /// What the released fields of CSV and JSON hold; see [`super::Released`].
+    pub released: Statistics,
+    pub coverage: Coverage,
+    pub caveats: Caveats,
+    /// Whether unfinished runs count, as they do in a quantile or a rate. A mean has to leave them out.
+    pub is_ranked: bool,
+    pub unit: Unit,
+    /// Follows a value, as `/s` does.
+    pub period: &'static str,
+    pub support: Support,
+    pub direction: Direction,
+}
+
+impl Statistics {
+    /// The standard error under the hypothesis that the true mean is `expected`. For a proportion this is the binomial standard
+    /// error; otherwise it is the sample's.
+    pub fn standard_error_under(&self, expected: f64) -> Option<f64> {
+        let is_binomial = self.is_proportion && (0.0..=1.0).contains(&expected);
+        if is_binomial { Some(libm::sqrt(expected * (1.0 - expected) / self.count as f64)) } else { self.standard_error }
+    }
+
+    /// The interval within the range of the measure, unless all runs agree.
+    pub fn error_bar(&self, support: Support) -> Option<(f64, f64)> {
+        error_bar(self.interval.filter(|_| !self.is_constant)?, support)
+    }
+}
+
+impl Estimate {
+    /// A statistic whose runs are not at hand.
+    pub fn of(statistics: Statistics, unit: Unit, support: Support) -> Estimate {
+        Estimate {
+            statistics,
+            released: statistics,
+            coverage: Coverage::complete(statistics.count),
+            caveats: Caveats::default(),
+            is_ranked: true,
+            unit,
+            period: "",
+            support,
+            direction: Direction::Neutral,
+        }
+    }
+
+    pub fn reading(&self) -> Reading {
+        match self.statistics.value {
+            None => Reading::Undefined,
+            Some(f64::INFINITY) if self.coverage.never > 0 => Reading::Never(self.coverage.exceeded),
+            Some(number) => Reading::Number(number),
+        }
+    }
+
+    pub fn error_bar(&self) -> Option<(f64, f64)> {
+        self.statistics.error_bar(self.support)
+    }
+
+    /// Whether this is a mean of only the finished runs.
+    pub fn omits_unfinished(&self) -> bool {
+        !self.is_ranked && self.coverage.never > 0
+    }
+
+    /// Whether a released field holds another value.
+    pub fn differs_from(&self, released: Option<f64>) -> bool {
+        let is_close = |(one, other): (f64, f64)| one == other || (one / other - 1.0).abs() <= 1e-9;
+        self.statistics.value != released && !self.statistics.value.zip(released).is_some_and(is_close)
+    }
+
+    /// What is amiss with this value alone, unless [`Estimate::text`] says it. One clause each.
+    pub fn remarks(&self) -> Vec<String> {
+        let unfinished = self.coverage.remark_on_unfinished(self.is_ranked).filter(|_| !self.reading().is_never());
+        unfinished.into_iter().chain(self.coverage.remarks()).collect()
+    }
+
+    /// The lines that explain the mark: the remarks, then the caveats of the runs.
+    pub fn notes(&self) -> Vec<String> {
+        [self.remarks(), self.caveats.lines()].concat()
+    }
+
+    /// Like [`Estimate::notes`], for an output that describes the operations behind a latency by itself.
+    pub fn notes_on_runs(&self) -> Vec<String> {
+        Estimate { coverage: self.coverage.without_operations(), ..self.clone() }.notes()
+    }
+
+    /// The notes of several points as if their runs were one set, without examples and operations.
+    pub fn pooled_notes(estimates: &[Estimate]) -> Vec<String> {
+        let (mut coverage, mut caveats) = (Coverage::default(), Caveats::default());
+        for estimate in estimates {
+            coverage.merge(&estimate.coverage);
+            caveats.merge(&estimate.caveats);
+        }
+        let unfinished = coverage.remark_on_unfinished(!estimates.iter().any(Estimate::omits_unfinished));
+        unfinished.into_iter().chain(coverage.remarks()).chain(caveats.short_lines()).collect()
+    }
+
+    /// [`MARK`], or nothing if there are no notes.
+    pub fn mark(&self) -> &'static str {
+        if self.caveats.is_empty() && self.remarks().is_empty() { "" } else { MARK }
+    }
+
+    pub fn format(&self, number: f64) -> String {
+        format_value(number, self.unit) + self.period
+    }
+
+    /// The value without its mark, such as `3.2s` or `> 3.5s`.
+    pub fn value_text(&self, format: impl Fn(f64) -> String) -> String {
+        match self.reading() {
+            Reading::Number(number) => format(number),
+            Reading::Never(Some(exceeded)) => format!("> {}", format(exceeded)),
+            Reading::Never(None) => "never".to_string(),
+            Reading::Undefined | Reading::NoTime => "-".to_string(),
+        }
+    }
+
+    /// What follows the value: its mark, and the number of unfinished runs if it falls on one.
+    pub fn suffix(&self) -> String {
+        let Coverage { never, runs, .. } = self.coverage;
+        match self.reading() {
+            Reading::Never(_) => format!("{} ({} of {} unfinished)", self.mark(), format_count(never), format_count(runs)),
+            _ => self.mark().to_string(),
+        }
+    }
+
+    /// Such as `3.2s`, `3.2s*` or `> 3.5s (19 of 40 unfinished)`.
+    pub fn text(&self) -> String {
+        self.value_text(|number| self.format(number)) + &self.suffix()
+    }
+
+    /// Like [`Estimate::text`], with the interval in brackets.
+    pub fn text_with_interval(&self) -> String {
+        let end = |value: f64| if value.is_finite() { self.format(value) } else { "…".to_string() };
+        self.text() + &self.error_bar().map_or_else(String::new, |(low, high)| format!(" [{}, {}]", end(low), end(high)))
+    }
+
+    /// The fields of CSV that follow the released ones: the value, which may be `inf`, its interval, the number that it then exceeds, the
+    /// unfinished runs, and those without a value.
+    pub fn csv_fields(&self) -> [String; 6] {
+        let text = |number: Option<f64>| number.map_or_else(String::new, |number| number.to_string());
+        let exceeded = self.coverage.exceeded.filter(|_| self.reading().is_never());
+        let (low, high) = self.error_bar().unzip();
+        [
+            text(self.statistics.value),
+            text(low),
+            text(high),
+            text(exceeded),
+            self.coverage.unfinished().to_string(),
+            self.coverage.undefined.to_string(),
+        ]
+    }
+
+    /// The names of [`Estimate::csv_fields`].
+    pub const CSV_FIELDS: [&str; 6] = ["estimate", "estimate_low", "estimate_high", "exceeds", "unfinished", "undefined"];
+
+    pub fn to_json(&self) -> Value {
+        let (kind, exceeded) = match self.reading() {
+            Reading::Number(_) if self.coverage.is_lower_bound() => ("lower-bound", None),
+            Reading::Number(_) => ("number", None),
+            Reading::Never(exceeded) => ("never", exceeded),
+            Reading::Undefined | Reading::NoTime => ("undefined", None),
+        };
+        let better = match self.direction {
+            Direction::LowerIsBetter => Some("lower"),
+            Direction::HigherIsBetter => Some("higher"),
+            Direction::Neutral => None,
+        };
+        json!({
+            "is": kind,
+            "value": self.reading().number().map(number_json),
+            "exceeds": exceeded.map(number_json),
+            "interval": self.error_bar().map(|(low, high)| interval_json(Interval { low, high })),
+            "better": better,
+            "runs": self.coverage.runs,
+            "unfinished": self.coverage.unfinished(),
+            "undecided": self.coverage.undecided,
+            "undefined": self.coverage.undefined,
+            "text": self.text(),
+            "caveats": self.notes(),
+        })
+    }
+}
+
+/// The estimates of one metric that a list of metrics shows.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Distribution {
+    pub name: String,
+    pub mean: Estimate,
+    /// The minimum, the median, the 90th and the 99th percentile, and the maximum.
+    pub ranks: [Estimate; 5],
+}
+
+impl Distribution {
+    /// The names of the mean and of [`Distribution::ranks`].
+    pub(crate) const NAMES: [&str; 6] = ["mean", "min", "p50", "p90", "p99", "max"];
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Estimate> {
+        [&self.mean].into_iter().chain(&self.ranks)
+    }
+
+    /// What is amiss with the metric, in one line.
+    pub fn remark(&self) -> String {
+        let coverage = &self.mean.coverage;
+        let unfinished = coverage.remark_on_unfinished(true).map(|remark| match self.mean.reading() {
+            Reading::Number(_) if coverage.never > 0 => remark + "; the mean leaves them out",
+            _ => remark,
+        });
+        unfinished.into_iter().chain(coverage.remarks()).collect::<Vec<_>>().join("; ")
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        Value::Object(Distribution::NAMES.into_iter().map(String::from).zip(self.all().map(Estimate::to_json)).collect())
+    }
+}

@@ -1,0 +1,101 @@
+//! The compact result of one run, from which every summary of many runs is made.
+
+use super::notes::RunNotes;
+use crate::expect::checks::{finding_in, is_assertion};
+use crate::expect::{MetricRef, RunResults, VerdictStatus};
+use crate::methods::*;
+use crate::metrics::Unit;
+use crate::reading::{Qualifier, Reading};
+use crate::statistics::Latencies;
+use quorate_check::Verdict;
+use quorate_engine::outcome::Digest;
+use quorate_harness::judge::{Finding, Status};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// The fields of a `SeedResult`, with the findings and the notes. A row may have only the metrics that its reader needs.
+#[derive(Clone, Default, Debug)]
+pub struct RunRow {
+    pub seed: u64,
+    pub digest: Digest,
+    pub verdict: VerdictStatus,
+    pub checks: Vec<(&'static str, Verdict)>,
+    /// May leave out the checks that held.
+    pub findings: Vec<Finding>,
+    pub metrics: Vec<(&'static str, Option<f64>)>,
+    pub slices: Vec<(Arc<str>, Option<f64>)>,
+    pub latencies: Latencies,
+    pub notes: RunNotes,
+}
+
+impl RunRow {
+    pub fn reading(&self, metric: &MetricRef) -> Reading {
+        if let Some(Qualifier::Reading(reading)) = self.notes.qualifier(&metric.name) {
+            return reading;
+        }
+        if let Some(number) = self.metric(&metric.name) {
+            return Reading::Number(number);
+        }
+        match metric.check() {
+            Some(check) => self.reading_of_check(check),
+            None if self.notes.are_unknown && metric.is_wait() => Reading::Never(None),
+            None => metric.reading_if_missing(),
+        }
+    }
+
+    /// 1 if the check holds, and 0 if it is violated.
+    pub(crate) fn reading_of_check(&self, check: &'static str) -> Reading {
+        match self.check(check) {
+            Some(Verdict::Ok) => Reading::Number(1.0),
+            Some(Verdict::Violation(_)) => Reading::Number(0.0),
+            _ => reading_of_open_check(self, check),
+        }
+    }
+
+    /// The values of `metrics`, then those of `slices`.
+    pub fn values(&self) -> impl Iterator<Item = Option<f64>> {
+        self.metrics.iter().map(|(_, value)| *value).chain(self.slices.iter().map(|(_, value)| *value))
+    }
+}
+
+/// The reading of a check that neither held nor was violated. A run that does not reach an assertion counts against its rate.
+pub(crate) fn reading_of_open_check(run: &impl RunResults, check: &'static str) -> Reading {
+    let saw_nothing = finding_in(run, check).is_some_and(|finding| finding.status == Status::NothingSeen);
+    if saw_nothing && !is_assertion(check) { Reading::Undefined } else { Reading::Never(None) }
+}
+
+#[easy_ext::ext(MetricRefRowExt)]
+pub impl MetricRef {
+    /// The reading of a run that has no value of this metric, and does not say why.
+    fn reading_if_missing(&self) -> Reading {
+        if self.unit == Unit::Seconds && !self.is_derived() { Reading::NoTime } else { Reading::Undefined }
+    }
+}
+
+impl RunResults for RunRow {
+    fn metric(&self, name: &str) -> Option<f64> {
+        find_metric(&self.metrics, &self.slices, name)
+    }
+
+    fn check(&self, name: &str) -> Option<&Verdict> {
+        self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+    }
+
+    fn known_findings(&self) -> &[Finding] {
+        &self.findings
+    }
+
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        Cow::Borrowed(&self.latencies)
+    }
+}
+
+/// The value of a metric, whether every run measures it or only those that are asked to.
+pub(crate) fn find_metric(
+    metrics: &[(&'static str, Option<f64>)],
+    slices: &[(Arc<str>, Option<f64>)],
+    name: &str,
+) -> Option<f64> {
+    let metric = metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value);
+    metric.or_else(|| slices.iter().find(|(slice, _)| **slice == *name).map(|(_, value)| *value)).flatten()
+}

@@ -1,0 +1,179 @@
+//! Renders a report as one JSON document with a fixed key order. Scripts rely on the keys, so never change the meaning of a key;
+//! add a new key instead. Times are in seconds, sizes are in bytes, and missing values are null.
+
+mod monitoring;
+mod single_run;
+
+use crate::expect::{Expectation, ExpectationVerdict, NotApplied};
+use crate::measure::{Estimate, RunRow};
+use crate::methods::*;
+use crate::metrics::{self, Unit};
+use crate::plan::Plan;
+use crate::run::{Caveat, CheckSummary, MultiRunReport, OperationLatencies, Overloaded, RunSummary, SeedResult};
+use crate::statistics::Summary;
+use serde_json::{Map, Value, json};
+use std::sync::Arc;
+
+pub use crate::numbers::{interval_json, number_json};
+
+pub const SCHEMA: u32 = 1;
+
+impl SeedResult {
+    pub fn to_json(&self, plan: &Plan) -> Value {
+        self.clone().into_row().to_json(plan)
+    }
+}
+
+impl RunRow {
+    pub fn to_json(&self, plan: &Plan) -> Value {
+        let checks: Map<String, Value> =
+            self.checks.iter().map(|(name, verdict)| (name.to_string(), verdict.name().into())).collect();
+        let mut run = json!({ "seed": self.seed,
+                    "digest": self.digest.to_string(),
+                    "verdict": self.verdict.name(),
+                    "checks": checks,
+                    "metrics": metrics_json(plan, &self.metrics, &self.slices),
+        });
+        self.notes.add_to_json(&mut run);
+        run
+    }
+}
+
+impl RunSummary<'_> {
+    pub fn to_json(&self) -> Value {
+        let mut report = self.report.to_json();
+        self.marks.add_to_json(&mut report);
+        report["diagnoses"] = self.diagnoses.to_json();
+        for (index, estimate) in self.estimates.iter().enumerate() {
+            report["expectations"][index]["estimate"] = estimate.as_ref().map(Estimate::to_json).into();
+        }
+        let estimates = self.distributions.iter().map(|distribution| (distribution.name.clone(), distribution.to_json()));
+        report["estimates"] = estimates.collect::<Map<_, _>>().into();
+        report["caveats"] = self.caveats.to_json();
+        report
+    }
+}
+
+impl MultiRunReport<'_> {
+    pub fn to_json(&self) -> Value {
+        let plan = self.plan;
+        let multi_run_fields = |result: &ExpectationVerdict| {
+            into_map(json!({
+                "value": result.value.map(number_json),
+                "interval": result.interval.map(interval_json),
+                "failed": result.failed,
+                "undecided": result.undecided,
+                "first_failed_seed": result.first_failed.map(|index| self.first_seed + index as u64),
+            }))
+        };
+        let metrics = self.metrics.iter().take(metrics::for_protocol(plan.protocol.0).count());
+        let metrics = metrics.map(|(name, summary)| (name.to_string(), summary));
+        let message_counts = plan.slices.iter().map(|count| count.name.to_string()).zip(&self.slices);
+        let to_json = |(name, summary): (String, &Option<Summary>)| (name, summary.as_ref().map_or(Value::Null, summary_json));
+        let metrics: Map<String, Value> = metrics.chain(message_counts).map(to_json).collect();
+        let mut report = json!({
+            "schema": SCHEMA,
+            "quorate": env!("CARGO_PKG_VERSION"),
+            "scenario": plan.to_json(),
+            "seeds": self.seeds,
+            "first_seed": self.first_seed,
+            "digest": self.digest.to_string(),
+            "verdict": self.verdict.name(),
+            "first_failed_seed": self.first_failed_seed,
+            "expectations": expectations_json(plan, &self.expectations, multi_run_fields),
+            "checks": self.checks.iter().map(check_summary_json).collect::<Vec<_>>(),
+            "judged_checks": self.judged_check_count(),
+            "caveat": self.caveat().map(Caveat::label),
+            "metrics": metrics,
+            "operations": self.operations.as_ref().map(pooled_latencies_json),
+            "window": self.window_latencies().as_ref().map(pooled_latencies_json),
+            "overloaded": self.overloaded().is_some_and(Overloaded::is_typical),
+        });
+        NotApplied::add_to_json(&plan.not_applied(), &mut report);
+        self.part_tables().add_to_json(&mut report);
+        report["workload"] = crate::report::workload::workload_json(plan).into();
+        crate::report::data_files::add_to_json(plan, &mut report);
+        report
+    }
+}
+
+pub fn pooled_latencies_json(operations: &OperationLatencies) -> Value {
+    let mut latency = Map::new();
+    for (quantile, value, ci95) in &operations.quantiles {
+        latency.insert(quantile.to_string(), number_json(*value));
+        latency.insert(format!("{quantile}_ci95"), interval_json(*ci95));
+    }
+    latency.insert("max".to_string(), number_json(operations.longest));
+    json!({ "answered": operations.answered, "latency": latency })
+}
+
+fn into_map(value: Value) -> Map<String, Value> {
+    value.as_object().cloned().unwrap_or_default()
+}
+
+/// Returns one object per expectation, holding its verdict and the result of `extra_fields`.
+fn expectations_json(
+    plan: &Plan,
+    results: &[ExpectationVerdict],
+    extra_fields: impl Fn(&ExpectationVerdict) -> Map<String, Value>,
+) -> Vec<Value> {
+    let expectation_json = |(Expectation { name, text, .. }, result): (&Expectation, &ExpectationVerdict)| {
+        let verdict = result.standing.name();
+        let mut entry = into_map(json!({ "name": name, "text": text, "verdict": verdict, "observed": result.observed }));
+        entry.extend(extra_fields(result));
+        entry.into()
+    };
+    plan.expectations.iter().zip(results).map(expectation_json).collect()
+}
+
+fn check_summary_json(check: &CheckSummary) -> Value {
+    json!({
+        "name": check.name,
+        "verdict": match (check.failed, check.undecided) {
+            _ if check.is_unreached() => "violation",
+            (0, 0) if check.failures_below.is_none() => "not-judged",
+            (0, 0) => "ok",
+            (0, _) => "unknown",
+            _ => "violation",
+        },
+        "failed": check.failed,
+        "undecided": check.undecided,
+        "not_judged": check.not_judged,
+        "first_failed_seed": check.first_failed_seed,
+        "evidence": check.evidence,
+        "failures_below": check.failures_below,
+    })
+}
+
+fn summary_json(summary: &Summary) -> Value {
+    json!({
+        "runs": summary.count,
+        "never": summary.censored,
+        "mean": number_json(summary.mean),
+        "p50": number_json(summary.p50),
+        "p90": number_json(summary.p90),
+        "p99": number_json(summary.p99),
+        "min": number_json(summary.min),
+        "max": number_json(summary.max),
+        "ci95": interval_json(summary.ci95),
+        "ci95_method": summary.method().map(crate::statistics::MeanMethod::name),
+        "doubtful_below": summary.runs_needed,
+    })
+}
+
+/// Maps metric names to values. `counts` holds the filtered counts, such as `messages(kind = append)`. Whole counts and
+/// sizes are written without a decimal point.
+fn metrics_json(plan: &Plan, metrics: &[(&'static str, Option<f64>)], counts: &[(Arc<str>, Option<f64>)]) -> Map<String, Value> {
+    let units = metrics::for_protocol(plan.protocol.0).map(Unit::of_metric).chain(plan.slices.iter().map(|count| count.unit));
+    let metrics = metrics.iter().map(|(name, value)| (*name, *value));
+    let measured = metrics.chain(counts.iter().map(|(name, value)| (&**name, *value)));
+    let to_entry = |(unit, (name, value)): (Unit, (&str, Option<f64>))| {
+        let value = match (unit, value) {
+            (_, None) => Value::Null,
+            (Unit::Count | Unit::Bytes, Some(value)) => number_json(value),
+            (Unit::Seconds | Unit::Ratio, Some(value)) => value.into(),
+        };
+        (name.to_string(), value)
+    };
+    units.zip(measured).map(to_entry).collect()
+}

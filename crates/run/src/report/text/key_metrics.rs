@@ -1,0 +1,285 @@
+//! Selects the metrics for the short report: metrics referenced by expectations, a few protocol-specific metrics, and the common
+//! metrics that are informative for this run.
+
+use super::footnotes::Marks;
+use super::layout::WIDTH;
+use crate::expect::MetricRef;
+use crate::methods::*;
+use crate::metrics::headlines::{
+    self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
+};
+use crate::metrics::{COMMON, LEADERS, Unit, is_censored};
+use crate::numbers;
+use crate::plan::Plan;
+use crate::report::parts::PartTables;
+use crate::run::parts::follows_window;
+
+/// A metric selected for the short report. `value` is the run's value, or the median if there are several runs.
+#[derive(Clone, PartialEq, Debug)]
+pub struct KeyMetric {
+    pub name: String,
+    pub unit: Unit,
+    pub value: f64,
+}
+
+const METRICS_MAX: usize = 8;
+/// Limit on protocol-specific metrics that no expectation references. Applies separately to counts, which grow with the length of
+/// the run, and to means and ratios, which do not.
+const PROTOCOL_METRICS_MAX: usize = 2;
+/// How many of the [`METRICS_MAX`] slots are reserved for common metrics.
+const COMMON_SLOTS_RESERVED: usize = 4;
+
+/// Which common metrics a report wants, besides those that expectations name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CommonMetrics {
+    /// Sentences have given the headline measures.
+    None,
+    /// Likewise, but no operation succeeded, so that there is no cost for one.
+    Totals,
+    Headlines,
+}
+
+/// In each list, the most informative come first.
+const HEADLINES_FIRST: [&str; 8] = [
+    COST_MESSAGES,
+    PROPAGATION_P50,
+    FAILOVER_TIME,
+    FAILOVER_LEADER,
+    "op.latency_p50",
+    CATCHUP_TIME,
+    IDLE_MESSAGES,
+    "op.latency_p99",
+];
+const TOTALS: [&str; 5] = ["leader.longest_gap", "messages.total", "bytes.total", "messages.per_node_max", "disk.forced_writes"];
+
+/// Selects the metrics to show, protocol-specific ones first. Skips those of `parts` unless an expectation refers to them.
+pub(super) fn key_metrics(
+    plan: &Plan,
+    parts: &PartTables<'_>,
+    common: CommonMetrics,
+    value_of: impl Fn(&str) -> Option<f64>,
+) -> Vec<KeyMetric> {
+    let informative_metric = |name: &str, unit: Unit| {
+        // Skip uninformative values: non-finite, zero, or a ratio of exactly 1.
+        let value =
+            value_of(name).filter(|value| value.is_finite() && *value != 0.0 && !(unit == Unit::Ratio && *value == 1.0))?;
+        Some(KeyMetric { name: name.to_string(), unit, value })
+    };
+    // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
+    let informative_metric = |name: &str, unit| {
+        informative_metric(name, unit).filter(|_| !plan.entry().capabilities.starts_programs || name != "messages.per_op")
+    };
+    let expectations = plan.measured_expectations();
+    let referenced: Vec<&MetricRef> =
+        expectations.iter().filter_map(|expectation| expectation.claim.metric()).filter(|metric| !metric.is_derived()).collect();
+    let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
+
+    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.entry().capabilities.starts_programs);
+    let declared_metrics = declared_metrics
+        .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(plan, parts, metric.name));
+    let mut protocol_metrics: Vec<KeyMetric> =
+        declared_metrics.filter_map(|metric| informative_metric(metric.name, Unit::of_metric(metric))).collect();
+    let (mut unreferenced_counts, mut unreferenced_means) = (0, 0);
+    protocol_metrics.retain(|metric| {
+        // Treat whole numbers as counts.
+        let unreferenced_count = if metric.value.fract() == 0.0 { &mut unreferenced_counts } else { &mut unreferenced_means };
+        *unreferenced_count += usize::from(!is_referenced(&metric.name));
+        is_referenced(&metric.name) || *unreferenced_count <= PROTOCOL_METRICS_MAX
+    });
+    // The headline measures say most of what there is to say about built-in replication.
+    let is_covered = value_of(PROPAGATION_P50).is_some() && !plan.entry().capabilities.has_outside_code;
+    let referenced_count = protocol_metrics.iter().filter(|metric| is_referenced(&metric.name)).count();
+    let count_max = if is_covered { PROTOCOL_METRICS_MAX.max(referenced_count) } else { METRICS_MAX };
+    while protocol_metrics.len() > count_max.min(METRICS_MAX - COMMON_SLOTS_RESERVED) {
+        let unreferenced = protocol_metrics.iter().rposition(|metric| !is_referenced(&metric.name));
+        protocol_metrics.remove(unreferenced.unwrap_or(protocol_metrics.len() - 1));
+    }
+    protocol_metrics.iter_mut().for_each(|metric| metric.name = parts.qualify(&metric.name));
+
+    let is_protocol_specific = |metric: &&&MetricRef| plan.protocol.metrics.iter().any(|declared| *declared.name == *metric.name);
+    let referenced_common =
+        referenced.iter().filter(|metric| !is_protocol_specific(metric)).map(|metric| (&*metric.name, metric.unit));
+    let candidates: Vec<&str> = match common {
+        CommonMetrics::None => Vec::new(),
+        CommonMetrics::Totals => TOTALS.to_vec(),
+        CommonMetrics::Headlines if value_of(COST_MESSAGES).is_some() => HEADLINES_FIRST.to_vec(),
+        CommonMetrics::Headlines => [&HEADLINES_FIRST[..], &TOTALS].concat(),
+    };
+    let by_importance = candidates.iter().filter_map(|name| {
+        let metric =
+            COMMON.iter().chain(LEADERS).chain(headlines::of_protocol(plan.protocol.0)).find(|metric| metric.name == *name)?;
+        Some((*name, Unit::of_metric(metric)))
+    });
+    let mut common_metrics: Vec<KeyMetric> = Vec::new();
+    for (name, unit) in referenced_common.chain(by_importance) {
+        // Skip metrics with equal values, which are often redundant: with a single operation, all latency percentiles are equal.
+        let is_distinct = |metric: &KeyMetric| {
+            common_metrics.iter().all(|selected| {
+                selected.name != metric.name
+                    && (selected.value != metric.value || is_headline(&metric.name) || is_headline(&selected.name))
+            })
+        };
+        let prefix = |name: &str| name.split_once('.').map(|(prefix, _)| prefix.to_string());
+        let repeats_protocol_metric = |metric: &KeyMetric| {
+            protocol_metrics.iter().any(|shown| shown.value == metric.value && prefix(&shown.name) == prefix(&metric.name))
+        };
+        common_metrics
+            .extend(informative_metric(name, unit).filter(|metric| is_distinct(metric) && !repeats_protocol_metric(metric)));
+    }
+    common_metrics.truncate(METRICS_MAX - protocol_metrics.len());
+    protocol_metrics.into_iter().chain(common_metrics).collect()
+}
+
+/// Whether a metric is a statistic of an observed quantity that the short report can do without. The mean and the 99th percentile
+/// suffice, and the table of the protocol's parts says more than values that pool them.
+fn is_minor_statistic(plan: &Plan, parts: &PartTables<'_>, name: &str) -> bool {
+    // The last two statistics of an observed quantity are its count and its sum.
+    let mut quantities = plan.protocol.metrics.windows(2).filter_map(|pair| {
+        pair[0].name.strip_suffix("_count").filter(|quantity| pair[1].name.strip_suffix("_sum") == Some(*quantity))
+    });
+    quantities.any(|quantity| match name.strip_prefix(quantity) {
+        Some("" | "_p99") => parts.has_own_parts(),
+        Some(suffix) => ["_p50", "_p90", "_p999", "_max", "_count", "_sum"].contains(&suffix),
+        None => false,
+    })
+}
+
+/// Whether an expectation names the metric, which may have the name of a part appended.
+pub(super) fn is_bounded(plan: &Plan, name: &str) -> bool {
+    let expectations = plan.measured_expectations();
+    expectations.iter().filter_map(|expectation| expectation.claim.metric()).any(|metric| name.starts_with(&*metric.name))
+}
+
+/// Drops metrics beyond `count`, from the end of the protocol's and of the common ones alike.
+pub(super) fn shorten(plan: &Plan, metrics: &mut Vec<KeyMetric>, count: usize) {
+    let is_own = |metric: &KeyMetric| plan.protocol.metrics.iter().any(|declared| metric.name.starts_with(declared.name));
+    while metrics.len() > count {
+        let own_count = metrics.iter().take_while(|metric| is_own(metric)).count();
+        metrics.remove(if 2 * own_count > metrics.len() { own_count - 1 } else { metrics.len() - 1 });
+    }
+}
+
+/// Lists the metrics of harm that `describe` returns a value for, as a `(label, sentence)` pair. If parts have their
+/// own values, it lists the highest.
+pub(super) fn harm_fact(
+    plan: &Plan,
+    parts: &PartTables<'_>,
+    describe: impl Fn(&str, Unit) -> Option<String>,
+) -> Option<(&'static str, String)> {
+    // Replicas that send no messages do not try to share their updates.
+    let applies = |name: &str| {
+        name != "updates.lost" || plan.entry().capabilities.is_opaque || describe("messages.total", Unit::Count).is_some()
+    };
+    let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm() && applies(metric.name));
+    let harms = harms.filter_map(|metric| {
+        let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());
+        Some(format!("{name} {}", describe(&name, Unit::of_metric(metric))?))
+    });
+    Some(("Harm", harms.collect::<Vec<_>>().join(", "))).filter(|(_, sentence)| !sentence.is_empty())
+}
+
+/// Warns of the metrics that expectations name, and that a reader would take for headline measures.
+pub(super) fn twin_fact(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Option<(&'static str, String)> {
+    let inputs = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
+    let mut differing = inputs.filter_map(|input| {
+        let twin = headlines::twin_of(&input.name).filter(|twin| twin.is_comparable)?;
+        let (value, better) = (value_of(&input.name)?, value_of(twin.headline)?);
+        let shown = numbers::format_value(better, input.unit);
+        (value > TWIN_FACTOR_MIN * better || better > TWIN_FACTOR_MIN * value)
+            .then(|| format!("{}, which is {shown}", twin.describe(&input.name)))
+    });
+    differing.next().map(|sentence| ("Note", sentence))
+}
+
+/// A metric gets a note if it differs from its headline measure by this factor.
+const TWIN_FACTOR_MIN: f64 = 2.0;
+
+/// The short report lists at most this many derived metrics.
+const MEASURES_MAX: usize = 8;
+
+/// Lists the named measures and the expressions that are expected. `text_of` gives the value of one.
+pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<String>) -> Option<(&'static str, String)> {
+    let is_named = |metric: &MetricRef| plan.additions().measures.iter().any(|measure| *measure.name == *metric.name);
+    let describe = |metric: &MetricRef| format!("{} {}", metric.name, text_of(metric).as_deref().unwrap_or("has no value"));
+    let shown = plan.slices.iter().filter(|metric| metric.is_derived() && (is_named(metric) || !metric.is_condition()));
+    let mut items: Vec<String> = shown.map(describe).collect();
+    if items.len() > MEASURES_MAX {
+        let further = items.split_off(MEASURES_MAX).len();
+        items.push(format!("and {further} more"));
+    }
+    (!items.is_empty()).then(|| ("Measures", items.join(", ")))
+}
+
+/// The metrics that [`harm_fact`] does not list.
+pub(super) fn without_harm(plan: &Plan, metrics: &[KeyMetric]) -> Vec<KeyMetric> {
+    let is_harm = |name: &str| plan.protocol.metrics.iter().chain(COMMON).any(|metric| metric.name == name && metric.is_harm());
+    metrics.iter().filter(|metric| !is_harm(&metric.name)).cloned().collect()
+}
+
+/// Formats the metrics in two columns, filled top to bottom, or in one column if two do not fit.
+pub(super) fn grid(metrics: &[KeyMetric], marks: &Marks) -> String {
+    let cells: Vec<(&str, String)> = metrics
+        .iter()
+        .map(|metric| (&*metric.name, numbers::format_value(metric.value, metric.unit) + marks.of(&metric.name)))
+        .collect();
+    let column = |cells: &[(&str, String)]| -> Vec<String> {
+        let name_width = cells.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
+        let value_width = cells.iter().map(|(_, value)| value.chars().count()).max().unwrap_or(0);
+        cells.iter().map(|(name, value)| format!("{name:name_width$}  {value:>value_width$}")).collect()
+    };
+    let (left, right) = cells.split_at(cells.len().div_ceil(2));
+    let (left, right) = (column(left), column(right));
+    let width = |column: &[String]| column.first().map_or(0, |line| line.chars().count());
+    // Each line has an indent of 2 and a gap of 4 between the columns.
+    if 6 + width(&left) + width(&right) > WIDTH {
+        return super::layout::table(&Vec::from_iter(cells.iter().map(|(name, value)| vec![name.to_string(), value.clone()])));
+    }
+    let right = right.iter().map(String::as_str).chain(std::iter::repeat(""));
+    left.iter().zip(right).map(|(left, right)| format!("{}\n", format!("  {left}    {right}").trim_end())).collect()
+}
+
+/// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
+/// metrics.
+pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
+    let is_optional = [
+        "links.",
+        "hosts.",
+        "disk.",
+        "messages.relayed",
+        "messages.own",
+        "messages.idle",
+        "messages.after_loss",
+        "messages.needless",
+        "messages.vs_formula",
+        "ops.unanswered",
+        "ops.overloaded",
+    ]
+    .iter()
+    .any(|prefix| metric.starts_with(prefix));
+    match value {
+        None if is_optional
+            || is_headline(metric)
+            || follows_window(metric)
+            || ["ops.goodput", "ops.offered"].contains(&metric) =>
+        {
+            true
+        }
+        // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
+        None => metric.starts_with("availability.") && !is_censored(metric),
+        Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn grid_uses_two_columns_if_they_fit() {
+        let metric = |name: &str, value: f64| KeyMetric { name: name.to_string(), unit: Unit::Count, value };
+        let narrow = [metric("raft.terms", 66.0), metric("a", 1.5), metric("messages.total", 1_000.0)];
+        assert_eq!(grid(&narrow, &Marks::default()), "  raft.terms   66    messages.total  1,000\n  a           1.5\n");
+        let wide = [metric(&"x".repeat(50), 1.0), metric(&"y".repeat(30), 2.0)];
+        assert_eq!(grid(&wide, &Marks::default()).lines().count(), 2);
+    }
+}

@@ -1,0 +1,304 @@
+//! The short report of many runs.
+
+use super::headlines::gloss;
+use super::{
+    Cause, FURTHER_EVIDENCE_CHARS_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol,
+    describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, unpromised_fact,
+};
+use crate::escape::one_line;
+use crate::expect::{IN_THE_FIRST, VerdictStatus};
+use crate::measure::{CaveatKind, Estimate, MARK};
+use crate::methods::*;
+use crate::metrics::Unit;
+use crate::metrics::headlines;
+use crate::numbers;
+use crate::report::grid::Footnotes;
+use crate::report::parts::PartTables;
+use crate::report::text::key_metrics::{
+    CommonMetrics, KeyMetric, harm_fact, key_metrics, measures_fact, shorten, twin_fact, without_harm,
+};
+use crate::report::text::layout::{Style, paragraph, table, wrap_after};
+use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_mark};
+use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
+use numbers::format_count;
+use quorate_engine::collections::CompactSort;
+use quorate_engine::internal::abridge;
+
+const EXPECTATIONS_MAX: usize = 7;
+const EXPECTATIONS_BESIDE_DRAWS_MAX: usize = 4;
+/// The tables of parts leave room for this many metrics of several runs, if they can.
+const METRIC_ROWS_RESERVED: usize = 4;
+const METRIC_ROWS_MIN: usize = 2;
+
+impl MultiRunReport<'_> {
+    /// Renders the short report, which fits on one screen.
+    pub fn to_summary(&self, style: Style) -> String {
+        self.to_summary_with_marks(style, &MarkTally::default())
+    }
+
+    /// Like [`MultiRunReport::to_summary`]. For a scenario with random faults, also names the marks that no run reached.
+    pub fn to_summary_with_marks(&self, style: Style, marks: &MarkTally) -> String {
+        RunSummary { marks: marks.clone(), ..RunSummary::without_notes(self.clone()) }.short_text(style)
+    }
+
+    /// Collects the content of the short report, except for the list of expectations.
+    pub fn overview(&self) -> Overview {
+        RunSummary::without_notes(self.clone()).overview()
+    }
+
+    /// The first seed that violates the check with which the report begins.
+    #[doc(hidden)]
+    pub fn seed_of_headline(&self) -> Option<u64> {
+        let name =
+            RunSummary::without_notes(self.clone()).causes().first()?.check.filter(|_| self.verdict == VerdictStatus::Failed)?;
+        self.checks.iter().find(|check| check.name == name)?.first_failed_seed
+    }
+}
+
+impl RunSummary<'_> {
+    /// Like [`MultiRunReport::to_summary`].
+    pub fn short_text(&self, style: Style) -> String {
+        let parts = self.part_tables();
+        let mut overview = self.overview_beside(&parts);
+
+        overview.facts.extend(self.marks.fact().filter(|_| self.plan.nemesis.is_some()));
+        // The list of expectations would only repeat why several are undecided.
+        if self.verdict == VerdictStatus::Undecided && matches!(self.causes()[..], [Cause { check: None, .. }, _, ..]) {
+            overview.evidence.clear();
+        }
+        let mut text = overview.to_text(style, self.verdict, self.caveat(), &self.subject());
+        text += &self.expectation_lines(style);
+        let is_headline = |name: &str| headlines::of_protocol(self.plan.protocol.0).any(|headline| headline.name == name);
+        let row = |metric: &KeyMetric| {
+            let gloss =
+                gloss(&metric.name, self.summary_of("writes.availability").is_some()).filter(|_| is_headline(&metric.name));
+            let label = gloss.map_or_else(|| metric.name.clone(), |gloss| format!("{} ({gloss})", metric.name));
+            if let Some(distribution) = self.distribution_of(&metric.name) {
+                let (mean, [_, p50, _, p99, _]) = (&distribution.mean, &distribution.ranks);
+                let text = |estimate: &Estimate| estimate.value_text(|value| numbers::format_value(value, metric.unit)) + MARK;
+                return Some(vec![label, text(mean), text(p50), text(p99)]);
+            }
+            let summary = self.summary_of(&metric.name)?;
+            let values =
+                [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit) + self.mark());
+            let run_count = summary.count + summary.censored;
+            let scope = if run_count < self.seeds { format!(" (in {} runs)", format_count(run_count)) } else { String::new() };
+            Some([label + &scope].into_iter().chain(values).collect())
+        };
+        let mut metrics = without_harm(self.plan, &overview.metrics);
+        self.add_unfinished_headlines(&mut metrics);
+        // The table of metrics also has an empty line and a heading.
+        let note_lines = self.notes_on(&metrics).lines().count();
+        let room = |text: &str| lines_max(self.verdict).saturating_sub(text.lines().count() + 2 + note_lines);
+        text += &parts.to_text(room(&text).saturating_sub(metrics.len().min(METRIC_ROWS_RESERVED)));
+        shorten(self.plan, &mut metrics, room(&text).max(METRIC_ROWS_MIN));
+        let remaining_note_lines = self.notes_on(&metrics).lines().count();
+        if remaining_note_lines > 0 && text.lines().count() + 2 + metrics.len() + remaining_note_lines > lines_max(self.verdict) {
+            shorten(self.plan, &mut metrics, 1);
+        }
+        metrics.compact_sort_by_key(|metric| {
+            (!is_headline(&metric.name), self.plan.protocol.metrics.iter().any(|own| metric.name.starts_with(own.name)))
+        });
+        let mut rows: Vec<Vec<String>> = metrics.iter().filter_map(row).collect();
+        if !rows.is_empty() {
+            rows.insert(0, ["Metrics", "mean", "median", "p99"].map(String::from).to_vec());
+            text.push('\n');
+            text += &table(&rows);
+        }
+        text + &self.notes_on(&metrics)
+    }
+
+    /// A wait that no run finished has no number by which it could be selected, but must not vanish.
+    fn add_unfinished_headlines(&self, metrics: &mut Vec<KeyMetric>) {
+        let is_shown = |name: &str| metrics.iter().any(|metric| metric.name == name);
+        let is_unfinished = |name: &str| self.distribution_of(name).is_some_and(|it| it.mean.coverage.never > 0);
+        let names = [headlines::PROPAGATION_MAX, headlines::FAILOVER_TIME, headlines::FAILOVER_LEADER];
+        let lacking = names.into_iter().filter(|name| is_unfinished(name) && !is_shown(name));
+        let lacking: Vec<KeyMetric> =
+            lacking.map(|name| KeyMetric { name: name.to_string(), unit: Unit::Seconds, value: f64::INFINITY }).collect();
+        let after_cost =
+            metrics.iter().position(|metric| metric.name == headlines::COST_MESSAGES).map_or(metrics.len(), |index| index + 1);
+        metrics.splice(after_cost..after_cost, lacking);
+    }
+
+    /// The lines that explain the marks on these metrics. Metrics with the same remark share one.
+    fn notes_on(&self, metrics: &[KeyMetric]) -> String {
+        let mut remarks = Footnotes::default();
+        for distribution in metrics.iter().filter_map(|metric| self.distribution_of(&metric.name)) {
+            remarks.add(&distribution.name, distribution.remark());
+        }
+        remarks.lines().iter().map(|line| paragraph(&format!("  {MARK} "), line)).collect()
+    }
+
+    /// Like [`MultiRunReport::overview`].
+    pub fn overview(&self) -> Overview {
+        let parts = self.part_tables();
+        self.overview_beside(&parts).with_worst_part(&parts, |name| self.summary_of(name).map(|summary| summary.p50))
+    }
+
+    /// Bounds the probability that a check fails, for those that never did.
+    fn describe_bounds_on_failures(&self) -> Option<String> {
+        let promised = self.checks.iter().filter(|check| check.unpromised_violation().is_none());
+        let bounds: Vec<f64> = promised.filter_map(|check| check.failures_below).collect();
+        let highest_below = |limit: f64| bounds.iter().copied().filter(|bound| *bound <= limit).reduce(f64::max);
+        let percent = |bound: f64| numbers::format_number(libm::ceil(bound * 1e4) / 100.0);
+        // A check that few runs have judged must not hide what is known of the others.
+        let usual = highest_below(4.0 * bounds.iter().copied().reduce(f64::min)?)?;
+        let scope = match bounds.iter().filter(|bound| **bound > usual).count() {
+            0 => "each".to_string(),
+            count => format!("each, or {}% for {count} that few runs judged", percent(highest_below(1.0)?)),
+        };
+        Some(format!("{} never failed: failure probability below {}% {scope} (95% confidence)", bounds.len(), percent(usual)))
+    }
+
+    fn overview_beside(&self, parts: &PartTables<'_>) -> Overview {
+        let findings = self.causes();
+        let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
+            describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results(), self.caveat()))
+        });
+        let placed = self.plan.settings().first_leader;
+        let placed = placed.map_or_else(String::new, |node| format!("; first leader placed on {}", locate(self.plan, node)));
+        let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
+        facts.extend(self.draws_fact());
+        facts.extend(crate::report::workload::describe_workload(self.plan).map(|line| ("Workload", line)));
+        if self.caveats.only(CaveatKind::StepWithoutEffect).is_empty() {
+            facts.extend(crate::report::steps::describe_steps_of_seed(self.plan, self.first_seed).map(|line| ("Steps", line)));
+        }
+        facts.extend(self.caveats.lines().into_iter().map(|line| ("Caveat", format!("{MARK} {line}"))));
+        facts.extend(crate::report::data_files::facts(self.plan));
+        facts.extend(self.describe_bounds_on_failures().map(|content| ("Checks", content)));
+        facts.extend(super::not_applied_fact(self.plan));
+        facts.extend(unpromised_fact(self.checks.iter().filter_map(CheckSummary::unpromised_violation)));
+        facts.extend(self.describe_operations().map(|content| ("Operations", content)));
+        let is_still_spreading =
+            self.checks.iter().any(|check| check.name == "converges" && check.standing == VerdictStatus::Undecided);
+        facts.extend(harm_fact(self.plan, parts, |name, unit| {
+            let summary =
+                self.summary_of(name).filter(|summary| summary.max > 0.0 && !(is_still_spreading && name == "updates.lost"))?;
+            let [mean, max] = [summary.mean, summary.max].map(|value| numbers::format_value(value, unit));
+            Some(if summary.min == summary.max { mean } else { format!("{mean} (mean; up to {max})") })
+        }));
+        facts.extend(assertions::fact(
+            self.check_results().iter().map(|check| (check.name, check.is_judged.then_some(check.status))),
+        ));
+        let of_all_runs = |name: &str| self.summary_of(name).filter(|summary| summary.count == self.seeds);
+        let medians = hosted::facts(self.plan, |name| of_all_runs(name).map(|summary| summary.p50));
+        facts.extend(medians.into_iter().map(|(label, sentence)| (label, sentence + " (medians over the runs)")));
+        facts.extend(self.operations.as_ref().and(self.unanswered()).map(latency_fact));
+        let [ok, refused] = ["ops.ok", "ops.refused"].map(|name| self.summary_of(name).map_or(0.0, |summary| summary.mean));
+        facts.extend(refusals_fact(ok, refused));
+        facts.extend(self.window_facts());
+        facts.extend(self.alert_facts());
+        let means = measures_fact(self.plan, |metric| match self.distribution_of(&metric.name) {
+            Some(distribution) => {
+                Some(format!("{}{MARK} ({})", distribution.mean.value_text(|value| metric.format(value)), distribution.remark()))
+            }
+            None => self
+                .summary_of(&metric.name)
+                .map(|summary| metric.format(summary.mean) + if self.caveats.is_empty() { "" } else { MARK }),
+        });
+        facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
+        facts.extend(default_part_fact(self.plan, parts));
+        facts.extend(twin_fact(self.plan, |name| self.summary_of(name).map(|summary| summary.mean)));
+        facts.extend(self.diagnoses.notable_facts(self.seeds));
+        // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
+        let is_own = |name: &str| {
+            self.plan.entry().capabilities.has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name)
+        };
+        let typical = |name: &str| {
+            self.summary_of(name).map(|summary| if is_own(name) && summary.p50 == 0.0 { summary.mean } else { summary.p50 })
+        };
+        let metrics = key_metrics(self.plan, parts, CommonMetrics::Headlines, typical);
+        Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
+    }
+
+    /// Describes the operations of the mean run by their status. Returns `None` if each run had at most one, and none failed.
+    fn describe_operations(&self) -> Option<String> {
+        let [ok, refused, unknown] =
+            ["ops.ok", "ops.refused", "ops.unknown"].map(|name| self.summary_of(name).map_or(0.0, |summary| summary.mean));
+        let (total, unsuccessful) = (ok + refused + unknown, refused + unknown);
+        let format = numbers::format_number;
+        if unsuccessful == 0.0 {
+            return (total > 1.0).then(|| format!("{} a run, all ok", format(total)));
+        }
+        let statuses = [(refused, "refused"), (unknown, "unknown")].into_iter().filter(|(count, _)| *count > 0.0);
+        let statuses: Vec<String> = statuses.map(|(count, status)| format!("{} {status}", format(count))).collect();
+        let availability = self.summary_of("availability")?;
+        let worst = Some(availability.min).filter(|min| *min < availability.max);
+        // Rounded down like the share of unanswered operations, so that 100 % means all.
+        let permille = unsuccessful / total * 1e3;
+        let percent = if permille < 1.0 { permille } else { libm::floor(permille + 1e-9) } / 10.0;
+        Some(format!(
+            "{} a run, {} ({} %) not ok: {}; availability {}{}",
+            format(total),
+            format(unsuccessful),
+            format(percent),
+            statuses.join(", "),
+            format(availability.mean),
+            worst.map_or_else(String::new, |worst| format!(", in the worst run {}", format(worst))),
+        ))
+    }
+
+    /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is
+    /// responsible.
+    fn causes(&self) -> Vec<Cause> {
+        if self.verdict == VerdictStatus::Held {
+            return Vec::new();
+        }
+        let mut checks: Vec<_> = self.checks.iter().filter(|check| check.standing == self.verdict).collect();
+        checks.compact_sort_by_key(|check| (check.is_unreached(), check.name == "converges"));
+        let finding = |check: &CheckSummary| {
+            if check.is_unreached() {
+                let problem = format!("no run reaches {}", check.name);
+                return Cause::new(Some(check.name), problem, check.evidence.clone());
+            }
+            let runs = format_count(if self.verdict == VerdictStatus::Failed { check.failed } else { check.undecided });
+            let judged_runs = format_count(self.seeds - check.not_judged);
+            let problem = format!("{} {} in {runs} of {judged_runs} runs", check.name, describe_status(self.verdict));
+            let seed = check.first_failed_seed.map_or_else(|| IN_THE_FIRST.to_string(), |seed| format!("seed {seed}: "));
+            Cause::of_check(self.plan, check.name, self.verdict, problem, format!("{seed}{}", check.evidence))
+        };
+        let mut findings: Vec<Cause> = checks.into_iter().map(finding).collect();
+        if findings.is_empty() {
+            let expectation_results = self.plan.expectations.iter().zip(&self.expectations);
+            let expectation_results = expectation_results.filter(|(_, result)| result.standing == self.verdict);
+            findings.extend(
+                expectation_results
+                    .map(|(expectation, result)| expectation_finding(expectation, result, self.estimate_of(&expectation.name))),
+            );
+        }
+        findings
+    }
+
+    /// Lists the verdict of each expectation. If the list must be truncated, failed and undecided expectations come first.
+    fn expectation_lines(&self, style: Style) -> String {
+        if self.expectations.is_empty() {
+            return String::new();
+        }
+        let shown_max = if self.plan.draws().is_some() { EXPECTATIONS_BESIDE_DRAWS_MAX } else { EXPECTATIONS_MAX };
+        let mut ordered: Vec<_> = self.plan.expectations.iter().zip(&self.expectations).collect();
+        if ordered.len() > shown_max {
+            ordered.compact_sort_by_key(|(_, result)| result.standing == VerdictStatus::Held);
+        }
+        let mut text = "\n  Expectations\n".to_string();
+        for (expectation, result) in ordered.iter().take(shown_max) {
+            let observation = match (result.standing, &expectation.claim) {
+                (_, claim) if claim.event_rate().is_some() => Some(result.observed.clone()),
+                (VerdictStatus::Held, claim) if !claim.binds_each_run() => self.bounded_value(expectation, result, false),
+                (VerdictStatus::Held, _) => None,
+                (_, claim) => Some(abridge(&result.without_example(claim, self.seeds), FURTHER_EVIDENCE_CHARS_MAX)),
+            };
+            let observation = observation.map_or_else(String::new, |observed| format!(": {observed}"));
+            // The observation on a statistic that did not hold already has the remarks.
+            let is_short = result.standing == VerdictStatus::Held || expectation.claim.binds_each_run();
+            let remarks = self.estimate_of(&expectation.name).filter(|_| is_short).map(Estimate::remarks).unwrap_or_default();
+            let missing = if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join("; ")) };
+            let line = format!("{}{observation}{missing}", one_line(expectation.text.trim()));
+            text += &wrap_after(&verdict_mark(style, result.standing), 8, &line);
+        }
+        match ordered.len().saturating_sub(shown_max) {
+            0 => text,
+            more => text + &format!("  and {} more\n", format_count(more as u64)),
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The options that a protocol has declared with a [`Tuning`], with their values in one run.
+
+use super::Diagnosis;
+use crate::methods::*;
+use crate::numbers::format_nanos;
+use crate::plan::Plan;
+use crate::resolved::layout::option_text;
+use quorate_engine::Nanos;
+use quorate_harness::internal::{Schema, tunings};
+use quorate_harness::options::{IdleOption, OptionValue, Tuning, Value, Values};
+use std::cell::OnceCell;
+
+pub(super) struct TunedOptions<'p> {
+    plan: &'p Plan,
+    seed: u64,
+    /// By the path below `[protocol.NAME]`.
+    values: OnceCell<Vec<(&'static str, Tuning, OptionValue)>>,
+    /// Finding these needs the run's setup, which a healthy run does not pay for.
+    idle: OnceCell<Vec<IdleOption>>,
+}
+
+/// An option, and the time that it sets.
+pub(super) type Wait = (&'static str, Nanos);
+
+impl<'p> TunedOptions<'p> {
+    pub(super) fn new(plan: &'p Plan, seed: u64) -> TunedOptions<'p> {
+        TunedOptions { plan, seed, values: OnceCell::new(), idle: OnceCell::new() }
+    }
+
+    fn find_values(&self) -> Vec<(&'static str, Tuning, OptionValue)> {
+        let TunedOptions { plan, seed, .. } = *self;
+        let (rules, mut values) = (plan.entry().rules(), Vec::new());
+        for (path, field, value) in rules.effective_options(plan.protocol.options, &plan.options_of(seed)) {
+            let declared = tunings(rules).iter().filter(|(name, _)| *name == field.name);
+            values.extend(declared.map(|(_, tuning)| (path, *tuning, value.clone())));
+        }
+        values
+    }
+
+    pub(super) fn declares(&self, tuning: Tuning) -> bool {
+        self.with(tuning).next().is_some()
+    }
+
+    fn with(&self, tuning: Tuning) -> impl Iterator<Item = (&'static str, &OptionValue)> {
+        let is_declared = tunings(self.plan.entry().rules()).iter().any(|(_, declared)| *declared == tuning);
+        let values: &[_] = if is_declared { self.values.get_or_init(|| self.find_values()) } else { &[] };
+        values.iter().filter(move |(_, declared, _)| *declared == tuning).map(|(path, _, value)| (*path, value))
+    }
+
+    fn applies(&self, path: &str) -> bool {
+        let TunedOptions { plan, seed, .. } = *self;
+        let find =
+            || plan.entry().rules().idle_options(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)));
+        self.idle.get_or_init(find).iter().all(|idle| idle.path != path)
+    }
+
+    /// The durations in effect below `limit`. One of 0 turns its timer off.
+    pub(super) fn waits_below(&self, tuning: Tuning, limit: Nanos) -> Vec<Wait> {
+        let waits = self.with(tuning).filter_map(|(path, value)| match *value {
+            OptionValue::Basic(Value::Duration(wait)) if wait > 0 && wait < limit && self.applies(path) => Some((path, wait)),
+            _ => None,
+        });
+        waits.collect()
+    }
+
+    /// The options of this kind that are in effect, as keys and as words such as "batch (64)".
+    pub(super) fn in_effect(&self, tuning: Tuning) -> (Vec<String>, Vec<String>) {
+        let options = self.with(tuning).filter(|(path, _)| self.applies(path));
+        options.map(|(path, value)| (self.key(path), format!("{path} ({})", option_text(value)))).unzip()
+    }
+
+    pub(super) fn is_of_kind(&self, path: &str, tuning: Tuning) -> bool {
+        self.with(tuning).any(|(declared, _)| declared == path)
+    }
+
+    /// The key and the words of any option. `None` if a protocol embeds another, and does not offer that one's option.
+    pub(super) fn describe(&self, path: &str) -> Option<(String, String)> {
+        let value = self.plan.options_of(self.seed).get(path)?;
+        Some((self.key(path), format!("{path} ({})", option_text(&value))))
+    }
+
+    pub(super) fn is_changed(&self, path: &str) -> bool {
+        self.plan.options_of(self.seed).get(path) != Values::defaults(self.plan.protocol.options).get(path)
+    }
+
+    fn key(&self, path: &str) -> String {
+        format!("protocol.{}.{path}", self.plan.protocol.name)
+    }
+
+    pub(super) fn keys(&self, waits: &[Wait]) -> Vec<String> {
+        waits.iter().map(|(path, _)| self.key(path)).collect()
+    }
+
+    /// The settings of this kind that the run lacks, as keys and values.
+    pub(super) fn cures(&self, cure: Tuning) -> Vec<(String, String)> {
+        let on = OptionValue::Basic(Value::Flag(true));
+        let lacking = self.with(cure).filter_map(|(path, value)| {
+            let is_flag = matches!(value, OptionValue::Basic(Value::Flag(_)));
+            let better = Schema::LATEST.improved_default(self.plan.entry().rules(), path).or(is_flag.then_some(&on))?;
+            (better != value && self.applies(path)).then(|| (self.key(path), option_text(better)))
+        });
+        lacking.collect()
+    }
+
+    pub(super) fn with_cure(&self, cure: Tuning, mut diagnosis: Diagnosis) -> Diagnosis {
+        for (key, value) in self.cures(cure) {
+            diagnosis.text += &format!("; set {key}={value}");
+            diagnosis.keys.push(key);
+        }
+        diagnosis
+    }
+}
+
+/// Such as "election-min (150ms) and election-max (300ms)".
+pub(super) fn list_waits(waits: &[Wait]) -> String {
+    waits.iter().map(|(path, wait)| format!("{path} ({})", format_nanos(*wait))).collect::<Vec<_>>().join(" and ")
+}

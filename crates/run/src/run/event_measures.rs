@@ -1,0 +1,115 @@
+//! Asks the engine for the measures of events among a plan's slices, and reads their values from the outcome.
+
+use super::RunReport;
+use super::parts::client_homes;
+use crate::events::{EventMeasure, Missing};
+use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
+use crate::methods::*;
+use crate::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
+use crate::reading::Qualifier;
+use quorate_engine::internal::{
+    EventQueries, EventSource, EventValues, HasAdditions, Limit, Query, Selection, set_event_queries,
+};
+use quorate_engine::outcome::Outcome;
+use quorate_engine::setup::Setup;
+use quorate_harness::hosted::intern;
+use std::sync::Arc;
+
+pub(super) struct EventMeasures<'p> {
+    plan: &'p Plan,
+    measures: Vec<EventMeasure>,
+    /// Measures that differ only in their statistic share a query.
+    queries: Vec<Query>,
+}
+
+impl<'p> EventMeasures<'p> {
+    pub(super) fn of(plan: &'p Plan) -> EventMeasures<'p> {
+        let measures: Vec<_> = plan.slices.iter().filter_map(|slice| plan.event_measure(slice)?.ok()).collect();
+        let mut queries = Vec::new();
+        for measure in &measures {
+            if !queries.contains(&measure.query) {
+                queries.push(measure.query.clone());
+            }
+        }
+        EventMeasures { plan, measures, queries }
+    }
+
+    pub(super) fn ask(&self, setup: &mut Setup) {
+        let planned_accesses = self.plan.workload.iter().map(|operation| operation.ask.access()).collect();
+        let mut queries =
+            EventQueries { queries: self.queries.clone(), planned_accesses, measures_headlines: true, ..EventQueries::default() };
+        let selections = || self.queries.iter().flat_map(Query::selections);
+        if selections().any(|selection| selection.client.is_some()) {
+            queries.client_homes = client_homes(self.plan, setup);
+        }
+        if selections().any(|selection| selection.links.is_some()) {
+            queries.link_classes = setup.network.classes.iter().map(|name| intern(name)).collect();
+        }
+        set_event_queries(setup.settings_mut(), queries);
+    }
+
+    /// What the run knows about its measures of events beyond their numbers.
+    pub(super) fn qualifiers(&self, outcome: &Outcome) -> Vec<(Arc<str>, Qualifier)> {
+        let qualify = |measure: &EventMeasure| {
+            let limit = || measure.query.selections().find_map(|selection| self.limit_of(selection, outcome));
+            let of_value = measure.qualifier(self.answer(measure, outcome)?, outcome);
+            Some((Arc::from(&*measure.name), of_value.or_else(|| limit().map(Qualifier::Limited))?))
+        };
+        self.measures.iter().filter_map(qualify).collect()
+    }
+
+    /// Says so if a selection looks as if it went by regions, but does not.
+    fn limit_of(&self, selection: &Selection, outcome: &Outcome) -> Option<Limit> {
+        if let Some(links) = &selection.links {
+            let mut names = self.plan.network.links.iter().map(|entry| entry.name.as_str());
+            let omits_named = names.any(|name| name != DEFAULT_CLASS && links.iter().all(|link| *link != name));
+            return (omits_named && links.iter().any(|link| REGION_CLASSES.contains(link))).then_some(Limit::NamedLinks);
+        }
+        let goes_by_replica = selection.source == EventSource::Operations
+            && selection.client.is_none()
+            && selection.node.as_ref().is_some_and(|filter| !filter.includes_leader);
+        let has_redirects = || outcome.operations.iter().any(|operation| operation.redirects > 0);
+        (goes_by_replica && self.plan.regions.len() > 1 && has_redirects()).then_some(Limit::ByReplica)
+    }
+
+    fn answer<'o>(&self, measure: &EventMeasure, outcome: &'o Outcome) -> Option<&'o EventValues> {
+        outcome.additions().event_answers.get(self.queries.iter().position(|query| *query == measure.query)?)
+    }
+
+    /// `None` if no measure of events has this name.
+    pub(super) fn value(&self, name: &str, outcome: &Outcome) -> Option<Result<f64, Missing>> {
+        let measure = self.measures.iter().find(|measure| measure.name == name)?;
+        Some(measure.value(self.answer(measure, outcome)?, outcome.end(), outcome))
+    }
+}
+
+impl RunReport<'_> {
+    /// Adds to a verdict why measures have no value.
+    pub(super) fn add_missing_reasons(&self, claim: &Claim, verdict: &mut ExpectationVerdict) {
+        if verdict.standing == VerdictStatus::Held {
+            return;
+        }
+        let of_headlines = claim.inputs().into_iter().filter_map(|input| self.why_headline_is_missing(&input.name));
+        for reason in self.missing_reasons(claim).iter().map(Missing::to_string).chain(of_headlines) {
+            verdict.observed += &format!("; {reason}");
+            verdict.remarks.push(reason);
+        }
+    }
+}
+
+#[easy_ext::ext(RunReportEventMeasuresExt)]
+pub impl RunReport<'_> {
+    fn answer_to(&self, query: &Query) -> Option<&EventValues> {
+        self.outcome.additions().event_answers.get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
+    }
+
+    /// The reason for each of the claim's measures of events that has no value.
+    fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
+        let measures = EventMeasures::of(self.plan);
+        let reasons = claim.inputs().into_iter().filter_map(|input| match input.of {
+            MetricSource::Metric(name) => measures.value(name, &self.outcome)?.err(),
+            MetricSource::Messages(_) => None,
+        });
+        reasons.collect()
+    }
+}

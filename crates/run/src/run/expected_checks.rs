@@ -1,0 +1,126 @@
+//! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
+
+use super::answered;
+use super::repairs::describe_outage;
+use super::{has_expectation_on, reruns, run_protocol};
+use crate::expect::checks::ANSWERED;
+use crate::expect::{Claim, Expectation};
+use crate::methods::*;
+use crate::plan::Plan;
+use quorate_check::checks::find_check;
+use quorate_engine::internal::{HasAdditions, set_expected_costs};
+use quorate_engine::outcome::Outcome;
+use quorate_harness::internal::NEEDS_PAST;
+use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
+use quorate_harness::registry::{Job, Report, ReportDetail};
+use quorate_harness::run::CONVERGES;
+
+/// Adds the expected checks that the protocol lacks, and decides those that it left unjudged.
+pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
+    for check in plan.expectations.iter().filter_map(|expectation| expectation.claim.check()) {
+        let outcome = &report.outcome;
+        let finding = match report.finding(check) {
+            Some(finding) => decide(plan, job, finding, outcome),
+            None if check == CONVERGES.name => check_published_convergence(&outcome.convergence),
+            None if check == ANSWERED.name => answered::judge(plan, job, outcome),
+            None => continue,
+        };
+        if report.finding(check).is_none_or(|before| before.status != finding.status || finding.is_liveness) {
+            report.judge(check, name_obstacle(finding, outcome));
+        }
+    }
+}
+
+/// A scenario that expects other things need not outlast the deadlines that the protocol states for its own checks. Otherwise,
+/// the advice must stop the clients too, whose updates would move such a deadline.
+pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
+    let is_pending = |finding: &&Finding| finding.status == Status::TooShort && finding.has_time_left;
+    let pending: Vec<Finding> = report.outcome.findings().iter().filter(is_pending).cloned().collect();
+    let has_expectations = !plan.expectations.is_empty() || !plan.additions().set_aside.is_empty();
+    for mut finding in pending {
+        finding.additions_mut().needs_quiet_clients = reruns::has_busy_clients(plan);
+        finding.reason.extend(reruns::settings_that_stop_clients(plan).map(|setting| format!(", with {setting}")));
+        if has_expectations && !has_expectation_on(plan, finding.check) {
+            let reason = format!("{}; {}", finding.evidence, finding.reason);
+            finding = finding.because(Status::NotJudged, reason);
+        }
+        report.judge(finding.check, finding);
+    }
+}
+
+/// The finding of a check that the scenario expects.
+fn decide(plan: &Plan, job: &Job<'_>, finding: Finding, outcome: &Outcome) -> Finding {
+    match finding.status {
+        Status::Unpromised => {
+            let reason = format!("the scenario expects this check, although it is not promised because {}", finding.reason);
+            fail_despite(finding, reason)
+        }
+        Status::HeldUnpromised => finding.because(Status::Held, ""),
+        Status::NotJudged if finding.reason != NEEDS_PAST => {
+            let generic = match finding.check == CONVERGES.name {
+                true => Some(check_published_convergence(&outcome.convergence)),
+                false => judge_own_history(plan, job, finding.check),
+            };
+            generic.filter(|generic| matches!(generic.status, Status::Held | Status::Violated)).unwrap_or(finding)
+        }
+        _ => finding,
+    }
+}
+
+/// Fails an expected check, although its violation has an excuse.
+fn fail_despite(mut finding: Finding, excuse: String) -> Finding {
+    finding.additions_mut().is_excused = true;
+    finding.because(Status::Violated, excuse)
+}
+
+/// An expectation on liveness fails even under a lasting fault, and then names it.
+fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
+    let is_unexplained = finding.status == Status::Violated && finding.is_liveness && finding.reason.is_empty();
+    let obstacle = || outcome.faults().obstacle().map(|obstacle| obstacle.to_string()).or_else(|| describe_outage(outcome));
+    match is_unexplained.then(obstacle).flatten() {
+        Some(obstacle) => fail_despite(finding, obstacle),
+        None => finding,
+    }
+}
+
+/// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
+/// an expectation, a measure does not make a violation fail the run.
+pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
+    let mut finding = report.finding(name).or_else(|| judge_cost(plan, job, name));
+    let is_decided =
+        |finding: &Finding| matches!(finding.status, Status::Held | Status::Violated | Status::Undecided | Status::TooShort);
+    if !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
+        let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
+        let plan = Plan { expectations: vec![expectation], ..plan.clone() };
+        let (checks, findings) = (report.checks.clone(), report.outcome.findings().to_vec());
+        report.checks.retain(|check| check.name == name);
+        judge(&plan, job, report);
+        reruns::withdraw_premature_violations(&plan, job, report);
+        finding = report.finding(name);
+        (report.checks, report.outcome.additions_mut().findings) = (checks, findings);
+    }
+    match finding?.status {
+        Status::Held => Some(1.0),
+        Status::Violated => Some(0.0),
+        _ => None,
+    }
+}
+
+/// Repeats the run with a check of cost that the scenario does not expect. Returns `None` for any other check.
+fn judge_cost(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<Finding> {
+    let mut setup = plan.entry().is_cost_check(name).then(|| job.setup.clone())?;
+    set_expected_costs(setup.settings_mut(), vec![name]);
+    let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
+    run_protocol(plan, || (plan.protocol.run)(&job)).ok()?.finding(name)
+}
+
+/// Judges the history of the run as `quorate history check` does. Returns `None` if no history check of this name applies. Most
+/// runs keep no history, so this repeats the run.
+fn judge_own_history(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<Finding> {
+    let models = find_check(name)?.models;
+    let report =
+        run_protocol(plan, || super::launcher::launch(plan, &Job { keep: ReportDetail::History, ..job.clone() })).ok()?;
+    let history = report.history.filter(|history| models.contains(&history.model))?;
+    let answer_count = Cases::Answers.count(job, &report.outcome);
+    (answer_count > 0 && !history.operations.is_empty()).then(|| judge_history(name, &history).with_cases(answer_count as usize))
+}

@@ -1,0 +1,342 @@
+//! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`crate::metrics`] is computed.
+
+use super::account::MessageAccount;
+use super::event_measures::EventMeasures;
+use super::headlines::HeadlineRun;
+use super::service::ServiceTimeline;
+use super::sides::Sides;
+use super::wanted::WantedMetrics;
+use super::window::WindowedRun;
+use crate::expect::{MetricRef, MetricSource};
+use crate::methods::*;
+use crate::metrics;
+use crate::plan::Plan;
+use crate::statistics::{Quantile, Summary, Support};
+use quorate_engine::OpId;
+use quorate_engine::actor::MessagePurpose;
+use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
+use quorate_engine::internal::{HasAdditions, delays_of};
+use quorate_engine::ledger::MessageCounts;
+use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::setup::Setup;
+use quorate_engine::time::{Time, seconds};
+use quorate_engine::workload::Access;
+use std::cell::OnceCell;
+
+/// Computes the wanted metrics, in the order of [`metrics::for_protocol`]. `protocol_metrics` holds the protocol's own values.
+pub(super) fn metrics(
+    plan: &Plan,
+    setup: &Setup,
+    outcome: &Outcome,
+    protocol_metrics: &[(&'static str, f64)],
+    wanted: &WantedMetrics,
+) -> Vec<(&'static str, Option<f64>)> {
+    let protocol_metric = |name: &str| protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value);
+    let inputs = SharedInputs::new(plan, setup, outcome);
+    let measure =
+        |name| common_metric(name, outcome, &inputs).unwrap_or_else(|| protocol_metric(name)).filter(|value| !value.is_nan());
+    let first_headline = metrics::COMMON.len() + metrics::leader_metrics(plan.protocol.0).len() + plan.protocol.metrics.len();
+    let run = HeadlineRun::of(outcome);
+    let mut values = Vec::with_capacity(first_headline + metrics::headlines::HEADLINES.len());
+    for (index, metric) in metrics::for_protocol(plan.protocol.0).enumerate().filter(|(index, _)| wanted.includes(*index)) {
+        let value = if index < first_headline { measure(metric.name) } else { run.and_then(|run| run.value(metric.name).number) };
+        values.push((metric.name, value));
+    }
+    values
+}
+
+/// Intermediate results that several metrics share. The costly ones wait for their first use.
+struct SharedInputs<'r> {
+    plan: &'r Plan,
+    messages: MessageCounts,
+    account: OnceCell<MessageAccount<'r>>,
+    /// Availability on the majority and minority sides of partitions.
+    sides: OnceCell<Sides>,
+    fault_times: OnceCell<Vec<Time>>,
+    all_operations: OnceCell<ServiceTimeline>,
+    reads: OnceCell<ServiceTimeline>,
+    writes: OnceCell<ServiceTimeline>,
+    window: WindowedRun<'r>,
+    /// The latencies of the window, in seconds.
+    window_latencies: Vec<f64>,
+    is_overloaded: bool,
+    /// Only the final reads of some workloads show which updates a program has.
+    measures_updates: bool,
+}
+
+impl<'r> SharedInputs<'r> {
+    fn new(plan: &'r Plan, setup: &'r Setup, outcome: &'r Outcome) -> SharedInputs<'r> {
+        let window = WindowedRun::new(plan, setup, outcome);
+        SharedInputs {
+            plan,
+            messages: outcome.ledger.between_replicas(),
+            account: OnceCell::new(),
+            sides: OnceCell::new(),
+            fault_times: OnceCell::new(),
+            all_operations: OnceCell::new(),
+            reads: OnceCell::new(),
+            writes: OnceCell::new(),
+            window_latencies: window.latencies().map(seconds).collect(),
+            is_overloaded: window.overload().is_some(),
+            measures_updates: match plan.entry().capabilities.hides_updates {
+                true => do_states_show_updates(&outcome.convergence),
+                false => {
+                    !plan.entry().capabilities.is_opaque
+                        || outcome.convergence.replicated && (!plan.has_probes() || outcome.convergence.missing > 0)
+                }
+            },
+            window,
+        }
+    }
+}
+
+/// Whether equal states alone tell who holds each acknowledged update: a node that accepted it is live, and at most one is in doubt.
+fn do_states_show_updates(convergence: &ConvergenceOutcome) -> bool {
+    let acknowledged = || convergence.updates.iter().filter(|update| update.acknowledged);
+    let doubtful_count = acknowledged().filter(|update| update.holders < convergence.live).count();
+    doubtful_count <= 1 && acknowledged().all(|update| update.holders > 0)
+}
+
+/// Computes a common or leader metric. Returns `None` for any other name, and `Some(None)` if this run has no value.
+fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>) -> Option<Option<f64>> {
+    let SharedInputs { plan, messages, window, window_latencies, is_overloaded, measures_updates, .. } = inputs;
+    let account = || inputs.account.get_or_init(|| MessageAccount::of(outcome));
+    let sides = || inputs.sides.get_or_init(|| Sides::totals(plan.nodes, outcome));
+    let faults = || inputs.fault_times.get_or_init(|| fault_times(outcome));
+    let service_of = |access| ServiceTimeline::new(window.setup, operations(plan, outcome, access), outcome.end());
+    let all =
+        || inputs.all_operations.get_or_init(|| ServiceTimeline::new(window.setup, outcome.operations.iter(), outcome.end()));
+    let reads = || inputs.reads.get_or_init(|| service_of(Access::Read));
+    let writes = || inputs.writes.get_or_init(|| service_of(Access::Write));
+    let convergence = &outcome.convergence;
+    // Without replicated state, convergence is undefined.
+    let replicated = convergence.replicated.then_some(convergence);
+    let count = |count: u64| Some(count as f64);
+    Some(match name {
+        "convergence.time" => replicated.and_then(|convergence| convergence.time).map(seconds),
+        "convergence.after_heal" => replicated.and_then(|convergence| convergence.after_heal).map(seconds),
+        "convergence.rounds" => replicated.and_then(|convergence| convergence.rounds).and_then(count),
+        "convergence.coverage" => coverage(convergence),
+        "messages.total" => count(messages.sent),
+        "messages.delivered" => count(messages.delivered),
+        "messages.dropped" => count(messages.lost()),
+        "messages.duplicated" => count(messages.duplicated),
+        "messages.client" => {
+            let client_kinds = outcome.ledger.by_kind().filter(|(kind, _)| kind.role == MessagePurpose::Client);
+            count(client_kinds.map(|(_, messages)| messages.sent).sum())
+        }
+        "messages.relayed" => count(outcome.ledger.relayed),
+        "messages.own" => count(account().own),
+        "messages.idle" => count(account().idle),
+        "messages.after_loss" => count(account().retries.after_loss),
+        "messages.needless" => count(account().retries.needless()),
+        "messages.vs_formula" => account().over_closed_form(),
+        "messages.per_op" => per_operation(messages.sent, outcome),
+        "messages.to_convergence" => outcome.messages_to_convergence.and_then(count),
+        "messages.per_node_max" => count(u64::from(outcome.busiest.1.sent) + u64::from(outcome.busiest.1.received)),
+        "bytes.total" => count(messages.bytes),
+        "bytes.per_op" => per_operation(messages.bytes, outcome),
+        "links.wait_mean" => Some(outcome.link_waits.mean_s().unwrap_or(0.0)),
+        "links.wait_max" => Some(seconds(outcome.link_waits.longest)),
+        "links.utilisation" => window.utilisation(&outcome.additions().link_load),
+        "hosts.utilisation" => window.utilisation(window.host_load()),
+        "hosts.wait_mean" => Some(outcome.host_waits.mean_s().unwrap_or(0.0)),
+        "hosts.wait_max" => Some(seconds(outcome.host_waits.longest)),
+        "hosts.overrun" => count(u64::from(outcome.overflows)),
+        "hosts.busy_max" => {
+            let busy = outcome.busiest_host.map_or(0, |(_, busy)| busy);
+            Some(busy as f64 / outcome.ended.0.max(1) as f64)
+        }
+        "disk.forced_writes" => count(outcome.ledger.forced_writes),
+        "disk.wait_mean" => Some(outcome.disk_waits.mean_s().unwrap_or(0.0)),
+        "disk.wait_max" => Some(seconds(outcome.disk_waits.longest)),
+        "disk.records" => count(outcome.disks.records),
+        "disk.bytes" => count(outcome.disks.bytes),
+        "disk.refused" => count(outcome.disks.refused),
+        "disk.records_lost" => count(outcome.disks.records_lost),
+        "disk.torn_found" => count(outcome.disks.torn),
+        "disk.corrupt_found" => count(outcome.disks.corrupt),
+        "op.latency" => mean_of(answered_operations(outcome).map(latency_s)),
+        "op.latency_p50" => latency_quantile(outcome, Quantile::P50),
+        "op.latency_p99" => latency_quantile(outcome, Quantile::P99),
+        "op.latency_max" => answered_operations(outcome).map(latency_s).reduce(f64::max),
+        "op.delays" => mean_of(message_delays(outcome).map(f64::from)),
+        "ops.ok" => count(count_with_status(outcome, OperationStatus::Ok)),
+        "ops.refused" => count(count_with_status(outcome, OperationStatus::Refused)),
+        "ops.unknown" => count(count_with_status(outcome, OperationStatus::Unknown)),
+        "ops.retries" => count(outcome.operations.iter().map(|operation| u64::from(operation.retries())).sum()),
+        "ops.redirects" => count(outcome.operations.iter().map(|operation| u64::from(operation.redirects)).sum()),
+        "ops.throughput" => {
+            (outcome.ended.0 > 0).then(|| count_with_status(outcome, OperationStatus::Ok) as f64 / outcome.ended.seconds())
+        }
+        "ops.goodput" => window.goodput(*is_overloaded),
+        "ops.offered" => window.offered_rate(),
+        "ops.unanswered" => {
+            let unanswered = window.unanswered_count();
+            let requested = unanswered + window_latencies.len();
+            (requested > 0).then(|| unanswered as f64 / requested as f64)
+        }
+        "ops.overloaded" => count(u64::from(*is_overloaded)),
+        "window.answered" => count(window_latencies.len() as u64),
+        "window.unknown" => count(window.unanswered_count() as u64),
+        "window.latency" => (!window_latencies.is_empty()).then(|| crate::statistics::mean(window_latencies)),
+        "window.latency_p50" => quantile_of(window_latencies.clone(), Quantile::P50),
+        "window.latency_p90" => quantile_of(window_latencies.clone(), Quantile::P90),
+        "window.latency_p99" => quantile_of(window_latencies.clone(), Quantile::P99),
+        "availability" => success_share(outcome.operations.iter()),
+        "reads.availability" => success_share(operations(plan, outcome, Access::Read)),
+        "writes.availability" => success_share(operations(plan, outcome, Access::Write)),
+        "availability.longest_gap" => all().longest_gap().map(seconds),
+        "reads.longest_gap" => reads().longest_gap().map(seconds),
+        "writes.longest_gap" => writes().longest_gap().map(seconds),
+        "availability.recovery" => all().recovery(faults()).map(seconds),
+        "reads.recovery" => reads().recovery(faults()).map(seconds),
+        "writes.recovery" => writes().recovery(faults()).map(seconds),
+        "availability.after_heal" => convergence.last_heal.and_then(|heal| all().time_to_next_success(heal)).map(seconds),
+        "availability.majority" => sides().majority.availability(),
+        "availability.minority" => sides().minority.availability(),
+        "leader.longest_gap" => Some(seconds(outcome.leaderless.longest)),
+        "leader.total_gap" => Some(seconds(outcome.leaderless.total)),
+        "leader.recovery" => outcome.leaderless.recovery.map(seconds),
+        "events.total" => count(outcome.events),
+        "updates.lost" => count(u64::from(convergence.missing)).filter(|_| *measures_updates),
+        _ => return None,
+    })
+}
+
+/// `None` if no operation was requested.
+fn success_share<'a>(operations: impl Iterator<Item = &'a OperationOutcome>) -> Option<f64> {
+    let (mut requested, mut successful) = (0_u64, 0_u64);
+    for operation in operations.filter(|operation| operation.invoked().is_some()) {
+        requested += 1;
+        successful += u64::from(operation.status == OperationStatus::Ok && operation.completed().is_some());
+    }
+    (requested > 0).then(|| successful as f64 / requested as f64)
+}
+
+/// Computes an entry of [`Plan::slices`]. `metrics` holds the other metrics of the run.
+pub(super) fn slice(
+    outcome: &Outcome,
+    metrics: &[(&'static str, Option<f64>)],
+    protocol_metrics: &[(&'static str, f64)],
+    events: &EventMeasures<'_>,
+    slice: &MetricRef,
+) -> Option<f64> {
+    slice.derive(outcome.end().seconds(), || match slice.of {
+        MetricSource::Metric(name) => match metrics.iter().find(|(metric, _)| *metric == name) {
+            Some((_, value)) => *value,
+            None => match events.value(name, outcome) {
+                Some(value) => value.ok(),
+                None => protocol_metrics.iter().find(|(metric, _)| *metric == name).map(|(_, value)| *value),
+            },
+        },
+        MetricSource::Messages(_) => message_count(outcome, slice),
+    })
+}
+
+/// Computes a filtered message count, such as `messages(kind = append)`. Returns `None` if `metric` is not one.
+fn message_count(outcome: &Outcome, metric: &MetricRef) -> Option<f64> {
+    let MetricSource::Messages(filter) = &metric.of else { return None };
+    let (kinds, retries) = (outcome.ledger.by_kind().enumerate(), &outcome.additions().retries);
+    let amount = kinds.map(|(index, (kind, all))| filter.amount(&kind, all.sent, all.bytes, retries.of_kind(index))).sum();
+    if filter.per_op { per_operation(amount, outcome) } else { Some(amount as f64) }
+}
+
+/// Whether every live replica should hold this update. An update that a newer one overwrote is not required.
+pub(crate) fn is_required(update: &UpdateCoverage) -> bool {
+    update.owed && !update.gone && (update.lost || !update.superseded)
+}
+
+/// The fraction of live replicas that hold an update, averaged over the required updates. An update that was overwritten by an
+/// older one counts as having no holders.
+fn coverage(convergence: &ConvergenceOutcome) -> Option<f64> {
+    let required: Vec<_> = convergence.updates.iter().filter(|update| is_required(update)).collect();
+    let copies_held: u64 = required.iter().map(|update| if update.lost { 0 } else { u64::from(update.holders) }).sum();
+    let copies_required = required.len() as u64 * u64::from(convergence.live);
+    (copies_required > 0).then(|| copies_held as f64 / copies_required as f64)
+}
+
+pub(crate) fn count_with_status(outcome: &Outcome, status: OperationStatus) -> u64 {
+    outcome.operations.iter().filter(|operation| operation.status == status).count() as u64
+}
+
+/// Returns the times at which faults began or ended, in ascending order. Ends count because they can disrupt service too: a
+/// restarted server may force the leader to step down.
+fn fault_times(outcome: &Outcome) -> Vec<Time> {
+    let effective = outcome.strikes.iter().filter(|record| record.touched > 0);
+    let mut times: Vec<Time> = effective.flat_map(|record| &record.instants).map(|(at, _)| *at).collect();
+    times.sort_unstable();
+    times
+}
+
+/// Operations whose client received a response, including refusals.
+pub fn answered_operations(outcome: &Outcome) -> impl Iterator<Item = &OperationOutcome> {
+    outcome.operations.iter().filter(|operation| is_answered(operation))
+}
+
+/// Summarises the latencies of the answered operations, in seconds.
+pub(crate) fn summarise_latencies(outcome: &Outcome) -> Option<Summary> {
+    Summary::of(&answered_operations(outcome).map(latency_s).collect::<Vec<_>>(), Support::NonNegative)
+}
+
+/// Seconds from request to response.
+fn latency_s(operation: &OperationOutcome) -> f64 {
+    match (operation.invoked(), operation.completed()) {
+        (Some(invoked), Some(completed)) => seconds(completed.since(invoked)),
+        _ => f64::NAN,
+    }
+}
+
+/// The amount per answered operation; `None` if none was answered.
+fn per_operation(amount: u64, outcome: &Outcome) -> Option<f64> {
+    let answered = answered_operations(outcome).count();
+    (answered > 0).then(|| amount as f64 / answered as f64)
+}
+
+/// A quantile of the latencies in seconds, by nearest rank like all quantiles. `None` if no operation was answered.
+fn latency_quantile(outcome: &Outcome, quantile: Quantile) -> Option<f64> {
+    quantile_of(answered_operations(outcome).map(latency_s).collect(), quantile)
+}
+
+fn quantile_of(mut latencies: Vec<f64>, quantile: Quantile) -> Option<f64> {
+    let rank = quantile.rank(latencies.len() as u64);
+    let index = usize::try_from(rank).ok()?.checked_sub(1)?;
+    Some(*latencies.select_nth_unstable_by(index, f64::total_cmp).1)
+}
+
+fn mean_of(values: impl Iterator<Item = f64>) -> Option<f64> {
+    let values: Vec<f64> = values.collect();
+    (!values.is_empty()).then(|| crate::statistics::mean(&values))
+}
+
+/// The message delays of each answered operation.
+pub(crate) fn message_delays(outcome: &Outcome) -> impl Iterator<Item = u16> {
+    let answered = (0..).zip(&outcome.operations).filter(|(_, operation)| is_answered(operation));
+    answered.map(|(id, _)| delays_of(outcome, OpId(id)))
+}
+
+fn is_answered(operation: &OperationOutcome) -> bool {
+    matches!(operation.status, OperationStatus::Ok | OperationStatus::Refused)
+}
+
+/// Returns either the reads or the writes of a run, as selected by `access`.
+pub fn operations<'a>(plan: &'a Plan, outcome: &'a Outcome, access: Access) -> impl Iterator<Item = &'a OperationOutcome> {
+    let planned_kinds = plan.workload.iter().map(|entry| entry.ask.access());
+    // `outcome.operations` lists the planned operations first, then those generated during the run.
+    let with_kind = planned_kinds.chain(outcome.accesses.iter().copied()).zip(&outcome.operations);
+    with_kind.filter(move |(kind, _)| *kind == access).map(|(_, operation)| operation)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::metrics::{COMMON, LEADERS};
+
+    #[test]
+    fn every_common_metric_is_measured() {
+        let source = include_str!("measure.rs");
+        for metric in COMMON.iter().chain(LEADERS) {
+            let is_measured = source.contains(&format!("\"{}\" =>", metric.name));
+            assert!(is_measured, "{} is in the list of metrics but is not measured", metric.name);
+        }
+    }
+}

@@ -1,0 +1,529 @@
+//! Runs a plan with one seed ([`run_seed`]) and combines the results of many seeds ([`summarise`]). This module is
+//! single-threaded. Parallel callers distribute the seeds themselves and pass the results in seed order, so reports do not depend
+//! on the number of threads. [`crate::report`] formats the results.
+//!
+//! A *check* is a property that the protocol must always have, such as `linearizable`. An *expectation* is a bound that the
+//! scenario sets, such as `p99(op.latency) <= 50ms`.
+
+mod account;
+mod accumulator;
+mod answered;
+pub(crate) mod assertions;
+pub(crate) mod caveat;
+pub(crate) mod check_tally;
+
+pub mod diagnosis;
+pub(crate) mod event_measures;
+mod expected_checks;
+mod explanation;
+pub mod faults;
+mod goodput;
+pub mod headlines;
+pub mod launcher;
+pub mod logged;
+mod marks;
+pub mod measure;
+mod multi_run;
+pub mod notes;
+mod omissions;
+pub(crate) mod overload;
+pub(crate) mod parts;
+pub mod plan_runs;
+mod repairs;
+mod reruns;
+pub mod reservations;
+pub mod run_set;
+pub(crate) mod sequential;
+mod service;
+pub mod sides;
+mod storm;
+pub mod wanted;
+mod window;
+
+use crate::expect::{Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
+use crate::launch::run_protocol;
+pub use crate::launch::{RunFailure, check_with_protocol};
+use crate::measure::RunRow;
+pub use crate::measure::columns::SpillFile;
+use crate::measure::row::find_metric;
+pub use crate::measure::unanswered::Unanswered;
+pub use crate::measure::unanswered::refused_percent;
+use crate::methods::*;
+use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
+use crate::plan::Plan;
+use crate::statistics::{Latencies, LatencyScope};
+pub(crate) use account::MessageAccount;
+pub use accumulator::RunAccumulator;
+pub use caveat::Caveat;
+pub use check_tally::CheckSummary;
+pub use check_tally::summarise_checks;
+pub use diagnosis::DiagnosisTally;
+pub(crate) use diagnosis::{DiagnosedRuns, Diagnosis};
+pub use marks::MarkTally;
+pub use measure::answered_operations;
+pub(crate) use measure::message_delays;
+pub(crate) use measure::{is_required, summarise_latencies};
+pub use multi_run::{MultiRunReport, OperationLatencies, summarise};
+pub use multi_run::{combined_digest, digest_of_runs, has_only_rate_expectations, overall_verdict};
+pub(crate) use overload::OverloadSign;
+pub use overload::Overloaded;
+pub use plan_runs::{PlanRuns, RunSummary};
+use quorate_check::Verdict;
+use quorate_check::history::History;
+use quorate_engine::Wire;
+use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
+use quorate_engine::collections::CompactSort;
+use quorate_engine::internal::{HasAdditions, OutcomeAdditions, set_scenario_id};
+use quorate_engine::meter::MeteredPeriod;
+use quorate_engine::outcome::{Digest, Outcome};
+use quorate_engine::script::Record;
+use quorate_engine::setup::{Settings, Setup};
+use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_harness::internal::HistoryChecksOff;
+use quorate_harness::judge::{Finding, Status, finding_of};
+pub use quorate_harness::registry::ReportDetail;
+use quorate_harness::registry::{Check, Job, JobError, Report};
+pub use reruns::longest_timer;
+pub use run_set::{Judgement, NO_IO, RunSet};
+pub use sequential::{SequentialRuns, StoppingTest};
+use std::borrow::Cow;
+use std::mem::take;
+use std::sync::Arc;
+use wanted::WantedMetrics;
+pub(crate) use window::{WindowedRun, busiest_queue};
+
+/// Whether to verify the state hashes that replicas report, by recomputing them from the replicas' actual states.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Verify {
+    /// Only if an expectation names the check `verified`.
+    IfExpected,
+    /// In every run, which is slower.
+    Always,
+}
+
+/// The results of one run, with its verdicts.
+#[derive(Clone, Debug)]
+pub struct RunReport<'p> {
+    /// The plan that was run. If it has the key `draw`, [`Plan::for_seed`] gives the sizes and options of this run.
+    pub plan: &'p Plan,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The overall verdict on expectations and checks.
+    pub verdict: VerdictStatus,
+    /// The verdict on each expectation, in the plan's order.
+    pub expectations: Vec<ExpectationVerdict>,
+    /// The results of the checks.
+    pub checks: Vec<Check>,
+    /// The value of each metric, in the order of [`crate::metrics::for_protocol`]; `None` if this run has no value for it.
+    pub metrics: Vec<(&'static str, Option<f64>)>,
+    /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`]. The
+    /// metrics of the run's parts follow, such as `service.wait(db)`.
+    pub slices: Vec<(Arc<str>, Option<f64>)>,
+    /// Everything that the engine recorded.
+    pub outcome: Outcome,
+    /// The protocol-specific section of the report, or null if the [`ReportDetail`] excluded it.
+    pub evidence: serde_json::Value,
+    /// The operations as clients saw them, if they were kept.
+    pub history: Option<History>,
+}
+
+/// The compact result of one run, which is all that multi-run reports need.
+#[derive(Clone, PartialEq, Debug)]
+pub struct SeedResult {
+    /// The seed of the run.
+    pub seed: u64,
+    /// A hash of everything that happened in the run.
+    pub digest: Digest,
+    /// The overall verdict on the checks and on those expectations that a single run can decide.
+    pub verdict: VerdictStatus,
+    /// The verdict of each check.
+    pub checks: Vec<(&'static str, Verdict)>,
+    /// The value of each metric, in the order of [`crate::metrics::for_protocol`].
+    pub metrics: Vec<(&'static str, Option<f64>)>,
+    /// The value of each filtered message count, in the order of [`Plan::slices`]. After [`RunReport::brief`], the metrics of
+    /// the run's parts follow.
+    pub slices: Vec<(Arc<str>, Option<f64>)>,
+    /// The latencies of the answered operations.
+    pub latencies: Latencies,
+}
+
+/// Runs one seed.
+///
+/// # Errors
+/// Fails if options contradict each other, if the protocol does not support an operation, or if the run cannot finish.
+pub fn run_seed(plan: &Plan, seed: u64, verify: Verify) -> Result<RunReport<'_>, RunFailure> {
+    run_seed_with_detail(plan, seed, verify, ReportDetail::Evidence)
+}
+
+/// Runs one seed and keeps only what summaries of many runs need.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn run_seed_result(plan: &Plan, seed: u64) -> Result<SeedResult, RunFailure> {
+    run_seed_row(plan, seed).map(RunRow::into_released)
+}
+
+pub fn run_seed_row(plan: &Plan, seed: u64) -> Result<RunRow, RunFailure> {
+    run_seed_row_with(plan, seed, &WantedMetrics::All)
+}
+
+pub fn run_seed_row_with(plan: &Plan, seed: u64, wanted: &WantedMetrics) -> Result<RunRow, RunFailure> {
+    let plan = &*plan.for_seed(seed);
+    let mut run = measure_run(plan, seed, Verify::IfExpected, ReportDetail::Metrics, wanted, |job| launcher::launch(plan, job))?;
+    // Sweeps and searches keep many results, and show no parts.
+    run.slices.truncate(plan.slices.len());
+    Ok(run.row())
+}
+
+/// Runs one seed and keeps the level of detail selected by `detail`.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn run_seed_with_detail(plan: &Plan, seed: u64, verify: Verify, detail: ReportDetail) -> Result<RunReport<'_>, RunFailure> {
+    let drawn = plan.for_seed(seed);
+    let run = measure_run(&drawn, seed, verify, detail, &WantedMetrics::All, |job| launcher::launch(&drawn, job))?;
+    Ok(add_verdicts(&drawn, run).with_plan(plan))
+}
+
+/// Runs one seed and records a trace of the selected events. The report equals that of [`run_seed`].
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn trace_seed(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    trace_adjusted_seed(plan, seed, selection, |_| ())
+}
+
+pub fn trace_adjusted_seed(
+    plan: &Plan,
+    seed: u64,
+    selection: TraceSelection,
+    adjust: fn(&mut Settings),
+) -> Result<(RunReport<'_>, Trace), RunFailure> {
+    let (drawn, mut trace) = (plan.for_seed(seed), None);
+    let run = measure_run(&drawn, seed, Verify::IfExpected, ReportDetail::Evidence, &WantedMetrics::All, |job| {
+        let mut setup = job.setup.clone();
+        adjust(setup.settings_mut());
+        let (report, recorded) = (plan.protocol.trace)(&Job { setup: &setup, ..job.clone() }, selection)?;
+        trace = Some(recorded);
+        Ok(report)
+    })?;
+    let mut trace = trace.expect("a successful traced run sets the trace");
+    let violations = run.findings().filter(|finding| finding.status == Status::Violated);
+    trace.blamed_operations = violations.flat_map(|finding| finding.operations).collect();
+    Ok((add_verdicts(&drawn, run).with_plan(plan), trace))
+}
+
+/// Adds the verdicts on the expectations, and the overall verdict.
+fn add_verdicts<'p>(plan: &'p Plan, mut run: RunReport<'p>) -> RunReport<'p> {
+    run.slices.extend(parts::measure_regions(plan, run.seed, &run.outcome));
+    let unanswered = LatencyScope::ALL.map(|scope| run.unanswered_in(scope));
+    let verdicts = plan.expectations.iter().map(|expectation| {
+        let mut verdict = expectation.judge_one(&run);
+        run.add_missing_reasons(&expectation.claim, &mut verdict);
+        unanswered.iter().flatten().for_each(|unanswered| unanswered.add_remark(plan.protocol.0, expectation, &mut verdict));
+        verdict
+    });
+    run.expectations = verdicts.collect();
+    run.verdict = run.combined_verdict(run.expectations.iter().map(|result| result.standing));
+    run
+}
+
+/// Runs one seed and computes its metrics, but does not judge expectations. `run` is the protocol's entry point.
+fn measure_run<'p>(
+    plan: &'p Plan,
+    seed: u64,
+    verify: Verify,
+    detail: ReportDetail,
+    wanted: &WantedMetrics,
+    run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
+) -> Result<RunReport<'p>, RunFailure> {
+    let mut setup = plan.setup(seed);
+    let measures_verified = plan.slices.iter().any(|slice| slice.check() == Some("verified"));
+    setup.verify = verify == Verify::Always || measures_verified || has_expectation_on(plan, "verified");
+    let events = event_measures::EventMeasures::of(plan);
+    events.ask(&mut setup);
+    if plan.checksum_of_class().is_some() {
+        set_scenario_id(&mut setup, id_of_scenario(plan));
+    }
+    let options = plan.options_of(seed);
+    let job = Job { keep: detail, ..plan.job(&setup, &options) };
+    let _checks_off = plan.additions().only_measures.then(HistoryChecksOff::begin);
+    let mut report = run_with_checks(plan, &job, run)?;
+    withdraw_checks_if_off(&mut report);
+    expected_checks::skip_pending_deadlines(plan, &mut report);
+    reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
+    reruns::withdraw_premature_violations(plan, &job, &mut report);
+    meter_final_window(plan, &job, &mut report)?;
+    let history =
+        report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
+    let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics, wanted);
+    let of_parts = parts::reported(plan, &report.metrics);
+    let sampled = SampledRun { plan, outcome: &report.outcome, checks: &report.checks };
+    report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
+    let mut value_of = |metric: &MetricRef| match metric.check() {
+        Some(check) => expected_checks::measure(plan, &job, &mut report, check),
+        None => measure::slice(&report.outcome, &metrics, &report.metrics, &events, metric),
+    };
+    let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
+    for derived in &plan.additions().derived_metrics {
+        if let Some(index) = plan.slices.iter().position(|slice| slice.name == derived.metric.name) {
+            slices[index].1 = derived.formula.value(derived.infinite, &|name| find_metric(&metrics, &slices, name));
+        }
+    }
+    Ok(RunReport {
+        plan,
+        seed,
+        verdict: VerdictStatus::Held,
+        expectations: Vec::new(),
+        checks: report.checks,
+        metrics,
+        slices,
+        outcome: report.outcome,
+        evidence: report.evidence,
+        history,
+    })
+}
+
+/// Commands repeat a run with further expectations and measures, which do not change its events.
+fn id_of_scenario(plan: &Plan) -> u64 {
+    let mut scenario = plan.to_json();
+    for key in ["seed", "expect", "measures"] {
+        scenario[key].take();
+    }
+    scenario.as_object_mut().into_iter().for_each(|keys| keys.retain(|_, value| !value.is_null()));
+    scenario.to_string().wire_digest()
+}
+
+/// Only what a monitor has seen stands, since that may have ended the run.
+fn withdraw_checks_if_off(report: &mut Report) {
+    let Some(unjudged) = HistoryChecksOff::finding() else { return };
+    let is_seen = |check: &&str| report.outcome.violations.iter().any(|violation| violation.broken.property == *check);
+    let withdrawn: Vec<&str> = report.checks.iter().map(|check| check.name).filter(|check| !is_seen(check)).collect();
+    for check in withdrawn {
+        report.judge(check, unjudged.clone());
+    }
+}
+
+/// If a population's limit of operations decided when the window ended, the engine has metered the queues for too long, and the
+/// protocol has measured for too long. The window is known now, so this repeats the run with it.
+fn meter_final_window(plan: &Plan, job: &Job<'_>, report: &mut Report) -> Result<(), RunFailure> {
+    let settings = job.setup.settings();
+    let Some(margins) = plan.window_margins().filter(|_| !settings.metered_periods.is_empty()) else { return Ok(()) };
+    let has_window_metrics = report.metrics.iter().any(|(name, _)| parts::follows_window(name));
+    if margins.cool_down == 0 && !has_window_metrics {
+        return Ok(());
+    }
+    let run = WindowedRun::new(plan, job.setup, &report.outcome);
+    let [links, signatures, hosts] = run.loads();
+    let has_queues = [links, signatures, hosts].iter().any(|load| !load.queues.is_empty());
+    let are_loads_wrong = margins.cool_down > 0 && has_queues && run.periods != hosts.periods;
+    if are_loads_wrong || has_window_metrics && run.periods != MeteredPeriod::union(&settings.metered_periods) {
+        let setup = job.setup.clone().with_settings(settings.clone().with_metered_periods(run.window.periods));
+        let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
+        let mut repeated = run_protocol(plan, || (plan.protocol.run)(&job))?;
+        if are_loads_wrong {
+            // Only the protocol has judged the repeated run.
+            let findings = take(&mut report.outcome.additions_mut().findings);
+            *report.outcome.additions_mut() = OutcomeAdditions { findings, ..take(repeated.outcome.additions_mut()) };
+        }
+        if has_window_metrics {
+            report.metrics = repeated.metrics;
+        }
+    }
+    Ok(())
+}
+
+/// Runs a job, and judges the protocol's own checks and those that the scenario expects.
+fn run_with_checks(
+    plan: &Plan,
+    job: &Job<'_>,
+    run: impl FnOnce(&Job<'_>) -> Result<Report, JobError>,
+) -> Result<Report, RunFailure> {
+    let mut report = run_protocol(plan, || run(job))?;
+    expected_checks::judge(plan, job, &mut report);
+    storm::judge(&mut report);
+    // Reports name the harm before the message that led to it.
+    report.checks.compact_sort_by_key(|check| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&check.name));
+    Ok(report)
+}
+
+/// Runs one seed and returns only the engine's outcome.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn simulate(plan: &Plan, seed: u64) -> Result<Outcome, RunFailure> {
+    let plan = &*plan.for_seed(seed);
+    let setup = plan.setup(seed);
+    let options = plan.options_of(seed);
+    run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &options))).map(|report| report.outcome)
+}
+
+/// Runs one seed and records every random decision.
+///
+/// # Errors
+/// Like [`run_seed`].
+pub fn record_seed(plan: &Plan, seed: u64) -> Result<(Outcome, Record), RunFailure> {
+    record_with_evidence(plan, seed, None).map(|(outcome, record, _)| (outcome, record))
+}
+
+/// Like [`record_seed`], with the protocol's section of the report.
+pub(crate) fn record_with_evidence(
+    plan: &Plan,
+    seed: u64,
+    script_bytes_max: Option<usize>,
+) -> Result<(Outcome, Record, serde_json::Value), RunFailure> {
+    let plan = &*plan.for_seed(seed);
+    let mut setup = Setup { records: true, ..plan.setup(seed) };
+    if let Some(bytes_max) = script_bytes_max {
+        quorate_engine::internal::limit_recorded_script(&mut setup, bytes_max);
+    }
+    let report = run_protocol(plan, || (plan.protocol.run)(&plan.job(&setup, &plan.options_of(seed))))?;
+    let mut outcome = report.outcome;
+    let record = outcome.record.take().expect("recording is enabled in the setup");
+    Ok((outcome, *record, report.evidence))
+}
+
+impl RunReport<'_> {
+    fn with_plan(self, plan: &Plan) -> RunReport<'_> {
+        let RunReport { plan: _, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history } = self;
+        RunReport { plan, seed, verdict, expectations, checks, metrics, slices, outcome, evidence, history }
+    }
+
+    /// If the plan draws, renders the report with the scenario that the seed has drawn.
+    pub(crate) fn as_drawn<T>(&self, render: impl FnOnce(&RunReport<'_>) -> T) -> Option<T> {
+        self.plan.differs_by_seed().then(|| render(&self.clone().with_plan(&self.plan.for_seed(self.seed))))
+    }
+
+    /// The results of the checks as data, in the order of [`RunReport::checks`].
+    pub fn findings(&self) -> impl Iterator<Item = Finding> {
+        self.checks.iter().map(|check| finding_of(check, &self.outcome))
+    }
+
+    /// Combines the verdicts on the checks with those on the expectations.
+    fn combined_verdict(&self, expectation_statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
+        combine_statuses(expectation_statuses.chain(self.checks.iter().map(|check| status_of_check(&check.verdict))))
+    }
+
+    /// An outage that lasted until the end of the run, or else the longest one.
+    pub(crate) fn outage(&self) -> Option<service::Outage> {
+        let (setup, outcome) = (self.plan.setup(self.seed), &self.outcome);
+        let writes = measure::operations(self.plan, outcome, quorate_engine::workload::Access::Write);
+        let all = service::ServiceTimeline::new(&setup, outcome.operations.iter(), outcome.end());
+        let writes = service::ServiceTimeline::new(&setup, writes, outcome.end());
+        let timelines = [("operation", &all), ("write", &writes)];
+        let endless = timelines.iter().find_map(|(of, service)| Some((*of, service.final_outage()?, None)));
+        let longest =
+            || timelines.iter().find_map(|(of, service)| service.longest_outage().map(|(from, to)| (*of, from, Some(to))));
+        endless.or_else(longest).map(|(of, from, until)| service::Outage { of, from, until })
+    }
+
+    /// The operations that the latencies omit, if their share is large.
+    pub fn unanswered(&self) -> Option<Unanswered> {
+        self.unanswered_in(LatencyScope::Run)
+    }
+
+    pub(crate) fn unanswered_in(&self, scope: LatencyScope) -> Option<Unanswered> {
+        Unanswered::in_scope(scope, |name| self.metric(name).unwrap_or(0.0))
+    }
+
+    /// The checks and expectations that failed, as (name, evidence).
+    pub fn failures(&self) -> Vec<(String, String)> {
+        self.describe_failures(|_, _| None)
+    }
+
+    /// `explain` may replace the observation of a failed expectation.
+    fn describe_failures(&self, explain: impl Fn(&Expectation, &ExpectationVerdict) -> Option<String>) -> Vec<(String, String)> {
+        let checks = self.checks.iter().filter_map(|check| match &check.verdict {
+            Verdict::Violation(evidence) => Some((check.name.to_string(), evidence.clone())),
+            _ => None,
+        });
+        let expectations = self.plan.expectations.iter().zip(&self.expectations);
+        let failed_expectations =
+            expectations.filter(|(_, result)| result.standing == VerdictStatus::Failed).map(|(expectation, result)| {
+                (expectation.name.to_string(), explain(expectation, result).unwrap_or_else(|| result.observed.clone()))
+            });
+        checks.chain(failed_expectations).collect()
+    }
+
+    /// Reduces the report to the compact result needed for multi-run summaries.
+    pub fn brief(&self) -> SeedResult {
+        self.row().into_released()
+    }
+}
+
+#[easy_ext::ext(RunReportExt)]
+pub impl RunReport<'_> {
+    fn sampled(&self) -> SampledRun<'_> {
+        SampledRun { plan: self.plan, outcome: &self.outcome, checks: &self.checks }
+    }
+
+    /// The verdict on the checks and expectations that every run must satisfy.
+    fn verdict_without_statistics(&self) -> VerdictStatus {
+        let expectations = &self.plan.expectations;
+        let claims = expectations.iter().map(|expectation| &expectation.claim).filter(|claim| claim.binds_each_run());
+        let checks = self.checks.iter().filter(|check| !has_only_rate_expectations(expectations, check.name));
+        combine_statuses(claims.map(|claim| claim.judge_run(self)).chain(checks.map(|check| status_of_check(&check.verdict))))
+    }
+}
+
+impl RunResults for RunReport<'_> {
+    fn metric(&self, name: &str) -> Option<f64> {
+        find_metric(&self.metrics, &self.slices, name)
+    }
+
+    fn check(&self, name: &str) -> Option<&Verdict> {
+        self.checks.iter().find(|check| check.name == name).map(|check| &check.verdict)
+    }
+
+    fn known_findings(&self) -> &[Finding] {
+        self.outcome.findings()
+    }
+
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        let all = latencies(&self.outcome);
+        if self.plan.window_margins().is_none() {
+            return Cow::Owned(all);
+        }
+        let plan = self.plan.for_seed(self.seed);
+        Cow::Owned(all.with_window(Latencies::of(WindowedRun::new(&plan, &plan.setup(self.seed), &self.outcome).latencies())))
+    }
+}
+
+impl RunResults for SeedResult {
+    fn metric(&self, name: &str) -> Option<f64> {
+        find_metric(&self.metrics, &self.slices, name)
+    }
+
+    fn check(&self, name: &str) -> Option<&Verdict> {
+        self.checks.iter().find(|(check, _)| *check == name).map(|(_, verdict)| verdict)
+    }
+
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        Cow::Borrowed(&self.latencies)
+    }
+}
+
+/// The latencies of the answered operations of a run.
+pub fn latencies(outcome: &Outcome) -> Latencies {
+    Latencies::of(answered_operations(outcome).filter_map(|operation| Some(operation.completed()?.since(operation.invoked()?))))
+}
+
+/// Whether an expectation refers to the check.
+fn has_expectation_on(plan: &Plan, check: &str) -> bool {
+    plan.expectations.iter().any(|expectation| expectation.claim.check() == Some(check))
+}
+
+/// Maps a check's verdict to a status. A check that does not apply to the run (`NotJudged`) counts as held.
+pub fn status_of_check(verdict: &Verdict) -> VerdictStatus {
+    match verdict {
+        Verdict::Ok => VerdictStatus::Held,
+        Verdict::Violation(_) => VerdictStatus::Failed,
+        Verdict::Unknown(_) => VerdictStatus::Undecided,
+        Verdict::NotJudged(_) => VerdictStatus::Held,
+    }
+}
+
+/// Returns the worst of the statuses, or `Held` if there are none.
+fn combine_statuses(statuses: impl Iterator<Item = VerdictStatus>) -> VerdictStatus {
+    statuses.max().unwrap_or(VerdictStatus::Held)
+}

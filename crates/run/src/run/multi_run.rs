@@ -1,0 +1,166 @@
+//! Combines the results of many seeds into one report.
+
+use super::{CheckSummary, Overloaded, RunSummary, SeedResult, Unanswered, combine_statuses};
+use crate::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
+use crate::measure::RunRow;
+use crate::methods::*;
+use crate::metrics::{self, Unit, is_censored};
+use crate::plan::Plan;
+use crate::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
+use quorate_engine::outcome::Digest;
+use quorate_engine::random::mix;
+use std::borrow::Cow;
+
+/// The combined results of several runs of one plan.
+#[derive(Clone, Debug)]
+pub struct MultiRunReport<'p> {
+    /// The plan that was run.
+    pub plan: &'p Plan,
+    /// Number of seeds, at least 1.
+    pub seeds: u64,
+    /// The first seed; the others follow consecutively.
+    pub first_seed: u64,
+    /// Combines the digests of the runs, in seed order.
+    pub digest: Digest,
+    /// The overall verdict on expectations and checks.
+    pub verdict: VerdictStatus,
+    /// The verdict on each expectation, in the plan's order.
+    pub expectations: Vec<ExpectationVerdict>,
+    /// The result of each check over all runs.
+    pub checks: Vec<CheckSummary>,
+    /// The summary of each metric, in the order of [`metrics::for_protocol`]; `None` if no run has a value for it. The
+    /// metrics of the runs' parts follow, such as `service.wait(db)`.
+    pub metrics: Vec<(&'static str, Option<Summary>)>,
+    /// The summary of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`]. If
+    /// the scenario has a `[window]`, further entries hold the data of [`MultiRunReport::window_latencies`].
+    pub slices: Vec<Option<Summary>>,
+    /// Latencies of the operations of all runs; `None` if none was answered.
+    pub operations: Option<OperationLatencies>,
+    /// The lowest seed whose run violates a check or an expectation that failed overall.
+    pub first_failed_seed: Option<u64>,
+}
+
+impl MultiRunReport<'_> {
+    /// Looks up the statistics of a metric or of a filtered message count by name.
+    pub(crate) fn summary_of(&self, name: &str) -> Option<&Summary> {
+        let metrics = self.metrics.iter().map(|(metric, summary)| (*metric, summary));
+        let message_counts = self.plan.slices.iter().map(|count| &*count.name).zip(&self.slices);
+        metrics.chain(message_counts).find(|(metric, _)| *metric == name)?.1.as_ref()
+    }
+
+    /// The operations of all runs that the latencies omit, if their share is large.
+    pub fn unanswered(&self) -> Option<Unanswered> {
+        self.unanswered_in(LatencyScope::Run)
+    }
+
+    pub(crate) fn unanswered_in(&self, scope: LatencyScope) -> Option<Unanswered> {
+        Unanswered::in_scope(scope, |name| self.summary_of(name).map_or(0.0, |summary| summary.mean * summary.count as f64))
+    }
+
+    /// The overloaded runs, if there are any.
+    pub fn overloaded(&self) -> Option<Overloaded> {
+        self.summary_of(Overloaded::METRIC).and_then(|summary| Overloaded::from_mean(summary.mean, summary.count))
+    }
+}
+
+/// The latencies of the operations of all runs, pooled, in seconds.
+#[derive(Clone, PartialEq, Debug)]
+pub struct OperationLatencies {
+    /// Number of answered operations.
+    pub answered: u64,
+    /// The median, the 90th and the 99th percentile, each with its 95 % confidence interval.
+    pub quantiles: Vec<(Quantile, f64, Interval)>,
+    /// The longest latency.
+    pub longest: f64,
+}
+
+/// Combines the results of consecutive seeds.
+///
+/// # Panics
+/// If there are no results.
+pub fn summarise<'p>(plan: &'p Plan, runs: &[SeedResult], rule: StoppingRule) -> MultiRunReport<'p> {
+    let report = RunSummary::of(plan, &SeedResult::to_rows(runs), rule).report;
+    // Unlike the accumulator, this function names the right seed even if the caller has left some out.
+    let (_, first_failed_seed) =
+        overall_verdict(&plan.expectations, |index| runs[index].seed, &report.expectations, &report.checks);
+    MultiRunReport { first_failed_seed, ..report }
+}
+
+/// Returns the overall verdict, and the lowest seed that contributes to a failure.
+pub fn overall_verdict(
+    expected: &[Expectation],
+    seed_of_run: impl Fn(usize) -> u64,
+    expectations: &[ExpectationVerdict],
+    checks: &[CheckSummary],
+) -> (VerdictStatus, Option<u64>) {
+    // If the scenario only bounds how often a check holds, an individual violation does not fail the scenario.
+    let required_checks = || checks.iter().filter(|check| !has_only_rate_expectations(expected, check.name));
+    let statuses = expectations.iter().map(|verdict| verdict.standing);
+    let verdict = combine_statuses(statuses.chain(required_checks().map(|check| check.standing)));
+    let check_failure_seeds = required_checks().filter_map(|check| check.first_failed_seed);
+    let failed = expectations.iter().filter(|verdict| verdict.standing == VerdictStatus::Failed);
+    let expectation_failure_seeds = failed.filter_map(|verdict| verdict.first_failed).map(seed_of_run);
+    (verdict, check_failure_seeds.chain(expectation_failure_seeds).min())
+}
+
+/// Whether expectations bound how often the check holds, but none requires it to hold in every run.
+pub fn has_only_rate_expectations(expected: &[Expectation], check: &str) -> bool {
+    let claims = expected.iter().map(|expectation| &expectation.claim);
+    let mut claims = claims.filter(|claim| claim.check() == Some(check)).peekable();
+    claims.peek().is_some() && claims.all(|claim| !matches!(claim, Claim::Check(_)))
+}
+
+pub fn digest_of_runs(runs: &[RunRow]) -> Digest {
+    combined_digest(runs.iter().map(|run| run.digest))
+}
+
+/// Hashes a sequence of digests. The result depends on their order and their number.
+pub fn combined_digest(digests: impl ExactSizeIterator<Item = Digest>) -> Digest {
+    combined_digest_of(digests.len() as u64, digests)
+}
+
+/// Like [`combined_digest`], for an iterator that does not know its length.
+pub(super) fn combined_digest_of(count: u64, digests: impl Iterator<Item = Digest>) -> Digest {
+    let add_digest = |state: u128, Digest(digest): Digest| {
+        let (high, low) = ((state >> 64) as u64, state as u64);
+        let low = mix(low ^ digest as u64, high ^ 0x9e37_79b9_7f4a_7c15);
+        let high = mix(high ^ (digest >> 64) as u64, low ^ 0xd1b5_4a32_d192_ed03);
+        u128::from(high) << 64 | u128::from(low)
+    };
+    Digest(digests.fold(u128::from(count), add_digest))
+}
+
+/// Summarises a metric over the runs. For a censored metric (the time until an event that may never happen), each missing value
+/// counts as infinite.
+pub(super) fn summarise_values(values: impl Iterator<Item = Option<f64>> + Clone, name: &str, unit: Unit) -> Option<Summary> {
+    let count = |(runs, present): (u64, u64), value: Option<f64>| (runs + 1, present + u64::from(value.is_some()));
+    let (runs, present) = values.clone().fold((0, 0), count);
+    let censored = if is_censored(name) { runs - present } else { 0 };
+    Summary::in_passes(values.flatten(), present, censored, metrics::support(name, unit))
+}
+
+impl OperationLatencies {
+    pub(crate) const QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
+
+    pub(super) fn of<'r>(runs: impl Iterator<Item = Cow<'r, Latencies>> + Clone) -> Option<OperationLatencies> {
+        let merged = MergedLatencies::of(runs.clone());
+        let estimate =
+            |quantile: Quantile| Some((quantile, merged.all.quantile(quantile)?, merged.interval(runs.clone(), quantile, 0.95)));
+        let quantiles = Self::QUANTILES.into_iter().map(estimate).collect::<Option<Vec<_>>>()?;
+        Some(OperationLatencies { answered: merged.all.count(), quantiles, longest: merged.all.longest()? })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_combined_digest_depends_on_order_and_number() {
+        let combine = |digests: &[u128]| combined_digest(digests.iter().copied().map(Digest));
+        let digests = [&[1, 2][..], &[2, 1], &[1], &[1, 2, 0], &[1 << 64, 2]].map(combine);
+        for (index, digest) in digests.iter().enumerate() {
+            assert!(!digests[..index].contains(digest), "{digest}");
+        }
+    }
+}

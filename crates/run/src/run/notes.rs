@@ -1,0 +1,254 @@
+//! Finds the notes of a finished run: what its scenario planned in vain, and why a value is missing or says less than it seems to.
+
+use super::RunReport;
+use super::event_measures::EventMeasures;
+use super::faults::fault_totals::{FaultResult, ends_another_fault};
+use super::faults::{describe_step, fault_text};
+use super::headlines::HeadlineRun;
+use crate::expect::RunResults;
+use crate::expect::checks::conduct_checks;
+use crate::measure::row::reading_of_open_check;
+use crate::measure::{CaveatKind, Caveats, RunCaveat, RunNotes, RunRow};
+use crate::methods::*;
+use crate::metrics::{SAMPLED_MAXIMA, headlines};
+use crate::numbers::{format_count, format_seconds};
+use crate::plan::Plan;
+use crate::reading::{Qualifier, Reading};
+use quorate_check::Verdict;
+use quorate_engine::fault::ScheduledFault;
+use quorate_engine::internal::{HasAdditions, NamedStep};
+use quorate_engine::outcome::{FaultRecord, Outcome, StopReason};
+use quorate_engine::time::{Time, seconds};
+use quorate_harness::hosted::PROBE_MESSAGES;
+use quorate_harness::judge::finding_of;
+use quorate_harness::registry::Check;
+use std::sync::Arc;
+
+/// The detail of a caveat names at most this many faults or steps.
+const NAMED_MAX: usize = 2;
+
+/// How and when a run ended.
+pub(crate) struct Ending {
+    pub(crate) at: Time,
+    /// The check whose violation ended the run, as an exception in a class does.
+    pub(crate) violated: Option<&'static str>,
+    pub(crate) is_storm: bool,
+    stopped: StopReason,
+}
+
+impl Ending {
+    pub(crate) fn of(checks: &[Check], outcome: &Outcome) -> Ending {
+        let violations = checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
+        let violated = violations.map(|check| check.name).find(|name| conduct_checks().any(|check| check == *name));
+        let at =
+            violated.and_then(|name| outcome.findings().iter().find(|finding| finding.check == name)?.times.first().copied());
+        // A program's run ends just after its violation, but the engine lets that of a class idle until its duration.
+        Ending {
+            at: at.filter(|at| at.0 + 1 < outcome.ended.0).unwrap_or(outcome.ended),
+            violated,
+            is_storm: outcome.additions().storm.is_some(),
+            stopped: outcome.stopped,
+        }
+    }
+
+    pub(crate) fn cause(&self) -> String {
+        let stop = if self.is_storm { "storm of messages" } else { self.stopped.name() };
+        self.violated.map_or_else(|| stop.to_string(), |check| format!("violation of {check}"))
+    }
+}
+
+impl RunReport<'_> {
+    pub(crate) fn ending(&self) -> Ending {
+        Ending::of(&self.checks, &self.outcome)
+    }
+
+    /// The caveats of this run alone, as far as they concern its scenario's measures.
+    pub(crate) fn caveats(&self) -> Caveats {
+        let mut caveats = Caveats::default();
+        caveats.add_run(self.seed, &self.run_caveats());
+        caveats.concerning(super::run_set::uses_duration(self.plan))
+    }
+
+    /// Describes the faults of `[[faults]]` that had no effect. Random faults often have none, so they count only if none of them has.
+    fn faults_without_effect(&self) -> Vec<(FaultResult, String)> {
+        let result_of = |record: &FaultRecord| FaultResult::of(record, self.outcome.ended);
+        let starts = || self.outcome.strikes.iter().filter(|record| !ends_another_fault(&record.planned.fault));
+        let idle = || starts().filter(|record| result_of(record) != FaultResult::Effective);
+        if idle().next().is_none() || self.plan.timeline.is_empty() && !self.plan.has_fixed_nemesis() {
+            return Vec::new();
+        }
+        let plan = self.plan.for_seed(self.seed);
+        let counts_all = plan.nemesis.is_none() || plan.has_fixed_nemesis() && idle().count() == starts().count();
+        let describe = |record: &FaultRecord| {
+            let planned = ScheduledFault {
+                fault: record.template.as_ref().unwrap_or(&record.planned.fault).clone(),
+                ..record.planned.clone()
+            };
+            if !counts_all && !plan.timeline.contains(&planned) {
+                return None;
+            }
+            let (result, at) = (result_of(record), format_seconds(planned.at.seconds()));
+            let fault = fault_text::describe_planned(&planned, plan.protocol.facts);
+            Some(match result {
+                FaultResult::NotTriggered => (result, format!("from {at}, {fault}")),
+                _ => (result, format!("at {at}, {fault}: {}", result.reason(&planned)?)),
+            })
+        };
+        idle().filter_map(describe).collect()
+    }
+
+    pub(crate) fn qualifiers(&self) -> Vec<(Arc<str>, Qualifier)> {
+        let mut qualifiers = Vec::new();
+        for (name, value) in &self.metrics {
+            if value.is_none() {
+                qualifiers
+                    .extend(self.wait_behind(name).map(|waited| (Arc::from(*name), Qualifier::Reading(Reading::Never(waited)))));
+            }
+        }
+        // A gap that the run ended in would have grown.
+        let gaps = qualifiers.iter().flat_map(|(name, _)| gaps_until(name)).map(|gap| (Arc::from(*gap), Qualifier::LowerBound));
+        qualifiers.extend(gaps.collect::<Vec<_>>());
+        if let Some(run) = HeadlineRun::of(&self.outcome) {
+            let qualify = |name: &str| run.value(name).qualifier.map(|qualifier| (Arc::from(name), qualifier));
+            qualifiers.extend(headlines::of_protocol(self.plan.protocol.0).filter_map(|metric| qualify(metric.name)));
+        }
+        for (name, omission) in self.omissions() {
+            if qualifiers.iter().all(|(other, _)| **other != *name) {
+                qualifiers.push((Arc::from(name), omission.into()));
+            }
+        }
+        for (metric, (name, value)) in self.plan.slices.iter().zip(&self.slices) {
+            let qualifier = match (metric.check(), value) {
+                (Some(check), None) => Some(Qualifier::Reading(reading_of_open_check(self, check))),
+                (None, Some(_)) => {
+                    (SAMPLED_MAXIMA.contains(&&**name) && self.plan.is_sampled(metric)).then_some(Qualifier::Estimate)
+                }
+                _ => None,
+            };
+            qualifiers.extend(qualifier.map(|qualifier| (name.clone(), qualifier)));
+        }
+        let answers = &self.outcome.additions().event_answers;
+        if answers.iter().any(|answer| answer.unfinished_count > 0 || answer.count() == 0 || !self.plan.regions.is_empty()) {
+            qualifiers.extend(EventMeasures::of(&self.plan.for_seed(self.seed)).qualifiers(&self.outcome));
+        }
+        qualifiers
+    }
+
+    /// For a metric without a value: `Some` if the run was still waiting for it, with the value that it had reached, if that is known.
+    fn wait_behind(&self, metric: &str) -> Option<Option<f64>> {
+        let convergence = &self.outcome.convergence;
+        let has_diverged = convergence.replicated && convergence.since.is_none();
+        let waited_since = |start: Option<Time>| {
+            let end = self.ending().violated.map_or_else(|| self.outcome.end(), |_| self.ending().at);
+            end.since(start.unwrap_or(Time::ZERO))
+        };
+        let has_any = |name: &str| self.metric(name).is_some_and(|count| count > 0.0);
+        match metric {
+            "convergence.time" if has_diverged => Some(Some(seconds(waited_since(convergence.last_update)))),
+            "convergence.after_heal" if has_diverged => convergence.last_heal.map(|heal| Some(seconds(waited_since(Some(heal))))),
+            "convergence.rounds" if has_diverged && !self.plan.entry().capabilities.is_opaque => {
+                let round_length = self.plan.for_seed(self.seed).round_length(self.seed);
+                Some(waited_since(convergence.last_update).checked_div(round_length).map(|rounds| rounds as f64))
+            }
+            "messages.to_convergence" if has_diverged => Some(None),
+            "availability.recovery" | "reads.recovery" | "writes.recovery" | "leader.recovery" => Some(None),
+            "availability.after_heal" => {
+                let heal = convergence.last_heal?;
+                let is_tried = self.outcome.operations.iter().any(|operation| operation.invoked() >= Some(heal));
+                is_tried.then(|| Some(seconds(waited_since(Some(heal)))))
+            }
+            "op.latency" | "op.latency_p50" | "op.latency_p99" | "op.latency_max" => has_any("ops.unknown").then_some(None),
+            "window.latency" | "window.latency_p50" | "window.latency_p90" | "window.latency_p99" => {
+                has_any("window.unknown").then_some(None)
+            }
+            _ => None,
+        }
+    }
+}
+
+#[easy_ext::ext(RunReportNotesExt)]
+pub impl RunReport<'_> {
+    /// Reduces the report to what summaries of many runs need.
+    fn row(&self) -> RunRow {
+        let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
+        let statuses = claims.filter(|claim| claim.needs_several_runs().is_none()).map(|claim| claim.judge_run(self));
+        let verdict = self.combined_verdict(statuses);
+        let open_checks = self.checks.iter().filter(|check| check.verdict != Verdict::Ok);
+        let mut row = RunRow {
+            seed: self.seed,
+            digest: self.outcome.digest,
+            verdict,
+            checks: self.checks.iter().map(|check| (check.name, check.verdict.clone())).collect(),
+            findings: open_checks.map(|check| finding_of(check, &self.outcome)).collect(),
+            metrics: self.metrics.clone(),
+            slices: self.slices.clone(),
+            latencies: self.latencies().into_owned(),
+            notes: RunNotes { caveats: self.run_caveats(), qualifiers: self.qualifiers(), are_unknown: false },
+        };
+        let lacks_slice = row.slices.iter().any(|(_, value)| value.is_none());
+        if !self.plan.additions().derived_metrics.is_empty() && (lacks_slice || !row.notes.qualifiers.is_empty()) {
+            qualify_derived_metrics(&self.plan.for_seed(self.seed), &mut row);
+        }
+        row
+    }
+
+    fn run_caveats(&self) -> Vec<RunCaveat> {
+        let mut caveats = Vec::new();
+        if let Ending { at, violated: Some(check), .. } = self.ending() {
+            let detail = format!("{check} is violated at {}", format_seconds(at.seconds()));
+            caveats.push(RunCaveat { kind: CaveatKind::EndedEarly, detail });
+        }
+        let additions = self.outcome.additions();
+        caveats.extend(
+            additions.storm.iter().map(|storm| RunCaveat { kind: CaveatKind::Storm, detail: super::storm::describe(storm) }),
+        );
+        caveats.extend(listing(CaveatKind::SharedMemory, additions.shared_objects.clone()));
+        let (untriggered, mut faults): (Vec<_>, Vec<_>) =
+            self.faults_without_effect().into_iter().partition(|(result, _)| *result == FaultResult::NotTriggered);
+        let late_changes = self.plan.network.changes.iter().filter(|change| change.at >= self.outcome.ended);
+        faults.extend(late_changes.map(|change| (FaultResult::TooLate, format!("{change:#}: the run had already ended"))));
+        caveats.extend(listing(CaveatKind::FaultWithoutEffect, faults.into_iter().map(|(_, text)| text).collect()));
+        caveats.extend(listing(CaveatKind::TriggerWithoutEffect, untriggered.into_iter().map(|(_, text)| text).collect()));
+        let steps = NamedStep::all(self.plan.settings()).iter().zip(&self.outcome.additions().step_effects);
+        let idle_steps = steps.filter(|(_, effect)| effect.count == 0).map(|(step, effect)| describe_step(step, effect));
+        caveats.extend(listing(CaveatKind::StepWithoutEffect, idle_steps.collect()));
+        caveats.extend(listing(CaveatKind::LimitedByOption, self.limits()));
+        caveats.extend(self.plan.additions().only_measures.then(|| RunCaveat::plain(CaveatKind::Unjudged)));
+        let probe_messages = self.metric(PROBE_MESSAGES).filter(|count| *count > 0.0 && self.plan.has_probes());
+        let probe_traffic = probe_messages.map(|count| format!("{PROBE_MESSAGES} is {}", format_count(count as u64)));
+        caveats.extend(probe_traffic.map(|detail| RunCaveat { kind: CaveatKind::ProbeTraffic, detail }));
+        caveats
+            .extend((self.outcome.stopped == StopReason::Converged).then(|| RunCaveat::plain(CaveatKind::StoppedAtConvergence)));
+        caveats
+    }
+}
+
+/// The metrics of the gaps that end with this recovery.
+fn gaps_until(recovery: &str) -> &'static [&'static str] {
+    match recovery {
+        "availability.recovery" => &["availability.longest_gap"],
+        "reads.recovery" => &["reads.longest_gap"],
+        "writes.recovery" => &["writes.longest_gap"],
+        "leader.recovery" => &["leader.longest_gap", "leader.total_gap"],
+        _ => &[],
+    }
+}
+
+/// The listed value of a derived metric follows the released rules for missing inputs. Notes its reading where that differs.
+fn qualify_derived_metrics(plan: &Plan, row: &mut RunRow) {
+    for derived in &plan.additions().derived_metrics {
+        let reading = derived.formula.read(&|metric| row.reading(metric));
+        if reading != row.reading(&derived.metric) {
+            row.notes.qualifiers.push((derived.metric.name.clone(), Qualifier::Reading(reading)));
+        }
+    }
+}
+
+/// `None` without items.
+fn listing(kind: CaveatKind, mut items: Vec<String>) -> Option<RunCaveat> {
+    items.dedup();
+    let further = items.len().saturating_sub(NAMED_MAX);
+    items.truncate(NAMED_MAX);
+    items.extend((further > 0).then(|| format!("and {} more", format_count(further as u64))));
+    (!items.is_empty()).then(|| RunCaveat { kind, detail: items.join("; ") })
+}

@@ -1,0 +1,215 @@
+//! Summarises all metrics over any number of seeds of one plan, in bounded memory. Exact quantiles, confidence intervals and the
+//! combined digest need several passes, so their inputs are kept in columns.
+
+use super::multi_run::{combined_digest_of, summarise_values};
+use super::parts::metric_and_part;
+use super::run_set::{NO_IO, RunSet};
+use super::wanted::WantedMetrics;
+use super::{DiagnosisTally, MarkTally, MultiRunReport};
+use crate::draw::DrawnValue;
+use crate::expect::{MetricRef, Statistic, StoppingRule};
+use crate::measure::columns::{Column, MetricColumn, SpillFile};
+use crate::measure::{Caveats, Coverage, Distribution, Estimate, Measure, Released, RunRow};
+use crate::methods::*;
+use crate::metrics::{self, Unit};
+use crate::plan::Plan;
+use crate::reading::{Qualifier, Reading};
+use crate::statistics::LatencyScope;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::outcome::Digest;
+use quorate_harness::hosted::intern;
+use std::io;
+use std::ops::Deref;
+use std::sync::Arc;
+
+/// Collects the results of consecutive seeds of one plan.
+pub struct PlanRuns<'p> {
+    plan: &'p Plan,
+    /// Its measures are the derived metrics, whose readings may differ from their listed values.
+    runs: RunSet<'p>,
+    digests: Column<Digest>,
+    /// The metrics, followed by the plan's slices.
+    metrics: Vec<(&'p str, Unit, MetricColumn)>,
+    /// The metrics of parts, in the order of their first appearance, and the position of each. A column omits the runs without a value.
+    parts: Vec<(&'static str, Unit, MetricColumn)>,
+    part_positions: ChunkMap<&'static str, usize>,
+    /// Counts only the runs that have a qualifier for the metric. The column has what the unfinished ones exceed.
+    qualified: ChunkMap<Arc<str>, (Coverage, MetricColumn)>,
+}
+
+/// The report of many runs, with what its released type has no fields for.
+#[derive(Clone, Debug)]
+pub struct RunSummary<'p> {
+    pub(crate) report: MultiRunReport<'p>,
+    /// The value that each expectation bounds; `None` for a check. Empty if the runs are no longer at hand.
+    pub(crate) estimates: Vec<Option<Estimate>>,
+    /// The metrics that are unfinished or qualified in some run.
+    pub(crate) distributions: Vec<Distribution>,
+    pub caveats: Caveats,
+    pub marks: MarkTally,
+    pub diagnoses: DiagnosisTally,
+    /// What the first seeds have drawn, as far as that was kept. A report draws the others again.
+    pub drawn: Vec<Vec<DrawnValue>>,
+}
+
+impl<'p> PlanRuns<'p> {
+    /// Keeps about `memory_bytes` of results in memory and writes the rest to `file`. The summary does not depend on the budget,
+    /// and the file is not used until the budget is spent.
+    pub fn new(plan: &'p Plan, memory_bytes: usize, file: impl SpillFile + 'static) -> PlanRuns<'p> {
+        let mut runs = RunSet::new(&plan.expectations, Some(plan.protocol.0), memory_bytes, Box::new(file));
+        runs.pool_latencies();
+        for metric in plan.slices.iter().filter(|metric| metric.is_derived()) {
+            runs.add_measure(Measure::of_metric(Statistic::Mean, metric, Some(plan.protocol.0)), Released::Omitted);
+        }
+        let metrics = metrics::for_protocol(plan.protocol.0).map(|metric| (metric.name, Unit::of_metric(metric)));
+        let slices = plan.slices.iter().map(|slice| (&*slice.name, slice.unit));
+        PlanRuns {
+            plan,
+            runs,
+            digests: Column::new(),
+            metrics: metrics.chain(slices).map(|(name, unit)| (name, unit, MetricColumn::new())).collect(),
+            parts: Vec::new(),
+            part_positions: ChunkMap::new(),
+            qualified: ChunkMap::new(),
+        }
+    }
+
+    /// Expects runs that have only these metrics. The summary lacks the others.
+    #[must_use]
+    pub fn with_metrics(mut self, wanted: &WantedMetrics) -> PlanRuns<'p> {
+        assert!(self.runs.count == 0, "the metrics must be chosen before the first run");
+        let slices = self.metrics.split_off(self.metrics.len() - self.plan.slices.len());
+        let kept = self.metrics.into_iter().enumerate().filter(|(index, _)| wanted.includes(*index));
+        self.metrics = kept.map(|(_, metric)| metric).chain(slices).collect();
+        self
+    }
+
+    /// Adds the result of the next seed. After an error of the file, the collection must be discarded.
+    pub fn add_run(&mut self, run: &RunRow) -> io::Result<()> {
+        self.runs.add_run(run)?;
+        let store = &mut self.runs.store;
+        for ((_, _, column), value) in self.metrics.iter_mut().zip(run.values()) {
+            column.push(value, store)?;
+        }
+        for (name, value) in run.slices.iter().skip(self.plan.slices.len()).filter(|(_, value)| value.is_some()) {
+            if !self.part_positions.contains_key(&**name)
+                && let Some((metric, _)) = metric_and_part(self.plan, name)
+            {
+                let name = intern(name);
+                self.part_positions.insert(name, self.parts.len());
+                self.parts.push((name, Unit::of_metric(metric), MetricColumn::new()));
+            }
+            if let Some(position) = self.part_positions.get(&**name) {
+                self.parts[*position].2.push(*value, store)?;
+            }
+        }
+        for (name, qualifier) in &run.notes.qualifiers {
+            let (coverage, bounds) =
+                self.qualified.entry(name.clone()).or_insert_with(|| (Coverage::default(), MetricColumn::new()));
+            match *qualifier {
+                Qualifier::Reading(reading @ Reading::Never(exceeded)) => {
+                    coverage.add_run(reading);
+                    bounds.push(exceeded, store)?;
+                }
+                qualifier => coverage.add_qualifier(qualifier),
+            }
+        }
+        self.digests.push(run.digest, store)
+    }
+
+    /// The digest of one run, which must have been added.
+    pub fn digest_of(&self, seed: u64) -> io::Result<Digest> {
+        let store = &self.runs.store;
+        let digest = store.read(|| self.digests.iter(store).nth((seed - self.runs.first_seed) as usize))?;
+        Ok(*digest.expect("the seed must have been added"))
+    }
+
+    /// Combines the results so far, of which there must be at least one.
+    pub fn summarise(&self, rule: StoppingRule) -> io::Result<RunSummary<'p>> {
+        let (plan, store, seeds) = (self.plan, &self.runs.store, self.runs.count);
+        assert!(seeds > 0, "there must be at least one run to summarise");
+        // The few requests of a shrunk or recorded run cannot be expected to reach every assertion.
+        let judgement = self.runs.judge(rule, !plan.has_only_listed_requests())?;
+        let summary_of = |(name, unit, column): &(&str, Unit, MetricColumn)| summarise_values(column.iter(store), name, *unit);
+        let mut summaries = store.read(|| Vec::from_iter(self.metrics.iter().map(summary_of)))?.into_iter();
+        let names = self.metrics[..self.metrics.len() - plan.slices.len()].iter().map(|(name, ..)| intern(name));
+        let mut metrics = Vec::from_iter(names.zip(&mut summaries));
+        store.read(|| metrics.extend(self.parts.iter().map(|part| (part.0, summary_of(part)))))?;
+        let mut report = MultiRunReport {
+            plan,
+            seeds,
+            first_seed: self.runs.first_seed,
+            digest: store.read(|| combined_digest_of(seeds, self.digests.iter(store).map(|digest| *digest)))?,
+            verdict: judgement.verdict,
+            expectations: judgement.expectations,
+            checks: judgement.checks,
+            metrics,
+            slices: summaries.collect(),
+            operations: self.runs.pooled_latencies(LatencyScope::Run)?,
+            first_failed_seed: judgement.first_failed_seed,
+        };
+        if plan.window_margins().is_some()
+            && let Some(window) = self.runs.pooled_latencies(LatencyScope::Window)?
+        {
+            report.add_window_latencies(&window);
+        }
+        let mut distributions = store.read(|| self.qualified_distributions())?;
+        distributions.extend(self.runs.distributions()?);
+        distributions.retain(|distribution| !distribution.remark().is_empty());
+        Ok(RunSummary {
+            estimates: judgement.estimates,
+            distributions,
+            caveats: judgement.caveats,
+            ..RunSummary::without_notes(report)
+        })
+    }
+
+    /// Leaves out the derived metrics, and the checks.
+    fn qualified_distributions(&self) -> Vec<Distribution> {
+        let is_plain = |name: &str| {
+            self.plan.slices.iter().all(|slice| *slice.name != *name || !slice.is_derived() && slice.check().is_none())
+        };
+        let distribution = |(name, unit, column): &(&str, Unit, MetricColumn)| {
+            let &(mut coverage, ref bounds) = self.qualified.get(*name).filter(|_| is_plain(name))?;
+            let [numbers, bounds] = [column, bounds].map(|column| column.iter(&self.runs.store).flatten());
+            coverage.runs = self.runs.count;
+            coverage.undefined = coverage.runs - coverage.never - numbers.clone().count() as u64;
+            let measure = Measure::of_metric(Statistic::Mean, &MetricRef::metric(intern(name), *unit), None);
+            Some(measure.distribution(numbers, bounds, coverage, &self.runs.caveats))
+        };
+        self.metrics.iter().filter_map(distribution).collect()
+    }
+}
+
+impl<'p> RunSummary<'p> {
+    /// A report counts the draws of at most this many seeds.
+    pub const DRAWN_SEEDS_MAX: u64 = 400;
+
+    /// Summarises runs that are in memory already, of which there must be at least one.
+    pub fn of(plan: &'p Plan, runs: &[RunRow], rule: StoppingRule) -> RunSummary<'p> {
+        let mut all = PlanRuns::new(plan, usize::MAX, io::empty());
+        runs.iter().try_for_each(|run| all.add_run(run)).and_then(|()| all.summarise(rule)).expect(NO_IO)
+    }
+
+    pub(crate) fn without_notes(report: MultiRunReport<'p>) -> RunSummary<'p> {
+        let (estimates, distributions, caveats, marks, diagnoses) = Default::default();
+        RunSummary { report, estimates, distributions, caveats, marks, diagnoses, drawn: Vec::new() }
+    }
+
+    /// The value that the expectation of this name bounds.
+    pub fn estimate_of(&self, expectation: &str) -> Option<&Estimate> {
+        self.estimates.get(self.plan.expectations.iter().position(|known| known.name == expectation)?)?.as_ref()
+    }
+
+    pub(crate) fn distribution_of(&self, metric: &str) -> Option<&Distribution> {
+        self.distributions.iter().find(|distribution| distribution.name == metric)
+    }
+}
+
+impl<'p> Deref for RunSummary<'p> {
+    type Target = MultiRunReport<'p>;
+
+    fn deref(&self) -> &MultiRunReport<'p> {
+        &self.report
+    }
+}

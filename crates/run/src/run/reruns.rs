@@ -1,0 +1,258 @@
+//! Tells a violation of liveness from a run that ended too soon.
+//!
+//! A check such as `converges` or `termination` looks at the end of a run, where a correct protocol may still be at work. A run is
+//! a prefix of every longer run with the same seed, so this module repeats the run with a quiet period at its end, in which no
+//! client starts an operation. If the check holds then, the original run was too short to decide it. The method needs no knowledge
+//! of the protocol or of the check. With the [`Repairs`] of lasting faults at its start, the quiet period tells likewise whether those
+//! faults prevented progress.
+//!
+//! The constants below set the length of the quiet period. A round is the protocol's `interval`, or else 1 s. The longest timer
+//! is chosen among those armed at the end of the run, and the durations that the scenario sets in options.
+
+use super::repairs::Repairs;
+use super::{answered, answered_operations, has_expectation_on, run_with_checks};
+use crate::expect::checks::ANSWERED;
+use crate::methods::*;
+use crate::plan::Plan;
+use quorate_check::Verdict;
+use quorate_engine::fault::ScheduledFault;
+use quorate_engine::internal::{HasAdditions, lift_disk_capacities};
+use quorate_engine::outcome::{Outcome, StopReason};
+use quorate_engine::setup::{Setup, StopCondition};
+use quorate_engine::time::{Nanos, Time, format_duration};
+use quorate_engine::workload::{LoadModel, RequestTrace};
+use quorate_harness::judge::{
+    Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of, verdict_of,
+};
+use quorate_harness::options::{OptionValue, Value, Values};
+use quorate_harness::registry::{CheckInfo, Job, Report, ReportDetail};
+use quorate_harness::run::DIGESTS_MATCH_STATES;
+
+/// No later event undoes a violation of these checks.
+const SAFETY_CHECKS: [CheckInfo; 5] =
+    [LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, READS_WERE_WRITTEN, DIGESTS_MATCH_STATES];
+
+/// The first quiet period is as long as the run, and each further one is this many times as long as the one before.
+const GROWTH: u64 = 4;
+/// A violation stands only after a quiet period of this many rounds, because a short run may end before any timer fires.
+const QUIET_ROUNDS_MIN: u64 = 20;
+/// Beyond [`QUIET_ROUNDS_MIN`], a quiet period lasts at most this many times as long as the run or its longest timer.
+const QUIET_DURATIONS_MAX: u64 = 256;
+/// Beyond [`QUIET_ROUNDS_MIN`], a quiet period may take this many times the [`work`] of the run, or [`WORK_BUDGET_MIN`].
+const WORK_FACTOR_MAX: u64 = 16;
+const WORK_BUDGET_MIN: u64 = 1_000_000;
+/// The same for a protocol in Python, whose events take far longer.
+const SLOW_WORK_BUDGET_MIN: u64 = 20_000;
+
+/// A violation stands only after a quiet period this many times as long as the longest timer that is armed at the end of the run.
+const TIMERS_AWAITED: u64 = 2;
+/// The same for a timer that is longer than the run, or on links that lose messages. Nothing shows how often it has to fire, such as
+/// once at each node of a ring.
+const LONG_TIMERS_AWAITED: u64 = 16;
+
+/// Withdraws the checks that a lasting fault leaves undecided, and each violation that the repair of such faults cures.
+pub(super) fn excuse_violations_that_await_repairs(plan: &Plan, job: &Job<'_>, report: &mut Report) {
+    let mut suspects = suspects(plan, job, report);
+    suspects.retain(|finding| !has_expectation_on(plan, finding.check));
+    let repairs = (!suspects.is_empty()).then(|| Repairs::of(&report.outcome, Time(job.setup.duration)));
+    let Some(repairs) = repairs.flatten() else { return };
+    for finding in suspects.extract_if(.., |finding| finding.status == Status::Undecided) {
+        report.judge(finding.check, Finding::not_judged(format!("{}, and {}", finding.reason, repairs.reason)));
+    }
+    suspects.retain(|finding| repairs.may_explain(finding));
+    for (finding, _) in try_longer_runs(plan, job, &report.outcome, suspects, &repairs.faults) {
+        report.judge(finding.check, finding.unless(Some(&repairs.reason)));
+    }
+}
+
+/// Makes each violation undecided that a longer run does not confirm. Undecided checks that hold in that run get the same advice.
+pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: &mut Report) {
+    if report.outcome.stopped == StopReason::Quiet {
+        return;
+    }
+    for (mut finding, remedy) in try_longer_runs(plan, job, &report.outcome, suspects(plan, job, report), &[]) {
+        if finding.status == Status::Undecided {
+            finding.evidence = std::mem::take(&mut finding.reason);
+        }
+        report.judge(finding.check, finding.because(Status::TooShort, remedy));
+    }
+}
+
+/// The checks that are violated or undecided, but might hold if the run went on.
+fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
+    let outcome = &report.outcome;
+    if outcome.additions().storm.is_some() {
+        return Vec::new();
+    }
+    let is_final =
+        |check: &str| is_of_safety(outcome, check) || check == ANSWERED.name && answered::has_timeout_expired(job, outcome);
+    // The checks of programs judge only reads that came late enough.
+    let findings = report.checks.iter().filter(|check| check.verdict != Verdict::Ok).map(|check| finding_of(check, outcome));
+    let open = findings.filter(|finding| matches!(finding.status, Status::Violated | Status::Undecided));
+    open.filter(|finding| !plan.entry().capabilities.is_opaque && !is_final(finding.check)).collect()
+}
+
+fn is_of_safety(outcome: &Outcome, check: &str) -> bool {
+    SAFETY_CHECKS.iter().any(|safety| safety.name == check)
+        || outcome.violations.iter().any(|violation| violation.broken.property == check)
+}
+
+/// Whether the check is violated, and would be in every longer run.
+pub(super) fn is_final_violation(report: &Report, check: &'static str) -> bool {
+    is_of_safety(&report.outcome, check) && report.finding(check).is_some_and(|finding| finding.is_refuted())
+}
+
+/// Returns the suspects that longer runs do not confirm, each with the way to decide it.
+fn try_longer_runs(
+    plan: &Plan,
+    job: &Job<'_>,
+    outcome: &Outcome,
+    mut suspects: Vec<Finding>,
+    repairs: &[ScheduledFault],
+) -> Vec<(Finding, String)> {
+    if suspects.is_empty() {
+        return Vec::new();
+    }
+    let (duration, mut quiet, mut unconfirmed) = (job.setup.duration, job.setup.duration, Vec::new());
+    let budget_min = if plan.entry().capabilities.has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
+    let work_budget = work(outcome).saturating_mul(WORK_FACTOR_MAX).max(budget_min);
+    let timer = longest_timer(plan, job, outcome);
+    let loses_messages = job.setup.network.links.iter().any(|link| !link.loss.is_never());
+    let timers_awaited = if timer > duration || loses_messages { LONG_TIMERS_AWAITED } else { TIMERS_AWAITED };
+    let mut previous = (Progress::of(outcome), suspects.iter().map(verdict_of).collect::<Vec<Verdict>>());
+    while suspects.iter().any(Finding::is_refuted) {
+        let Some(longer) = run_longer(plan, job, quiet, repairs) else { break };
+        let settings = settings_for_longer_run(plan, outcome, quiet) + disk_proviso(job);
+        let with_settings = |finding: &Finding, remedy: String| {
+            let mut finding = finding.clone();
+            finding.additions_mut().needs_quiet_clients = has_busy_clients(plan);
+            (finding, remedy)
+        };
+        let later = |finding: &Finding| longer.finding(finding.check);
+        let is_cured = |finding: &mut Finding| {
+            later(finding).is_some_and(|later| matches!(later.status, Status::Held | Status::NothingSeen))
+        };
+        let cured = suspects.extract_if(.., is_cured);
+        unconfirmed.extend(cured.map(|finding| with_settings(&finding, format!("{} holds with {settings}", finding.check))));
+
+        let current =
+            (Progress::of(&longer.outcome), suspects.iter().filter_map(later).map(|later| verdict_of(&later)).collect());
+        let has_backlog = current.0 != previous.0 || longest_wait(&longer.outcome) > quiet / (2 * GROWTH);
+        let has_waited = quiet >= job.setup.round.saturating_mul(QUIET_ROUNDS_MIN);
+        // On an ordered link, one late message holds back all that follow.
+        let has_backlog = has_backlog || longer.outcome.ledger.delays().quantile(1.0) > Some(quiet / 2);
+        let has_awaited_timer = quiet >= timer.saturating_mul(timers_awaited);
+        if longer.outcome.stopped == StopReason::Quiet || has_waited && has_awaited_timer && !has_backlog && current == previous {
+            break;
+        }
+        let next_work = work(&longer.outcome).saturating_sub(work(outcome)).saturating_mul(GROWTH);
+        let is_affordable = next_work <= work_budget && quiet < duration.max(timer).saturating_mul(QUIET_DURATIONS_MAX);
+        if has_waited && quiet > duration && !is_affordable {
+            for finding in suspects.into_iter().filter(Finding::is_refuted) {
+                // A scenario may turn a timer off by making it long, and still expect the check.
+                if quiet < timer && !has_expectation_on(plan, finding.check) {
+                    let timer = format_duration(timer);
+                    unconfirmed
+                        .push((finding, format!("the protocol has a timer of {timer}; raise the duration well beyond it")));
+                } else if has_backlog {
+                    let remedy = format!("a backlog remains even with {settings}; lower the load, or raise the duration further");
+                    unconfirmed.push(with_settings(&finding, remedy));
+                }
+            }
+            break;
+        }
+        (previous, quiet) = (current, quiet.saturating_mul(GROWTH));
+    }
+    unconfirmed
+}
+
+/// The longest of the timers that are armed at the end, and of the durations that the scenario gives to the protocol's options. A
+/// protocol that keeps many deadlines arms only the next.
+pub fn longest_timer(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Nanos {
+    let defaults = Values::defaults(plan.protocol.options);
+    let chosen = job.options.iter_all().filter(|(name, value)| defaults.get(name).as_ref() != Some(value));
+    let durations = chosen.filter_map(|(_, value)| match value {
+        OptionValue::Basic(Value::Duration(duration)) => Some(duration),
+        OptionValue::Distribution(duration) => Some(duration.distribution().quantile(0.5) as Nanos),
+        _ => None,
+    });
+    durations.chain(outcome.last_timer().map(|due| due.since(outcome.ended))).max().unwrap_or(0)
+}
+
+/// Repeats the run with the repairs and a quiet period at its end, in which no disk fills. Returns `None` if that run cannot be completed.
+fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos, repairs: &[ScheduledFault]) -> Option<Report> {
+    let duration = job.setup.duration.checked_add(quiet).filter(|duration| *duration < Nanos::MAX / 2)?;
+    let mut setup = Setup { duration, until: StopCondition::Duration, verify: false, ..job.setup.clone() };
+    setup.settings_mut().withholds_freed_records |= job.setup.verify;
+    setup.faults.extend_from_slice(repairs);
+    // A node that a full disk has stopped would stop again, and the quiet period could stop further ones.
+    lift_disk_capacities(&mut setup, Time(job.setup.duration));
+    for population in &mut setup.populations {
+        population.until = population.until.min(Time(job.setup.duration));
+    }
+    let report =
+        run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()?;
+    report.outcome.additions().storm.is_none().then_some(report)
+}
+
+fn disk_proviso(job: &Job<'_>) -> &'static str {
+    let has_capacity = job.setup.disks.iter().any(|disks| disks.capacity_bytes.is_some());
+    if has_capacity { ", if disks.capacity suffices" } else { "" }
+}
+
+/// Lists the settings that add a quiet period to the scenario and leave the rest of the run as it was, as `--set` takes them.
+pub(super) fn settings_for_longer_run(plan: &Plan, outcome: &Outcome, quiet: Nanos) -> String {
+    let duration = plan.duration.saturating_add(quiet);
+    let mut settings = vec![format!("duration={}", format_duration(duration))];
+    settings.extend(settings_that_stop_clients(plan));
+    settings.extend(plan.nemesis.iter().map(|nemesis| format!("nemesis.quiet={}", format_duration(duration - nemesis.until.0))));
+    settings.extend((outcome.stopped == StopReason::Converged).then(|| "until=duration".to_string()));
+    settings.join(", ")
+}
+
+/// Whether some clients send until the run ends, however long it is.
+pub(super) fn has_busy_clients(plan: &Plan) -> bool {
+    settings_that_stop_clients(plan).next().is_some()
+}
+
+/// The settings that keep clients from sending for longer if the run is.
+pub(super) fn settings_that_stop_clients(plan: &Plan) -> impl Iterator<Item = String> {
+    let populations = plan.populations.iter().map(|entry| &entry.population).enumerate();
+    populations
+        .filter(|(_, population)| {
+            let ends_by_itself = |trace: &RequestTrace| !trace.times.is_empty() && plan.rows_due(population) == trace.times.len();
+            population.until.0 >= plan.duration
+                && !matches!(population.load_model, LoadModel::Listed { .. })
+                && !plan.request_trace(population).is_some_and(ends_by_itself)
+        })
+        .map(|(index, _)| format!("workload.clients[{index}].until={}", format_duration(plan.duration)))
+}
+
+/// Counts that grow while a protocol works off a backlog, and that stand still in a livelock or after a lasting divergence.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Progress {
+    answered_count: usize,
+    update_count: usize,
+    copy_count: u64,
+}
+
+impl Progress {
+    fn of(outcome: &Outcome) -> Progress {
+        let updates = &outcome.convergence.updates;
+        Progress {
+            answered_count: answered_operations(outcome).count(),
+            update_count: updates.len(),
+            copy_count: updates.iter().map(|update| u64::from(update.holders)).sum(),
+        }
+    }
+}
+
+/// The longest time that anything queued at a host, a link or a disk.
+fn longest_wait(outcome: &Outcome) -> Nanos {
+    outcome.host_waits.longest.max(outcome.link_waits.longest).max(outcome.disk_waits.longest)
+}
+
+/// A measure of the time and memory that a run took. Messages count too, because an overloaded run queues most of them.
+fn work(outcome: &Outcome) -> u64 {
+    outcome.events + outcome.ledger.between_replicas().sent
+}

@@ -1,0 +1,93 @@
+//! Says where expectations that held show less than a reader would take them to.
+
+use super::MultiRunReport;
+use super::check_tally::failure_rate_bound;
+use crate::expect::{Claim, Comparator, Comparison, Subject, VerdictStatus};
+use crate::methods::*;
+use crate::metrics::Unit;
+use crate::numbers::{count_with_noun, format_count, format_value};
+use crate::plan::Plan;
+use crate::statistics::runs_to_bound;
+use quorate_engine::internal::Query;
+use quorate_engine::latency::{Distribution, RandomDuration};
+use quorate_engine::nemesis::{FaultKind, TargetNodes};
+
+/// More seeds are a deliberate choice.
+const FEW_SEEDS_MAX: u64 = 20;
+
+/// Follows the name of a measure.
+pub const STARTS_AT_REPLICA: &str = "counts from when the first replica holds an update, which some protocols delay; spread(since = request) counts from the request";
+
+/// One clause for each reservation.
+pub fn reservations(report: &MultiRunReport<'_>) -> Vec<String> {
+    let (mut notes, mut may_miss, mut has_constant_time) = (Vec::new(), false, false);
+    let judged = report.plan.expectations.iter().zip(&report.expectations);
+    for (expectation, _) in judged.filter(|(_, verdict)| verdict.standing == VerdictStatus::Held) {
+        let Claim::Compare(comparison @ Comparison { subject, .. }) = &expectation.claim else { continue };
+        if let Some(needed) = seeds_to_show_rate(comparison).filter(|needed| report.seeds < *needed) {
+            let (seeds, text, needed) = (count_with_noun(report.seeds, "seed"), expectation.text.trim(), format_count(needed));
+            notes.push(format!("{seeds} cannot show {text}; at 95 % confidence, that takes at least {needed}"));
+        }
+        for metric in expectation.claim.inputs() {
+            let Some(values) = report.summary_of(&metric.name) else { continue };
+            may_miss |= values.min < values.max && matches!(subject, Subject::EachRun(_));
+            has_constant_time |= values.min == values.max && metric.unit == Unit::Seconds;
+            let query = report.plan.event_measure(&metric).and_then(Result::ok).map(|measure| measure.query);
+            let unanswered = report.summary_of("ops.unknown").map_or(0, |unknown| unknown.max as u64);
+            if unanswered > 0 && matches!(query, Some(Query::Spread { .. })) {
+                let operations = count_with_noun(unanswered, "operation");
+                notes.push(format!("{} counts only acknowledged updates, and a run left {operations} unanswered", metric.name));
+            }
+            let latency =
+                report.summary_of("op.latency").map(|latency| latency.max).filter(|latency| *latency > values.max / 10.0);
+            if let (Some(Query::Spread { is_since_request: false, .. }), Some(latency)) = (query, latency) {
+                notes.push(format!(
+                    "operations take {}, but {} {STARTS_AT_REPLICA}",
+                    format_value(latency, Unit::Seconds),
+                    metric.name
+                ));
+            }
+        }
+    }
+    notes.extend(narrower_check(report));
+    notes.extend(fixed_nemesis(report.plan).filter(|_| has_constant_time && report.seeds > 1).map(str::to_string));
+    if may_miss && report.verdict == VerdictStatus::Held && report.seeds <= FEW_SEEDS_MAX {
+        let (seeds, percent) = (report.seeds, (100.0 * failure_rate_bound(report.seeds)).ceil());
+        notes.push(format!(
+            "after {seeds} seeds, up to {percent} % of all runs may still miss a bound; --seeds 300 makes that 1 %"
+        ));
+    }
+    notes
+}
+
+/// The fewest runs whose interval can meet a bound on a rate, if only the point estimate is judged.
+fn seeds_to_show_rate(comparison: &Comparison) -> Option<u64> {
+    let Comparison { subject: Subject::Rate(_), confidence: None, comparator, bound, .. } = comparison else { return None };
+    let share = if comparator.is_upper_bound() { 1.0 - bound } else { *bound };
+    (*comparator != Comparator::Equal && 0.0 < share && share < 1.0).then(|| runs_to_bound(share, 0.95))
+}
+
+/// States the rule of an expected check that held beside an unpromised violation, because its name may suggest that it covers both.
+fn narrower_check(report: &MultiRunReport<'_>) -> Option<String> {
+    let mut unjudged = report.checks.iter().filter(|check| check.not_judged == report.seeds);
+    let violated = unjudged.find(|check| check.unpromised_violation().is_some())?.name;
+    let judged = report.plan.expectations.iter().zip(&report.expectations);
+    let mut held = judged.filter(|(_, verdict)| verdict.standing == VerdictStatus::Held);
+    let name = held.find_map(|(expectation, _)| expectation.claim.check())?;
+    let rule = report.plan.protocol.checks.iter().find(|check| check.name == name)?.summary;
+    Some(format!("{name} does not cover {violated}, which fails only if [expect] names it; {name} means: {rule}"))
+}
+
+/// Seeds that all have the same faults look like a search, and are none.
+fn fixed_nemesis(plan: &Plan) -> Option<&'static str> {
+    let nemesis = plan
+        .nemesis
+        .as_ref()
+        .filter(|nemesis| !nemesis.swarm && !nemesis.kinds.is_empty() && plan.settings().nemesis.is_none())?;
+    let is_constant = |time: &RandomDuration| matches!(time.distribution(), Distribution::Constant { .. });
+    let has_choice =
+        |kind: &FaultKind| matches!(&kind.targets, TargetNodes::Nodes(nodes) if nodes.len() > kind.node_count.into());
+    let is_fixed = |kind: &FaultKind| is_constant(&kind.interval) && is_constant(&kind.duration) && !has_choice(kind);
+    nemesis.kinds.iter().all(is_fixed).then_some(
+"every seed has its faults at the same times; for random ones, write a range, such as every = { uniform = [\"1s\", \"3s\"] }")
+}

@@ -1,0 +1,219 @@
+//! The runs of one point, whether they have just run or come from a file. A [`RunSet`] judges its expectations and estimates its
+//! measures in bounded memory. Every command that summarises runs fills one.
+
+use super::check_tally::CheckTallies;
+use super::multi_run::overall_verdict;
+use super::{CheckSummary, OperationLatencies};
+use crate::expect::checks::ENDED_BY_STORM;
+use crate::expect::{Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus};
+use crate::measure::columns::{Column, ColumnStore, SpillFile};
+use crate::measure::{CaveatKind, Caveats, Distribution, Estimate, Measure, Released, RunRow, Sample, Shared, Statistics};
+use crate::methods::*;
+use crate::numbers::{count_with_noun, format_value};
+use crate::plan::Plan;
+use crate::statistics::{Latencies, LatencyScope};
+use quorate_harness::registry::Protocol;
+use std::io;
+
+pub struct RunSet<'e> {
+    expectations: &'e [Expectation],
+    /// For each expectation, with the sample of the value that it bounds.
+    tallies: Vec<(ExpectationTally<'e>, Option<Sample>)>,
+    samples: Vec<Sample>,
+    checks: CheckTallies,
+    pub(crate) caveats: Caveats,
+    pub(crate) store: ColumnStore,
+    /// `None` unless the latencies are pooled.
+    latencies: Option<Column<Latencies>>,
+    pub first_seed: u64,
+    pub count: u64,
+}
+
+/// The verdicts on a set of runs.
+pub struct Judgement {
+    pub verdict: VerdictStatus,
+    /// The lowest seed whose run violates a check or an expectation that failed.
+    pub(crate) first_failed_seed: Option<u64>,
+    pub expectations: Vec<ExpectationVerdict>,
+    /// The value that each expectation bounds; `None` for a check.
+    pub estimates: Vec<Option<Estimate>>,
+    pub checks: Vec<CheckSummary>,
+    /// Those that concern the expectations and measures of the set.
+    pub caveats: Caveats,
+}
+
+impl<'e> RunSet<'e> {
+    /// Keeps about `memory_bytes` of values in memory, and writes the rest to `file`.
+    pub fn new(
+        expectations: &'e [Expectation],
+        protocol: Option<&Protocol>,
+        memory_bytes: usize,
+        file: Box<dyn SpillFile>,
+    ) -> RunSet<'e> {
+        let tally = |expectation| {
+            let measure = Measure::of_expectation(expectation, protocol);
+            (ExpectationTally::new(expectation), measure.map(|measure| Sample::new(measure, Released::Omitted)))
+        };
+        RunSet {
+            expectations,
+            tallies: expectations.iter().map(tally).collect(),
+            samples: Vec::new(),
+            checks: CheckTallies::default(),
+            caveats: Caveats::default(),
+            store: ColumnStore::new(memory_bytes, file),
+            latencies: expectations.iter().any(|expectation| expectation.claim.pools_latencies()).then(Column::new),
+            first_seed: 0,
+            count: 0,
+        }
+    }
+
+    /// A set of runs that are in memory already. `measure` gets the index 0.
+    pub fn in_memory<'r>(
+        expectations: &'e [Expectation],
+        measure: Option<(&Measure, Released)>,
+        runs: impl IntoIterator<Item = &'r RunRow>,
+    ) -> RunSet<'e> {
+        let mut set = RunSet::new(expectations, None, usize::MAX, Box::new(io::empty()));
+        measure.into_iter().for_each(|(measure, rule)| set.add_measure(measure.clone(), rule));
+        runs.into_iter().try_for_each(|run| set.add_run(run)).expect(NO_IO);
+        set
+    }
+
+    /// Measures are numbered from 0, in the order of these calls.
+    pub fn add_measure(&mut self, measure: Measure, rule: Released) {
+        assert!(self.count == 0, "a measure must see all runs, but {} have passed", self.count);
+        if matches!(measure.aggregate, Aggregate::Pooled(..)) {
+            self.pool_latencies();
+        }
+        self.samples.push(Sample::new(measure, rule));
+    }
+
+    /// Pools the latencies of the runs that follow, even if no expectation or measure does.
+    pub fn pool_latencies(&mut self) {
+        self.latencies.get_or_insert_with(Column::new);
+    }
+
+    /// Whether an expectation or a measure reads the stored column of this name.
+    pub fn needs(&self, column: &str) -> bool {
+        self.all_samples().any(|sample| sample.measure.needs(column))
+    }
+
+    fn all_samples(&self) -> impl Iterator<Item = &Sample> {
+        self.tallies.iter().filter_map(|(_, sample)| sample.as_ref()).chain(&self.samples)
+    }
+
+    /// Adds the run of the next seed.
+    pub fn add_run(&mut self, run: &RunRow) -> io::Result<()> {
+        if self.count == 0 {
+            self.first_seed = run.seed;
+        }
+        self.count += 1;
+        self.checks.add_run(run);
+        self.caveats.add_run(run.seed, &run.notes.caveats);
+        for (tally, sample) in &mut self.tallies {
+            tally.add_run(run);
+            sample.iter_mut().try_for_each(|sample| sample.add_run(run, &mut self.store))?;
+        }
+        self.samples.iter_mut().try_for_each(|sample| sample.add_run(run, &mut self.store))?;
+        self.latencies.iter_mut().try_for_each(|column| column.push(run.latencies.clone(), &mut self.store))
+    }
+
+    fn shared(&self) -> Shared<'_> {
+        Shared { store: &self.store, latencies: self.latencies.as_ref(), caveats: &self.caveats }
+    }
+
+    /// The value of the measure with this index.
+    pub fn estimate(&self, index: usize) -> io::Result<Estimate> {
+        self.store.read(|| self.samples[index].estimate(self.shared()))
+    }
+
+    /// The released value of that measure, with another interval.
+    pub fn released(&self, index: usize, rigour: Rigour) -> io::Result<Statistics> {
+        self.store.read(|| self.samples[index].released(self.shared(), rigour))
+    }
+
+    /// The usual statistics of each measure.
+    pub fn distributions(&self) -> io::Result<Vec<Distribution>> {
+        self.store.read(|| self.samples.iter().map(|sample| sample.distribution(self.shared())).collect())
+    }
+
+    /// `None` unless the latencies are pooled and an operation of the scope was answered.
+    pub fn pooled_latencies(&self, scope: LatencyScope) -> io::Result<Option<OperationLatencies>> {
+        let runs = self.latencies.iter().flat_map(|column| column.iter(&self.store));
+        self.store.read(|| OperationLatencies::of(runs.map(|run| scope.select(run))))
+    }
+
+    /// Whether some run violated the check where the protocol did not promise it.
+    pub fn is_unpromised(&self, check: &str) -> bool {
+        self.checks.is_unpromised(check)
+    }
+
+    /// `is_final` says that no further runs may follow, so that an assertion which none has reached is a failure.
+    pub fn judge(&self, rule: StoppingRule, is_final: bool) -> io::Result<Judgement> {
+        let latencies = self.latencies.iter().flat_map(|column| column.iter(&self.store));
+        let has_storm = !self.caveats.only(CaveatKind::Storm).is_empty();
+        let judge = |((tally, sample), expectation): (&(ExpectationTally<'_>, Option<Sample>), &Expectation)| {
+            let values_of = |_| sample.iter().flat_map(|sample| sample.released_values(&self.store));
+            let mut verdict = tally.verdict(values_of, latencies.clone(), rule);
+            let estimate = sample.as_ref().map(|sample| self.estimate_beside(sample, &verdict));
+            estimate.iter().for_each(|estimate| qualify(&mut verdict, &expectation.claim, estimate));
+            if has_storm && matches!(expectation.claim, Claim::Compare(_)) && !expectation.claim.binds_each_run() {
+                verdict.standing = VerdictStatus::Undecided;
+                verdict.observed = ENDED_BY_STORM.to_string();
+                verdict.remarks = vec![ENDED_BY_STORM.to_string()];
+            }
+            (verdict, estimate)
+        };
+        let (expectations, estimates): (Vec<_>, _) =
+            self.store.read(|| self.tallies.iter().zip(self.expectations).map(judge).unzip())?;
+        let checks = if is_final { self.checks.final_summaries() } else { self.checks.summaries() };
+        let (verdict, first_failed_seed) =
+            overall_verdict(self.expectations, |index| self.first_seed + index as u64, &expectations, &checks);
+        let caveats = self.caveats.concerning(self.all_samples().any(|sample| sample.measure.uses_duration));
+        Ok(Judgement { verdict, first_failed_seed, expectations, estimates, checks, caveats })
+    }
+
+    /// If every run has a number, the verdict has the estimate already, with the interval that its expectation asks for.
+    fn estimate_beside(&self, sample: &Sample, verdict: &ExpectationVerdict) -> Estimate {
+        let judged = Statistics { value: verdict.value, interval: verdict.interval, count: self.count, ..Statistics::default() };
+        if sample.coverage().is_complete() && verdict.value.is_some() {
+            return sample.with_statistics(judged, self.shared());
+        }
+        let estimate = sample.estimate(self.shared());
+        let is_judged = !estimate.differs_from(verdict.value) && estimate.reading().number().is_some();
+        Estimate { statistics: if is_judged { judged } else { estimate.statistics }, released: judged, ..estimate }
+    }
+}
+
+/// The message for an error of a set that has no file.
+pub const NO_IO: &str = "results that stay in memory cause no I/O error";
+
+/// Adds to a verdict what its value rests on. A run without a value counts against every bound, so the verdict may have compared
+/// another number than the one that it shows.
+fn qualify(verdict: &mut ExpectationVerdict, claim: &Claim, estimate: &Estimate) {
+    let runs = estimate.coverage.runs;
+    let Some(judged) = verdict.value.filter(|_| runs > 1) else {
+        // The sentence about a single run already says that its value is missing.
+        return verdict.remarks.extend(estimate.remarks().into_iter().filter(|_| runs == 1 || !claim.binds_each_run()));
+    };
+    let differs = estimate.differs_from(Some(judged)) && !claim.binds_each_run();
+    if differs || estimate.reading().is_never() && !claim.binds_each_run() {
+        let earlier: String = verdict.remarks.iter().map(|remark| format!("; {remark}")).collect();
+        verdict.observed = format!("{} over {}{earlier}", estimate.text_with_interval(), count_with_noun(runs, "run"));
+    }
+    estimate.remarks().into_iter().for_each(|remark| verdict.add_remark(remark));
+    if differs {
+        verdict
+            .add_remark(format!("judged as {}, because such runs count against the bound", format_value(judged, estimate.unit)));
+    }
+    if differs && claim.check().is_some() {
+        (verdict.value, verdict.interval) = (estimate.statistics.value, estimate.statistics.interval);
+    }
+}
+
+/// Whether an expectation or a named measure of the plan takes `duration` for the length of a run.
+pub(crate) fn uses_duration(plan: &Plan) -> bool {
+    let mut bounded = plan.expectations.iter().filter_map(|expectation| Measure::of_expectation(expectation, None));
+    bounded.any(|measure| measure.uses_duration)
+        || plan.additions().derived_metrics.iter().any(|derived| derived.formula.uses_duration())
+}

@@ -1,0 +1,115 @@
+//! Sequential testing: collects runs in seed order until every expectation is decided or the budget is spent. The report covers
+//! exactly those runs, so it does not depend on how far parallel workers had run ahead.
+
+use super::{MultiRunReport, SeedResult, summarise};
+use crate::expect::checks::NO_STORM;
+use crate::expect::{Claim, RunResults, SequentialTest, StoppingRule, VerdictStatus};
+use crate::methods::*;
+use crate::plan::Plan;
+use quorate_harness::hosted::PYTHON_CONDUCT;
+
+/// Decides when a plan has had enough runs. It keeps no results.
+#[derive(Debug)]
+pub struct StoppingTest<'p> {
+    tests: Vec<SequentialTest<'p>>,
+    runs: u64,
+    budget: u64,
+    /// Disables early stopping: the whole budget is run and then tested once.
+    is_fixed_sample: bool,
+    /// One certain failure decides the points, and a handler that hangs would take its time limit in each further run.
+    has_points: bool,
+    has_lost_points: bool,
+    /// After a storm of messages, the scenario cannot hold, and each further storm would take long.
+    has_storm: bool,
+}
+
+impl<'p> StoppingTest<'p> {
+    /// `budget` is the maximum number of runs, at least 1. `is_fixed_sample` disables early stopping.
+    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> StoppingTest<'p> {
+        let tests = plan.expectations.iter().map(|expectation| SequentialTest::new(expectation, budget)).collect();
+        StoppingTest {
+            tests,
+            runs: 0,
+            budget,
+            is_fixed_sample,
+            has_points: plan.additions().points > 0,
+            has_lost_points: false,
+            has_storm: false,
+        }
+    }
+
+    /// Whether no more runs are needed.
+    pub fn is_decided(&self) -> bool {
+        // If every expectation is certain to hold, the verdict rests on the checks, which any later run can violate.
+        let rests_on_checks = self.tests.iter().all(|test| test.final_verdict() == Some(VerdictStatus::Held));
+        let may_stop_early = !self.is_fixed_sample && !rests_on_checks;
+        self.runs >= self.budget
+            || may_stop_early && self.tests.iter().all(SequentialTest::can_stop)
+            || self.has_lost_points
+            || self.has_storm
+    }
+
+    /// Adds the run of the next seed.
+    pub fn add_run(&mut self, run: &SeedResult) {
+        self.observe(run);
+    }
+
+    /// The rule by which the runs must be summarised. The whole budget is judged as a fixed sample, like `quorate run --seeds`.
+    pub fn rule(&self) -> StoppingRule {
+        if self.is_fixed_sample || self.runs >= self.budget {
+            StoppingRule::FixedSample
+        } else {
+            StoppingRule::Sequential { budget: self.budget }
+        }
+    }
+}
+
+#[easy_ext::ext(StoppingTestExt)]
+pub impl<'p> StoppingTest<'p> {
+    fn observe(&mut self, run: &impl RunResults) {
+        self.tests.iter_mut().for_each(|test| test.add_run(run));
+        self.runs += 1;
+        self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
+        if self.has_points && !self.is_fixed_sample {
+            let has_failed = |test: &SequentialTest<'_>| test.can_stop() && test.final_verdict() == Some(VerdictStatus::Failed);
+            let is_violated =
+                |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
+            self.has_lost_points |=
+                self.tests.iter().any(has_failed) || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
+        }
+    }
+}
+
+/// A [`StoppingTest`] that keeps every result in memory. For many seeds, use the test with a [`super::RunAccumulator`] instead.
+#[derive(Debug)]
+pub struct SequentialRuns<'p> {
+    plan: &'p Plan,
+    test: StoppingTest<'p>,
+    runs: Vec<SeedResult>,
+}
+
+impl<'p> SequentialRuns<'p> {
+    /// Takes the arguments of [`StoppingTest::new`].
+    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> SequentialRuns<'p> {
+        SequentialRuns { plan, test: StoppingTest::new(plan, budget, is_fixed_sample), runs: Vec::new() }
+    }
+
+    /// Whether no more runs are needed.
+    pub fn is_decided(&self) -> bool {
+        self.test.is_decided()
+    }
+
+    /// Adds the run of the next seed.
+    pub fn add_run(&mut self, run: SeedResult) {
+        self.test.add_run(&run);
+        self.runs.push(run);
+    }
+
+    /// Summarises the runs.
+    ///
+    /// # Panics
+    /// If there are no runs.
+    pub fn finish(self) -> (MultiRunReport<'p>, Vec<SeedResult>) {
+        (summarise(self.plan, &self.runs, self.test.rule()), self.runs)
+    }
+}

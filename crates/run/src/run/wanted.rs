@@ -1,0 +1,61 @@
+//! Chooses the general metrics that a run computes. A verdict needs few of them.
+
+use crate::expect::{MetricRef, MetricSource};
+use crate::methods::*;
+use crate::metrics;
+use crate::plan::Plan;
+
+/// The caveats and remarks beside any verdict read these, and so do the diagnoses behind a caveat.
+const BESIDE_VERDICTS: [&str; 14] = [
+    "availability",
+    "convergence.coverage",
+    "convergence.time",
+    "hosts.utilisation",
+    "leader.total_gap",
+    "links.utilisation",
+    "op.latency",
+    "ops.ok",
+    "ops.overloaded",
+    "ops.refused",
+    "ops.unknown",
+    "updates.lost",
+    "window.answered",
+    "window.unknown",
+];
+
+/// A run lists only the wanted metrics, in the order of [`metrics::for_protocol`].
+#[derive(Clone, Debug)]
+pub enum WantedMetrics {
+    All,
+    /// For each metric of the protocol, whether it is wanted.
+    Some(Vec<bool>),
+}
+
+impl WantedMetrics {
+    /// What it takes to judge and to explain the plan's expectations.
+    pub fn for_verdicts(plan: &Plan) -> WantedMetrics {
+        let bounded = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
+        let derived = plan.additions().derived_metrics.iter().flat_map(|derived| derived.formula.inputs());
+        let inputs = bounded.chain(derived).chain(plan.slices.iter().flat_map(MetricRef::inputs));
+        let name_of = |input: MetricRef| match input.of {
+            MetricSource::Metric(name) => Some(name),
+            MetricSource::Messages(_) => None,
+        };
+        let groups: Vec<&str> = inputs.filter_map(name_of).map(group_of).collect();
+        let is_own = |name: &str| plan.protocol.metrics.iter().any(|own| own.name == name);
+        let is_wanted = |name: &str| BESIDE_VERDICTS.contains(&name) || groups.contains(&group_of(name)) || is_own(name);
+        WantedMetrics::Some(metrics::for_protocol(plan.protocol.0).map(|metric| is_wanted(metric.name)).collect())
+    }
+
+    pub(super) fn includes(&self, index: usize) -> bool {
+        match self {
+            WantedMetrics::All => true,
+            WantedMetrics::Some(is_wanted) => is_wanted[index],
+        }
+    }
+}
+
+/// Metrics of one group qualify each other: `reads.longest_gap` is a lower bound if `reads.recovery` is missing.
+fn group_of(metric: &str) -> &str {
+    metric.split_once('.').map_or(metric, |(group, _)| group)
+}

@@ -1,0 +1,107 @@
+//! Measures a run within its measurement window: rates, latencies and the utilisation of hosts and links.
+
+use super::answered::population_index;
+use super::goodput::goodput;
+use super::overload::{OverloadSign, find_overload};
+use crate::methods::*;
+use crate::plan::{Plan, Window};
+use quorate_engine::internal::HasAdditions;
+use quorate_engine::meter::{MeteredLoad, MeteredPeriod, QueueLoad};
+use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::setup::Setup;
+use quorate_engine::time::{Nanos, Time, seconds};
+
+/// A run, seen through its measurement window.
+pub(crate) struct WindowedRun<'r> {
+    pub(super) setup: &'r Setup,
+    pub(super) outcome: &'r Outcome,
+    pub(super) window: Window,
+    /// The disjoint parts of the window as `(from, until)`, in ascending order. Empty if the window is.
+    pub(crate) periods: Vec<(Time, Time)>,
+}
+
+impl<'r> WindowedRun<'r> {
+    pub(crate) fn new(plan: &Plan, setup: &'r Setup, outcome: &'r Outcome) -> WindowedRun<'r> {
+        let finished_at = |index: usize| {
+            let population = &setup.populations[index];
+            let limit = population.operations.map(|limit| u64::from(limit) * u64::from(population.clients));
+            let limit = limit.into_iter().chain(plan.request_trace(population).map(|trace| u64::from(trace.row_count))).min()?;
+            // Generated operations are listed in order of invocation.
+            let mut own = outcome.operations.iter().filter(|operation| population_index(setup, operation.client) == Some(index));
+            own.nth(usize::try_from(limit - 1).ok()?)?.invoked()
+        };
+        let window = plan.window(&setup.populations, finished_at);
+        WindowedRun { setup, outcome, periods: MeteredPeriod::union(&window.periods), window }
+    }
+
+    /// The operations that were requested between the warm-up and the cool-down.
+    pub(super) fn operations(&self) -> impl Iterator<Item = &'r OperationOutcome> + Clone + use<'r> {
+        let range = self.window.opens..=self.window.closes;
+        self.outcome.operations.iter().filter(move |operation| operation.invoked().is_some_and(|at| range.contains(&at)))
+    }
+
+    /// The latencies of those [`WindowedRun::operations`] that were answered, however late.
+    pub(super) fn latencies(&self) -> impl Iterator<Item = Nanos> + use<'r> {
+        self.operations().filter_map(|operation| Some(operation.completed()?.since(operation.invoked()?)))
+    }
+
+    pub(super) fn unanswered_count(&self) -> usize {
+        self.operations().filter(|operation| operation.status == OperationStatus::Unknown).count()
+    }
+
+    /// The length of the window; `None` if it is empty.
+    pub(super) fn length(&self) -> Option<Nanos> {
+        Some(self.periods.iter().map(|(from, until)| until.since(*from)).sum()).filter(|length| *length > 0)
+    }
+
+    pub(super) fn contains(&self, time: Time) -> bool {
+        self.periods.get(self.periods.partition_point(|(_, until)| *until < time)).is_some_and(|(from, _)| *from <= time)
+    }
+
+    /// How many of the instants lie in the window, per second.
+    pub(super) fn rate_of(&self, instants: impl Iterator<Item = Time>) -> Option<f64> {
+        let length = self.length()?;
+        Some(instants.filter(|at| self.contains(*at)).count() as f64 / seconds(length))
+    }
+
+    pub(super) fn offered_rate(&self) -> Option<f64> {
+        self.rate_of(self.outcome.operations.iter().filter_map(OperationOutcome::invoked))
+    }
+
+    /// The share of the window in which the busiest queue was at work.
+    pub(super) fn utilisation(&self, load: &MeteredLoad) -> Option<f64> {
+        let busy = busiest_queue(load).map_or(0, |queue| queue.busy);
+        // A link books its time in advance, so it can book beyond the last operation of a population.
+        Some((busy as f64 / self.length()? as f64).min(1.0))
+    }
+
+    pub(super) fn loads(&self) -> [&'r MeteredLoad; 3] {
+        let additions = self.outcome.additions();
+        [&additions.link_load, &additions.signature_load, &additions.host_load]
+    }
+
+    /// The load on the hosts' inboxes, or that of their signatures if it is higher.
+    pub(crate) fn host_load(&self) -> &'r MeteredLoad {
+        let [_, signatures, inboxes] = self.loads();
+        std::cmp::max_by_key(signatures, inboxes, |load| busiest_queue(load).map(|queue| queue.busy))
+    }
+
+    /// The busiest of all hosts and links, with its utilisation.
+    pub(super) fn bottleneck(&self) -> Option<(&'r QueueLoad, f64)> {
+        let queues = self.loads().into_iter().filter_map(|load| busiest_queue(load).zip(self.utilisation(load)));
+        queues.max_by_key(|(queue, _)| queue.busy)
+    }
+
+    pub(crate) fn overload(&self) -> Option<OverloadSign> {
+        find_overload(self)
+    }
+
+    pub(super) fn goodput(&self, is_overloaded: bool) -> Option<f64> {
+        goodput(self, is_overloaded)
+    }
+}
+
+/// Ties go to the queue that was used first.
+pub(crate) fn busiest_queue(load: &MeteredLoad) -> Option<&QueueLoad> {
+    load.queues.iter().rev().max_by_key(|queue| queue.busy)
+}

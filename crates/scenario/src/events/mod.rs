@@ -1,0 +1,65 @@
+//! Measures of events, such as `messages(during = 3s..4s)` and `catch_up()`. A measure is a [`Query`] that the engine answers during
+//! the run, and a statistic that makes one number of the answer. `docs/event-measures.md` has the definitions.
+
+mod arguments;
+mod calls;
+mod state;
+mod value;
+
+use crate::arithmetic::NameResolver;
+use crate::metrics::Unit;
+use crate::statistics::Quantile;
+pub use calls::FUNCTIONS;
+pub(crate) use calls::{MESSAGE_ROLES, parse_call};
+use quorate_engine::id::NodeSet;
+use quorate_engine::internal::Query;
+use quorate_engine::state::StateVariable;
+use quorate_harness::capabilities::Capabilities;
+use quorate_harness::registry::Protocol;
+pub use state::StateReading;
+pub use value::Missing;
+pub(crate) use value::has_unseen_updates;
+
+#[derive(Clone, PartialEq, Debug)]
+pub struct EventMeasure {
+    /// The call with its arguments evaluated and in a fixed order.
+    pub name: String,
+    pub unit: Unit,
+    pub query: Query,
+    pub statistic: EventStatistic,
+    /// Replaces `statistic` in a measure of state.
+    pub state: Option<StateReading>,
+}
+
+/// Combines the values of one run.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum EventStatistic {
+    Count,
+    Unfinished,
+    Sum,
+    Mean,
+    Min,
+    Max,
+    Quantile(Quantile),
+}
+
+/// The names that the arguments of a call may use.
+#[derive(Clone, Copy)]
+pub(crate) struct EventScope<'a> {
+    pub(crate) protocol: &'a Protocol,
+    pub(crate) capabilities: Capabilities,
+    pub(crate) constants: &'a dyn NameResolver,
+    pub(crate) nodes: u32,
+    pub(crate) state: &'static [StateVariable],
+    /// `None` until the whole scenario is known. Any group is accepted then, and stands for no nodes.
+    pub(crate) groups: Option<&'a [NodeGroup<'a>]>,
+    /// Likewise.
+    pub(crate) link_classes: Option<&'a [&'a str]>,
+}
+
+/// Nodes that belong to `role(NAME)` or `region(NAME)`. A region has one entry for each of its zones.
+pub(crate) struct NodeGroup<'a> {
+    pub(crate) function: &'static str,
+    pub(crate) name: &'a str,
+    pub(crate) nodes: &'a NodeSet,
+}

@@ -1,0 +1,129 @@
+//! Makes the value of a measure from the engine's answer, or gives the reason why the run has none.
+
+use super::{EventMeasure, EventStatistic};
+use crate::metrics::Unit;
+use crate::numbers::{count_with_noun, format_count};
+use crate::reading::{Limit, Qualifier, Reading};
+use quorate_engine::NodeId;
+use quorate_engine::internal::{EventValues, HasAdditions, Query};
+use quorate_engine::outcome::Outcome;
+use quorate_engine::time::{SECOND, Time, seconds};
+use std::fmt;
+
+/// Why a run has no value for a measure.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Missing {
+    /// The run ended at this time.
+    PeriodNotOver(Time),
+    NoUpdate,
+    UnseenUpdates,
+    NoEvent,
+    NoStart,
+    NoFollowingEvent(Time),
+    NotSpread {
+        count: u64,
+        total: u64,
+        first: Time,
+    },
+    NotCaughtUp(Time),
+    NoNode,
+    NoMatch,
+    NoSelector,
+    NoSingleValue,
+    NoNumber(NodeId),
+    NodesDiffer,
+}
+
+/// Whether the run cannot tell when its updates reached a replica.
+pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
+    outcome.additions().headlines.as_ref().is_some_and(|data| data.has_unseen_updates)
+}
+
+impl EventMeasure {
+    /// `end` is the time until which the run counts as observed.
+    pub fn value(&self, answer: &EventValues, end: Time, outcome: &Outcome) -> Result<f64, Missing> {
+        if let Some(reading) = &self.state {
+            let is_too_late = self.query.time_of_state().is_some_and(|at| at > end && at != Time::NEVER);
+            return if is_too_late { Err(Missing::PeriodNotOver(end)) } else { reading.value(&answer.states) };
+        }
+        let own_period = if let Query::Spread { period, .. } = &self.query { Some(period) } else { None };
+        let mut periods = self.query.selections().map(|selection| &selection.period).chain(own_period);
+        if periods.any(|period| period.start >= end.max(Time(1)) || period.end > end && period.end != Time::NEVER) {
+            return Err(Missing::PeriodNotOver(end));
+        }
+        let follows_updates = matches!(self.query, Query::Spread { .. } | Query::CatchUp { .. });
+        if follows_updates && outcome.convergence.updates.is_empty() {
+            return Err(Missing::NoUpdate);
+        }
+        if follows_updates && has_unseen_updates(outcome) {
+            return Err(Missing::UnseenUpdates);
+        }
+        let count = answer.count();
+        let value = match self.statistic {
+            EventStatistic::Count => Some(count as f64),
+            EventStatistic::Unfinished => Some(answer.unfinished_count as f64),
+            EventStatistic::Sum => answer.sum(),
+            EventStatistic::Mean => answer.sum().filter(|_| count > 0).map(|sum| sum / count as f64),
+            EventStatistic::Min => answer.min.map(|min| min as f64),
+            EventStatistic::Max => answer.at_rank(count),
+            EventStatistic::Quantile(quantile) => answer.at_rank(quantile.rank(count)),
+        };
+        let value = value.ok_or(match (&self.query, answer.first_unfinished) {
+            (Query::Spread { .. }, Some(first)) => Missing::NotSpread { count: answer.unfinished_count, total: count, first },
+            (Query::Spread { .. }, None) => Missing::NoUpdate,
+            (Query::CatchUp { .. }, Some(start)) => Missing::NotCaughtUp(start),
+            (Query::First { since: Some(_), .. }, Some(start)) => Missing::NoFollowingEvent(start),
+            (Query::CatchUp { .. } | Query::First { since: Some(_), .. }, None) => Missing::NoStart,
+            _ => Missing::NoEvent,
+        })?;
+        Ok(if self.unit == Unit::Seconds { value / SECOND as f64 } else { value })
+    }
+}
+
+impl EventMeasure {
+    /// What the run knows about the [`EventMeasure::value`] beyond its number.
+    pub fn qualifier(&self, answer: &EventValues, outcome: &Outcome) -> Option<Qualifier> {
+        // Of several waits, only the longest is known.
+        let is_longest = self.statistic == EventStatistic::Max || answer.unfinished_count == 1;
+        let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(outcome.end().since(start)));
+        match self.value(answer, outcome.end(), outcome) {
+            Err(Missing::UnseenUpdates) => Some(Qualifier::Limited(Limit::UnseenUpdates)),
+            Err(Missing::NotSpread { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_)) => {
+                Some(Qualifier::Reading(Reading::Never(waited)))
+            }
+            Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Qualifier::Reading(Reading::Never(None))),
+            Ok(_) if self.unit == Unit::Seconds && answer.unfinished_count > 0 => {
+                Some(Qualifier::UnfinishedWaits { count: answer.unfinished_count, total: answer.count(), oldest: None })
+            }
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for Missing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Missing::PeriodNotOver(end) => write!(f, "the run ended at {end}, and so does not cover the period"),
+            Missing::NoUpdate => f.write_str("the replicas reported no acknowledged update to measure"),
+            Missing::UnseenUpdates => f.write_str("the class did not apply each update in on_request; define applied_requests"),
+            Missing::NoSingleValue => {
+                f.write_str("is compares one value, not a list or table; choose an entry, as in NAME.KEY; lists count from 1")
+            }
+            Missing::NoNode => f.write_str("none of these nodes is up"),
+            Missing::NoMatch => f.write_str("no node that is up has the values that select it"),
+            Missing::NoSelector => f.write_str("a list or table cannot select nodes; use a variable with one value"),
+            Missing::NoNumber(node) => write!(f, "{node} has no number there; is = VALUE counts the nodes that have a value"),
+            Missing::NodesDiffer => f.write_str("the nodes differ; add node = 0, or statistic = min or max"),
+            Missing::NoEvent => f.write_str("no event matches"),
+            Missing::NoStart => f.write_str("no event occurred from which to count"),
+            Missing::NoFollowingEvent(start) => write!(f, "no matching event followed the one at {start}"),
+            Missing::NotSpread { count, total, first } => {
+                let (count, total) = (format_count(count), count_with_noun(total, "update"));
+                write!(f, "{count} of {total} had not spread when the run ended; the earliest began at {first}")
+            }
+            Missing::NotCaughtUp(start) => {
+                write!(f, "until the run ended, the live replicas never all held what was acknowledged before {start}")
+            }
+        }
+    }
+}

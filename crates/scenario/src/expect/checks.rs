@@ -1,0 +1,67 @@
+//! What expectations know of checks beyond a protocol's declaration.
+
+use super::RunResults;
+use quorate_check::Verdict;
+use quorate_engine::internal::HasAdditions;
+use quorate_harness::internal::finding_behind;
+use quorate_harness::judge::{Finding, Status};
+use quorate_harness::registry::CheckInfo;
+use quorate_harness::run::CONVERGES;
+use std::borrow::Cow;
+
+pub const ANSWERED: CheckInfo = CheckInfo::new(
+    "answered",
+    "every operation that starts after the last fault has ended gets a response or a refusal; checked only if the scenario expects it",
+);
+
+/// Only a run that a storm of messages has ended has this check, which is then undecided.
+pub const NO_STORM: &str = "no-storm";
+pub const ENDED_BY_STORM: &str = "a storm of messages ended the run";
+
+/// The name of the check of an assertion.
+pub fn check_name(message: &str) -> String {
+    format!("assertion({message})")
+}
+
+/// The inverse of [`check_name`].
+pub fn message_of(check: &str) -> Option<&str> {
+    check.strip_prefix("assertion(")?.strip_suffix(')')
+}
+
+pub fn is_assertion(check: &str) -> bool {
+    message_of(check).is_some()
+}
+
+/// `None` if the check was not evaluated in this run.
+pub fn finding_in<'r>(run: &'r impl RunResults, check: &'static str) -> Option<Cow<'r, Finding>> {
+    run.check(check).map(|verdict| finding_behind(check, verdict, run.known_findings()))
+}
+
+pub fn has_status(run: &impl RunResults, check: &'static str, status: Status) -> bool {
+    finding_in(run, check).is_some_and(|finding| finding.status == status)
+}
+
+/// The checks of a program whose violation ends the run.
+const PROGRAM_CONDUCT: [&str; 5] = ["well-formed", "initialises", "keeps-running", "yields", "no-flood"];
+
+/// The checks of a program or a class whose violation ends the run.
+pub fn conduct_checks() -> impl Iterator<Item = &'static str> {
+    PROGRAM_CONDUCT.into_iter().chain(quorate_harness::hosted::PYTHON_CONDUCT.map(|check| check.name))
+}
+
+/// Returns the reason why a missed bound is undecided: a program has ended the run, or the metric describes the replicas' agreement
+/// at the end, but they were still converging because clients sent until then.
+pub fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Option<&'r str> {
+    if conduct_checks().any(|check| matches!(run.check(check), Some(Verdict::Violation(_)))) {
+        return Some("not judged, because the run ended early");
+    }
+    let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);
+    let is_of_program = run.check(PROGRAM_CONDUCT[0]).is_some();
+    if is_of_program && metric == "updates.lost" && run.metric(metric).is_none() {
+        return Some("not measured: a program needs a set, a broadcast or a counter, and a final read of every node");
+    }
+    let verdict = describes_end.then(|| run.check(CONVERGES.name)).flatten()?;
+    let finding = finding_in(run, CONVERGES.name)?;
+    let is_premature = matches!(verdict, Verdict::Unknown(_)) && (is_of_program || finding.additions().needs_quiet_clients);
+    verdict.evidence().lines().next().filter(|_| is_premature)
+}

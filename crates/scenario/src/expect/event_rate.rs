@@ -1,0 +1,162 @@
+//! Bounds on how often something happens in simulated time, such as `rate(raft.needless_elections) < 1/h`.
+//!
+//! Such a bound is stored as the mean of the derived metric `NAME/h`. Each run measures that and [`SIMULATED_TIME`] beside its
+//! filtered message counts, so stored results have all that a verdict needs. The estimate is all events divided by all time.
+
+use super::MetricSource;
+use super::format::{format_number, format_value, percent};
+use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
+use super::{Claim, Comparison, MetricRef};
+use crate::methods::*;
+use crate::metrics::{Unit, nature_of};
+use crate::numbers::{count_with_noun, format_count};
+use crate::statistics::{Interval, poisson_interval};
+use quorate_harness::registry::{Nature, Protocol};
+
+/// The name of the length of a run, in seconds.
+pub const SIMULATED_TIME: &str = "time.simulated";
+const PER_HOUR: &str = "/h";
+const SECONDS_PER_HOUR: f64 = 3_600.0;
+
+impl MetricRef {
+    /// This count divided by the hours of the run. `None` unless it counts events.
+    pub(super) fn per_hour(&self, protocol: Option<&Protocol>) -> Option<MetricRef> {
+        let is_mean = match &self.of {
+            MetricSource::Metric(name) => protocol.and_then(|protocol| nature_of(protocol, name)) == Some(Nature::Number),
+            MetricSource::Messages(filter) => filter.per_op,
+        };
+        (self.unit == Unit::Count && !is_mean)
+            .then(|| MetricRef { name: format!("{}{PER_HOUR}", self.name).into(), ..self.clone() })
+    }
+}
+
+#[easy_ext::ext(MetricRefEventRateExt)]
+pub impl MetricRef {
+    /// Whether this is a count divided by the hours of the run.
+    fn is_event_rate(&self) -> bool {
+        self.name.ends_with(PER_HOUR)
+    }
+
+    /// The value in a run of this length. `count` returns the value of the metric's source.
+    fn derive(&self, length_s: f64, count: impl FnOnce() -> Option<f64>) -> Option<f64> {
+        match &*self.name {
+            SIMULATED_TIME => Some(length_s),
+            _ if self.is_event_rate() => count().filter(|_| length_s > 0.0).map(|count| count * SECONDS_PER_HOUR / length_s),
+            _ => count(),
+        }
+    }
+
+    /// Whether judging this metric needs the value of that name.
+    fn needs(&self, name: &str) -> bool {
+        *self.name == *name
+            || self.is_event_rate() && name == SIMULATED_TIME
+            || self.inputs().iter().any(|input| *input.name == *name)
+    }
+}
+
+#[easy_ext::ext(ClaimEventRateExt)]
+pub impl Claim {
+    /// The comparison, if it bounds a rate of events.
+    fn event_rate(&self) -> Option<&Comparison> {
+        match self {
+            Claim::Compare(comparison) if self.metric().is_some_and(MetricRef::is_event_rate) => Some(comparison),
+            _ => None,
+        }
+    }
+}
+
+/// The events of several runs.
+#[derive(Default)]
+pub struct EventCounts {
+    runs: u64,
+    pub runs_without_value: u64,
+    events: f64,
+    hours: f64,
+    /// The sum of events² / hours over the runs.
+    squares: f64,
+}
+
+impl EventCounts {
+    pub fn add_run(&mut self, per_hour: &str, run: &impl RunResults) {
+        let (Some(rate), Some(length_s)) = (run.metric(per_hour), run.metric(SIMULATED_TIME)) else {
+            self.runs_without_value += 1;
+            return;
+        };
+        let hours = length_s / SECONDS_PER_HOUR;
+        self.runs += 1;
+        self.events += rate * hours;
+        self.hours += hours;
+        self.squares += rate * rate * hours;
+    }
+
+    /// How many times the counts of the runs vary more than those of independent events: Pearson's statistic by its degrees of
+    /// freedom, and at least 1.
+    fn dispersion(&self) -> f64 {
+        if self.runs < 2 || self.events <= 0.0 {
+            return 1.0;
+        }
+        ((self.squares * self.hours / self.events - self.events) / (self.runs - 1) as f64).max(1.0)
+    }
+
+    /// The events per hour, with their interval.
+    pub fn estimate(&self, level: f64) -> (f64, Interval) {
+        let (events, hours) = self.as_independent_events();
+        let Interval { low, high } = poisson_interval(round(events), level);
+        (round(self.events / self.hours), Interval { low: low / hours, high: high / hours })
+    }
+
+    /// The events and the hours, both divided by the dispersion, so that a burst weighs about as much as one event.
+    pub fn as_independent_events(&self) -> (f64, f64) {
+        (self.events / self.dispersion(), self.hours / self.dispersion())
+    }
+}
+
+/// Keeps a rate that is exactly the bound from falling on either side by chance.
+fn round(value: f64) -> f64 {
+    format!("{value:.9e}").parse().unwrap_or(value)
+}
+
+pub(super) fn format_rate(per_hour: f64) -> String {
+    format!("{}{PER_HOUR}", crate::numbers::format_value(per_hour, Unit::Count))
+}
+
+impl Comparison {
+    /// Compares the rate of the events in one or more runs with the bound.
+    pub(super) fn judge_events(&self, counts: &EventCounts) -> ExpectationVerdict {
+        if counts.runs_without_value > 0 {
+            let observed = format!("{} without a count, which is a failure", count_with_noun(counts.runs_without_value, "run"));
+            let value = Some(self.worst_value());
+            return ExpectationVerdict { standing: VerdictStatus::Failed, observed, value, ..ExpectationVerdict::default() };
+        }
+        let level = self.level();
+        let (rate, interval) = counts.estimate(level);
+        let standing = match self.confidence {
+            Some(_) => self.judge_interval(interval),
+            None => VerdictStatus::from_bool(self.accepts(rate)),
+        };
+        let observed = format!(
+            "{} in {} of simulated time, a rate of {}, {} % interval {} to {}",
+            format_number(round(counts.events)),
+            format_value(round(counts.hours * SECONDS_PER_HOUR), Unit::Seconds),
+            format_rate(rate),
+            percent(level),
+            format_rate(interval.low),
+            format_rate(interval.high)
+        );
+        let (value, interval) = (Some(rate), Some(interval));
+        let mut verdict = ExpectationVerdict { standing, observed, value, interval, ..ExpectationVerdict::default() };
+        let hours_needed = poisson_interval(0.0, level).high / self.bound;
+        if self.comparator.is_upper_bound()
+            && standing != VerdictStatus::Failed
+            && self.bound > 0.0
+            && counts.hours < hours_needed
+        {
+            let runs = libm::ceil(hours_needed / counts.hours * counts.runs as f64) as u64;
+            verdict.add_remark(format!(
+                "too short to establish the bound, which takes {} runs without an event",
+                format_count(runs)
+            ));
+        }
+        verdict
+    }
+}

@@ -1,0 +1,193 @@
+//! A *formula* is the tree of a measure or of an expectation. Its leaves are metrics of one run, or statistics over many.
+
+use super::{DURATION, ExpressionError, LATENCY, MetricRef, Statistic, WINDOW_LATENCY, dimension_of, dimension_per_second};
+use crate::arithmetic::{Binary, Dimension, Expression, Node};
+use crate::methods::*;
+use crate::metrics::{self, Unit};
+use crate::reading::Reading;
+use crate::statistics::{LatencyScope, Quantile, Support};
+
+pub type Formula = Expression<Term>;
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum Term {
+    /// A metric, or the verdict of a check ([`MetricRef::of_check`]).
+    Metric(MetricRef),
+    OverRuns(Aggregate, Formula),
+}
+
+/// How the values of many runs become one number.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Aggregate {
+    Statistic(Statistic),
+    /// The share of the runs in which a condition holds.
+    Share,
+    /// A latency quantile over the operations of all runs.
+    Pooled(Quantile, LatencyScope),
+    /// All events divided by all simulated time, per hour. The formula is the metric `NAME/h`.
+    EventRate,
+    /// The formula combines statistics, as `max(x) - min(x)` does.
+    Combined,
+}
+
+/// Which metrics without a value count as infinite in a comparison, in the released fields of CSV and JSON.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Infinite {
+    Nothing,
+    Times,
+    /// Also counts until an event, such as `convergence.rounds`.
+    TimesAndCounts,
+}
+
+/// A formula over more shares than this is not tested for being a share itself.
+const SHARES_MAX: usize = 6;
+
+impl Formula {
+    pub fn of_metric(metric: &MetricRef) -> Formula {
+        let dimension = if metric.is_per_second() { dimension_per_second(metric.unit) } else { dimension_of(metric.unit) };
+        let leaf = Formula::of_leaf(Term::Metric(metric.clone()), dimension);
+        Formula { is_condition: metric.check().is_some() || metric.is_condition(), text: metric.name.to_string(), ..leaf }
+    }
+
+    /// The mean latency of a run.
+    pub fn of_latency(scope: LatencyScope) -> Formula {
+        Formula::of_metric(&MetricRef::metric(if scope == LatencyScope::Run { LATENCY } else { WINDOW_LATENCY }, Unit::Seconds))
+    }
+
+    pub fn metric(&self) -> Option<&MetricRef> {
+        if let Term::Metric(metric) = self.leaf()? { Some(metric) } else { None }
+    }
+
+    pub fn over_runs(&self) -> Option<(Aggregate, &Formula)> {
+        if let Term::OverRuns(aggregate, formula) = self.leaf()? { Some((*aggregate, formula)) } else { None }
+    }
+
+    /// The distinct metrics that the formula reads.
+    pub fn inputs(&self) -> Vec<MetricRef> {
+        let all = self.leaves().flat_map(|term| match term {
+            Term::Metric(metric) => vec![metric.clone()],
+            Term::OverRuns(_, formula) => formula.inputs(),
+        });
+        let mut inputs = Vec::new();
+        for metric in all {
+            if !inputs.contains(&metric) {
+                inputs.push(metric);
+            }
+        }
+        inputs
+    }
+
+    /// The number of operands and operators.
+    pub(super) fn size(&self) -> usize {
+        self.parts().map(|part| 1 + part.over_runs().map_or(0, |(_, formula)| formula.size())).sum()
+    }
+
+    /// Fails unless each run has its own value.
+    pub fn require_value_of_run(&self) -> Result<(), ExpressionError> {
+        if self.constant().is_some() {
+            return Err(self.error("the measure uses no metric; write one, such as messages.total"));
+        }
+        let Some(statistic) = self.parts().find(|part| part.over_runs().is_some()) else { return Ok(()) };
+        let rule = "a statistic must enclose the whole expression, as in p99(messages.total / nodes)";
+        let error = statistic.error(format!("{} is not a metric of one run; {rule}", statistic.text));
+        Err(error.with_help("an expectation compares one statistic with a bound that uses no metric"))
+    }
+
+    /// The value in one run, whose metrics `reading_of` looks up.
+    pub fn read(&self, reading_of: &dyn Fn(&MetricRef) -> Reading) -> Reading {
+        if let Some(metric) = self.metric() {
+            return reading_of(metric);
+        }
+        let is_condition = |metric: &MetricRef| metric.check().is_some() || metric.is_condition();
+        let operand = |term: &Term| match term {
+            Term::Metric(metric) if is_condition(metric) => reading_of(metric).number(),
+            Term::Metric(metric) => reading_of(metric).compared(),
+            Term::OverRuns(..) => None,
+        };
+        if let Some(number) = self.evaluate(&mut |term| operand(term)) {
+            return Reading::Number(number);
+        }
+        let is_never = |term: &Term, must_be_condition: bool| matches!(term, Term::Metric(metric) if is_condition(metric) == must_be_condition && reading_of(metric).is_never());
+        if self.is_condition {
+            return if self.leaves().any(|term| is_never(term, true)) { Reading::Never(None) } else { Reading::Undefined };
+        }
+        let limit = self.evaluate_with_infinity(&mut |term| operand(term));
+        if !self.leaves().any(|term| is_never(term, false)) {
+            return if limit == Some(f64::INFINITY) { Reading::NoTime } else { Reading::Undefined };
+        }
+        match limit {
+            // The formula grows with the unfinished value, so it exceeds what it would be if the wait had ended with the run.
+            Some(f64::INFINITY) => Reading::Never(self.evaluate(&mut |term| match term {
+                Term::Metric(metric) => match reading_of(metric) {
+                    Reading::Never(exceeded) => exceeded,
+                    reading => reading.number(),
+                },
+                Term::OverRuns(..) => None,
+            })),
+            // Such as `min(x, 5s)` or `1s / x`.
+            Some(limit) if limit.is_finite() => Reading::Number(limit),
+            _ => Reading::Undefined,
+        }
+    }
+
+    /// Whether the formula takes the scenario's `duration` for the length of a run. Comparing a time with it does not.
+    pub fn uses_duration(&self) -> bool {
+        let is_duration = |part: &Formula| part.constant().is_some() && mentions_duration(&part.text);
+        self.parts().any(|part| match &part.node {
+            Node::Constant(..) => is_duration(part) && part.dimension != Dimension::Time,
+            Node::Binary(Binary::Multiply | Binary::Divide, sides) => sides.iter().any(is_duration),
+            Node::Leaf(term) => match &**term {
+                Term::Metric(metric) => metric.derivation().is_some_and(|derivation| derivation.uses_duration),
+                Term::OverRuns(_, formula) => formula.uses_duration(),
+            },
+            _ => false,
+        })
+    }
+
+    /// The value in one run for the released fields, whose metrics `metric_of` looks up.
+    pub fn value(&self, infinite: Infinite, metric_of: &dyn Fn(&str) -> Option<f64>) -> Option<f64> {
+        let is_infinite = |metric: &MetricRef| match infinite {
+            Infinite::Nothing => false,
+            Infinite::Times => metric.unit == Unit::Seconds,
+            Infinite::TimesAndCounts => metric.unit == Unit::Seconds || metrics::is_censored(&metric.name),
+        };
+        if let Some(metric) = self.metric() {
+            return metric_of(&metric.name);
+        }
+        self.evaluate(&mut |term| match term {
+            Term::Metric(metric) => metric_of(&metric.name).or_else(|| is_infinite(metric).then_some(f64::INFINITY)),
+            Term::OverRuns(..) => None,
+        })
+    }
+
+    pub fn unit(&self) -> Unit {
+        match self.metric() {
+            Some(metric) => metric.unit,
+            None if self.is_condition || self.is_share() => Unit::Ratio,
+            None => super::unit_of(self.dimension),
+        }
+    }
+
+    pub fn is_signed(&self) -> bool {
+        self.may_be_negative(&|term| matches!(term, Term::Metric(metric) if metric.support() == Support::Real))
+    }
+
+    /// Whether all inputs are shares, and the result is one too whenever each of them is 0, 1/2 or 1.
+    fn is_share(&self) -> bool {
+        let inputs = self.inputs();
+        let is_share_at = |corner: u32| {
+            let digit = |index: usize| f64::from(corner / 3_u32.pow(index as u32) % 3) / 2.0;
+            let value = self.value(Infinite::Nothing, &|name| inputs.iter().position(|input| *input.name == *name).map(digit));
+            value.is_some_and(|value| (0.0..=1.0).contains(&value))
+        };
+        self.dimension == Dimension::Plain
+            && inputs.len() <= SHARES_MAX
+            && inputs.iter().all(|input| input.unit == Unit::Ratio)
+            && (0..3_u32.pow(inputs.len() as u32)).all(is_share_at)
+    }
+}
+
+/// Whether a user's text has the name `duration`.
+pub fn mentions_duration(text: &str) -> bool {
+    text.split(|next: char| !next.is_alphanumeric() && !['_', '.'].contains(&next)).any(|word| word == DURATION)
+}

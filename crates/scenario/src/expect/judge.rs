@@ -1,0 +1,217 @@
+//! Judges expectations (the checks and bounds in a scenario's `[expect]` table) over one run or several.
+//!
+//! A check, or a comparison without a statistic, must hold in every run. A statistic is judged by its point estimate; its
+//! confidence interval is only reported. If the expectation states a confidence level, the interval decides instead, and the
+//! expectation is undecided as long as the interval contains the bound. The statistic of a single run is that run's value.
+//!
+//! A run that lacks the metric counts as infinitely bad; for example, a run that never converges has no `convergence.time`.
+//! Likewise, a run in which the condition of a rate is undecided counts against the rate. The exception is a run whose
+//! replicas were still converging because clients sent until its end: it leaves a bound on convergence undecided.
+
+use super::checks::finding_in;
+use super::format::{format_metric, format_value};
+use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
+use super::{Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
+use crate::methods::*;
+use crate::metrics::Unit;
+use crate::numbers::count_with_noun;
+use quorate_check::Verdict;
+use quorate_harness::judge::{Finding, Status};
+
+impl Expectation {
+    pub fn judge_one(&self, run: &impl RunResults) -> ExpectationVerdict {
+        if let Some(comparison) = self.claim.event_rate() {
+            let mut counts = EventCounts::default();
+            counts.add_run(comparison.subject.name(), run);
+            return comparison.judge_events(&counts).with_counts_of_one_run();
+        }
+        let value = match &self.claim {
+            Claim::Check(_) => None,
+            Claim::Compare(comparison) => Some(comparison.value_of(run)),
+        };
+        let observed = self.claim.describe_run(run);
+        let (standing, observed) = match self.claim.needs_several_runs() {
+            Some(subject_name) => {
+                (VerdictStatus::Undecided, format!("{observed}; {subject_name} needs several runs: add --seeds 100"))
+            }
+            None => (self.claim.judge_run(run), observed),
+        };
+        ExpectationVerdict { standing, observed, value, ..ExpectationVerdict::default() }.with_counts_of_one_run()
+    }
+
+    /// Judges runs in seed order.
+    pub fn judge_many<S: RunResults>(&self, runs: &[S], rule: StoppingRule) -> ExpectationVerdict {
+        let mut tally = ExpectationTally::new(self);
+        runs.iter().for_each(|run| tally.add_run(run));
+        let values_of =
+            |metric: &super::MetricRef| runs.iter().map(|run| run.metric(&metric.name)).collect::<Vec<_>>().into_iter();
+        let mut verdict = tally.verdict(values_of, runs.iter().map(RunResults::latencies), rule);
+        let missing = self.reading().map(|metric| (&metric.name, values_of(metric).filter(Option::is_none).count() as u64));
+        // The sentence about a single run already says that its value is missing.
+        let of_one_run = (runs.len() == 1).then(|| verdict.observed.clone());
+        if let Some((name, count @ 1..)) = missing {
+            verdict.add_remark(format!("{} without {name} counted as the worst case", count_with_noun(count, "run")));
+        }
+        ExpectationVerdict { observed: of_one_run.unwrap_or(verdict.observed), ..verdict }
+    }
+}
+
+impl Claim {
+    /// Judges the condition of a rate with an upper bound. A run without the metric satisfies it, and so counts against the rate.
+    /// Only a time that has no value is certainly not short.
+    fn judge_as_harm(&self, run: &impl RunResults) -> VerdictStatus {
+        let status = self.judge_run(run);
+        let Claim::Compare(comparison) = self else { return status };
+        let is_measured_time =
+            comparison.subject.unit() == Unit::Seconds && !self.metric().is_some_and(super::MetricRef::is_derived);
+        let asks_for_short_time = is_measured_time && comparison.worst_value() == f64::INFINITY;
+        let lacks_value = comparison.measured(run).is_none() && !asks_for_short_time;
+        if status == VerdictStatus::Failed && lacks_value { VerdictStatus::Held } else { status }
+    }
+
+    /// The reason why a bound is undecided: the run ended before the metric had its final value.
+    fn premature_reason<'r>(&self, run: &'r impl RunResults) -> Option<&'r str> {
+        if matches!(self, Claim::Compare(_)) && run.check(super::checks::NO_STORM).is_some() {
+            return Some(super::checks::ENDED_BY_STORM);
+        }
+        let Claim::Compare(comparison @ Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) =
+            self
+        else {
+            return None;
+        };
+        if comparison.accepts(comparison.value_of(run)) {
+            return None;
+        }
+        metric.inputs().iter().find_map(|input| match input.check() {
+            Some(_) => {
+                run.metric(&input.name).or(run.metric(&metric.name)).is_none().then_some("a check in the condition is undecided")
+            }
+            None => crate::expect::checks::premature_metric_reason(&input.name, run),
+        })
+    }
+
+    /// Describes the value or evidence that a run produced for this claim.
+    pub(super) fn describe_run(&self, run: &impl RunResults) -> String {
+        if let Some(reason) = self.premature_reason(run) {
+            return reason.to_string();
+        }
+        match self {
+            Claim::Check(name) => judge_check(name, run).1,
+            Claim::Compare(comparison) => match &comparison.subject {
+                Subject::Rate(condition) => condition.describe_run(run),
+                Subject::EachRun(metric) | Subject::Statistic(_, metric) if !self.pools_latencies() => {
+                    match run.metric(&metric.name) {
+                        Some(value) if metric.is_event_rate() => super::format_rate(value),
+                        _ if metric.is_condition() => metric.describe_inputs(run),
+                        Some(value) => format_metric(value, metric),
+                        None if metric.is_derived() => {
+                            format!("this run has no {}, which counts as a failure: {}", metric.name, metric.describe_inputs(run))
+                        }
+                        None => format!("this run has no {}, which counts as a failure", metric.name),
+                    }
+                }
+                _ => match comparison.pooled_latency_of(run) {
+                    Some(value) => format_value(value, Unit::Seconds),
+                    None => NO_ANSWERED_OPERATION.to_string(),
+                },
+            },
+        }
+    }
+}
+
+#[easy_ext::ext(ClaimJudgeExt)]
+pub impl Claim {
+    /// Judges one run in isolation. A statistic reduces to the run's own value, and a rate fails if this run counts against it.
+    fn judge_run(&self, run: &impl RunResults) -> VerdictStatus {
+        match self {
+            Claim::Check(name) => judge_check(name, run).0,
+            // If the rate has an upper bound, the runs that satisfy the condition are the bad ones.
+            Claim::Compare(Comparison { subject: Subject::Rate(condition), comparator, .. }) if comparator.is_upper_bound() => {
+                condition.judge_as_harm(run).negated()
+            }
+            Claim::Compare(Comparison { subject: Subject::Rate(condition), .. }) => condition.judge_run(run),
+            Claim::Compare(_) if self.premature_reason(run).is_some() => VerdictStatus::Undecided,
+            Claim::Compare(comparison) => VerdictStatus::from_bool(comparison.accepts(comparison.value_of(run))),
+        }
+    }
+
+    /// If a single run cannot decide the claim, returns a noun phrase for the error message, such as "a rate".
+    fn needs_several_runs(&self) -> Option<&'static str> {
+        match self {
+            Claim::Compare(Comparison { subject: Subject::Statistic(Statistic::StandardDeviation, _), .. }) => {
+                Some("a standard deviation")
+            }
+            Claim::Compare(Comparison { subject: Subject::Rate(_), .. }) => Some("a rate"),
+            _ => None,
+        }
+    }
+}
+
+impl Comparison {
+    /// Returns the run's value, or the worst possible value if the run has none. For a rate, the value is 1 if the condition
+    /// holds and 0 otherwise.
+    pub(super) fn value_of(&self, run: &impl RunResults) -> f64 {
+        self.measured(run).unwrap_or(self.worst_value())
+    }
+
+    fn measured(&self, run: &impl RunResults) -> Option<f64> {
+        match &self.subject {
+            Subject::EachRun(metric) | Subject::Statistic(_, metric) if self.subject.pooled().is_none() => {
+                run.metric(&metric.name)
+            }
+            Subject::Rate(condition) if self.comparator.is_upper_bound() => {
+                Some(f64::from(condition.judge_as_harm(run) == VerdictStatus::Held))
+            }
+            Subject::Rate(condition) => Some(f64::from(condition.judge_run(run) == VerdictStatus::Held)),
+            _ => self.pooled_latency_of(run),
+        }
+    }
+
+    /// The run's own value of a quantile over operations.
+    fn pooled_latency_of(&self, run: &impl RunResults) -> Option<f64> {
+        let (quantile, scope) = self.subject.pooled()?;
+        scope.select(run.latencies()).quantile(quantile)
+    }
+
+    /// Returns positive or negative infinity, whichever violates any bound of this comparison.
+    pub(super) fn worst_value(&self) -> f64 {
+        match self.comparator {
+            Comparator::Less | Comparator::AtMost | Comparator::Equal => f64::INFINITY,
+            Comparator::Greater | Comparator::AtLeast => f64::NEG_INFINITY,
+        }
+    }
+
+    /// Orders values by how much they violate the bound, or how little they satisfy it.
+    pub(super) fn badness(&self, value: f64) -> f64 {
+        match self.comparator {
+            Comparator::Equal => (value - self.bound).abs(),
+            Comparator::Less | Comparator::AtMost => value,
+            Comparator::Greater | Comparator::AtLeast => -value,
+        }
+    }
+
+    pub(super) fn accepts(&self, value: f64) -> bool {
+        self.comparator.holds(value, self.bound)
+    }
+}
+
+pub(super) const NO_ANSWERED_OPERATION: &str = "no operation was answered, which counts as a failure";
+
+/// Returns the status of a check in a run, together with the evidence for a violation or the reason why it is undecided.
+fn judge_check(name: &'static str, run: &impl RunResults) -> (VerdictStatus, String) {
+    let Some((verdict, finding)) = run.check(name).zip(finding_in(run, name)) else {
+        return (VerdictStatus::Undecided, format!("{name} was not evaluated in this run"));
+    };
+    match verdict {
+        Verdict::Ok => (VerdictStatus::Held, "ok".to_string()),
+        Verdict::Violation(evidence) => (VerdictStatus::Failed, evidence.clone()),
+        Verdict::Unknown(reason) => (VerdictStatus::Undecided, reason.clone()),
+        // A skipped check normally counts as held, but must not satisfy an expectation that explicitly asks for it.
+        Verdict::NotJudged(text) => (VerdictStatus::Undecided, describe_unjudged(&finding, text)),
+    }
+}
+
+/// Describes a check that was not judged. `text` is that of its verdict.
+pub fn describe_unjudged(finding: &Finding, text: &str) -> String {
+    format!("not judged: {}", if finding.status == Status::NothingSeen { &finding.reason } else { text })
+}

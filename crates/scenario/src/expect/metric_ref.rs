@@ -1,0 +1,96 @@
+//! Defines how an expectation refers to a registered metric or to a filtered message count.
+
+use crate::metrics::Unit;
+use quorate_engine::actor::{MessageKind, MessagePurpose};
+use quorate_engine::internal::{Retries, role_of};
+use quorate_harness::hosted::intern;
+use std::sync::Arc;
+
+/// A metric that an expectation or a table refers to.
+#[derive(Clone, PartialEq, Debug)]
+pub struct MetricRef {
+    /// The metric's name. A filtered message count uses its canonical spelling, such as `messages(kind = append, per_op)`.
+    pub name: Arc<str>,
+    pub unit: Unit,
+    /// Where the value comes from.
+    pub of: MetricSource,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum MetricSource {
+    /// A metric from the registry, by name.
+    Metric(&'static str),
+    /// Counts the messages between replicas that match a filter.
+    Messages(MessageFilter),
+}
+
+/// Selects messages between replicas.
+#[derive(Clone, PartialEq, Debug)]
+pub struct MessageFilter {
+    pub kind: Option<&'static str>,
+    /// The purpose of the messages, such as heartbeat or retry.
+    pub role: Option<MessagePurpose>,
+    /// Count bytes instead of messages.
+    pub bytes: bool,
+    /// Divide by the number of answered operations.
+    pub per_op: bool,
+}
+
+#[easy_ext::ext(MessageFilterExt)]
+pub impl MessageFilter {
+    /// The selected part of the messages of one kind, or of their bytes.
+    fn amount(&self, kind: &MessageKind, sent: u64, bytes: u64, retries: Retries) -> u64 {
+        if kind.role == MessagePurpose::Client || self.kind.is_some_and(|name| name != kind.name) {
+            return 0;
+        }
+        let (all, retried) = if self.bytes { (bytes, retries.bytes) } else { (sent, retries.sent()) };
+        match self.role {
+            None => all,
+            Some(MessagePurpose::Retry) => retried,
+            Some(role) if role == role_of(*kind, None) => all - retried,
+            Some(_) => 0,
+        }
+    }
+}
+
+impl MetricRef {
+    pub fn metric(name: &'static str, unit: Unit) -> MetricRef {
+        MetricRef { name: Arc::from(name), unit, of: MetricSource::Metric(name) }
+    }
+
+    /// Whether this is a filtered message count or the metric of a named table, which runs keep only on request.
+    pub(crate) fn is_filtered(&self) -> bool {
+        matches!(self.of, MetricSource::Messages(_)) || self.name.ends_with(')')
+    }
+
+    /// Creates a reference to a filtered message count. Unfiltered counts are registered metrics; use [`MetricRef::metric`] for
+    /// them.
+    pub fn messages(filter: MessageFilter) -> MetricRef {
+        let mut filters = Vec::new();
+        filters.extend(filter.kind.map(|kind| format!("kind = {kind}")));
+        filters.extend(filter.role.map(|role| format!("role = {}", role.name())));
+        filters.extend(filter.per_op.then(|| "per_op".to_string()));
+        let (base, unit) = if filter.bytes { ("bytes", Unit::Bytes) } else { ("messages", Unit::Count) };
+        MetricRef { name: Arc::from(format!("{base}({})", filters.join(", "))), unit, of: MetricSource::Messages(filter) }
+    }
+}
+
+#[easy_ext::ext(MetricRefExt)]
+pub impl MetricRef {
+    /// The verdict of a check as a number: 1 if it holds, and 0 if it is violated, whether or not the protocol promises it.
+    fn of_check(name: &'static str) -> MetricRef {
+        MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Metric(name) }
+    }
+
+    /// A column of a stored result.
+    fn stored(name: &str, unit: Unit) -> MetricRef {
+        let check = name.strip_prefix("rate(").and_then(|rest| rest.strip_suffix(')')).filter(|_| unit == Unit::Ratio);
+        check.map_or_else(|| MetricRef::metric(intern(name), unit), |check| MetricRef::of_check(intern(check)))
+    }
+
+    /// The inverse of [`MetricRef::of_check`].
+    fn check(&self) -> Option<&'static str> {
+        let MetricSource::Metric(name) = self.of else { return None };
+        (self.name.strip_prefix("rate(")?.strip_suffix(')')? == name).then_some(name)
+    }
+}

@@ -1,0 +1,134 @@
+//! Defines the input ([`RunResults`]) and the output ([`ExpectationVerdict`]) of judging an expectation: a check or a bound that
+//! a scenario requires of its runs.
+
+use crate::statistics::{Interval, Latencies};
+use quorate_check::Verdict;
+use quorate_harness::judge::Finding;
+use std::borrow::Cow;
+
+/// Introduces the example that follows a count of runs.
+pub const IN_THE_FIRST: &str = "in the first: ";
+
+/// The view of a run that expectations are evaluated on.
+pub trait RunResults {
+    /// Returns a metric in its registered unit, or `None` if the run produced no value for it.
+    fn metric(&self, name: &str) -> Option<f64>;
+
+    /// Returns the verdict of a check, or `None` if the check was not evaluated in this run.
+    fn check(&self, name: &str) -> Option<&Verdict>;
+
+    /// The findings behind the verdicts, as far as the run has kept them.
+    fn known_findings(&self) -> &[Finding] {
+        &[]
+    }
+
+    /// The latencies of the answered operations.
+    fn latencies(&self) -> Cow<'_, Latencies> {
+        Cow::Owned(Latencies::default())
+    }
+}
+
+/// Whether an expectation, a check or a whole run held. Ordered from best to worst, so `max` combines statuses.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub enum VerdictStatus {
+    Held,
+    /// The available runs are inconclusive.
+    #[default]
+    Undecided,
+    Failed,
+}
+
+impl VerdictStatus {
+    pub fn name(self) -> &'static str {
+        match self {
+            VerdictStatus::Held => "held",
+            VerdictStatus::Failed => "failed",
+            VerdictStatus::Undecided => "undecided",
+        }
+    }
+
+    /// Such as `failed in 2 of 100 runs`.
+    pub(crate) fn in_runs(self, count: u64, runs: u64) -> String {
+        format!("{} in {count} of {runs} runs", self.name())
+    }
+
+    pub(super) fn negated(self) -> VerdictStatus {
+        match self {
+            VerdictStatus::Held => VerdictStatus::Failed,
+            VerdictStatus::Failed => VerdictStatus::Held,
+            VerdictStatus::Undecided => VerdictStatus::Undecided,
+        }
+    }
+}
+
+#[easy_ext::ext(VerdictStatusExt)]
+pub impl VerdictStatus {
+    /// Like [`VerdictStatus::in_runs`], with the description of the first such run.
+    fn with_example(self, count: u64, runs: u64, first_run: &str) -> String {
+        format!("{}; {IN_THE_FIRST}{first_run}", self.in_runs(count, runs))
+    }
+
+    fn from_bool(holds: bool) -> VerdictStatus {
+        if holds { VerdictStatus::Held } else { VerdictStatus::Failed }
+    }
+}
+
+/// Whether results are tested once or after every run. Repeated testing needs wider intervals.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StoppingRule {
+    /// The results are tested once, after a number of runs that was fixed in advance.
+    FixedSample,
+    /// The results are tested after every run, and the runs stop as soon as the expectation is decided.
+    Sequential {
+        /// The maximum number of runs.
+        budget: u64,
+    },
+}
+
+/// The verdict on an expectation, with its evidence. Runs are identified by their index.
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct ExpectationVerdict {
+    /// Whether the expectation held, failed or is undecided.
+    pub standing: VerdictStatus,
+    /// A human-readable description of the measurement.
+    pub observed: String,
+    /// Caveats, such as runs without the metric or an unreliable interval. `observed` contains them too.
+    pub remarks: Vec<String>,
+    /// The value that was compared with the bound; may be infinite. `None` for a check.
+    pub value: Option<f64>,
+    /// The confidence interval of `value`, for a statistic over several runs.
+    pub interval: Option<Interval>,
+    /// Number of runs that fail the expectation when judged individually, or that count against a rate.
+    pub failed: u64,
+    /// Number of runs that are undecided when judged alone.
+    pub undecided: u64,
+    /// The first run that fails when judged alone.
+    pub first_failed: Option<usize>,
+    /// The run that violates the bound the most or satisfies it the least. For a check, the first run that fails.
+    pub worst: Option<usize>,
+}
+
+impl ExpectationVerdict {
+    /// Copies the counts and indices of failed runs from `per_run`.
+    pub(super) fn with_run_counts(self, per_run: ExpectationVerdict) -> ExpectationVerdict {
+        let ExpectationVerdict { failed, undecided, first_failed, worst, .. } = per_run;
+        ExpectationVerdict { failed, undecided, first_failed, worst, ..self }
+    }
+
+    /// Fills in the counts and indices for a verdict on a single run.
+    pub(super) fn with_counts_of_one_run(self) -> ExpectationVerdict {
+        let [failed, undecided] =
+            [VerdictStatus::Failed, VerdictStatus::Undecided].map(|status| u64::from(self.standing == status));
+        let first_failed = (failed > 0).then_some(0);
+        ExpectationVerdict { failed, undecided, first_failed, worst: first_failed, ..self }
+    }
+}
+
+#[easy_ext::ext(ExpectationVerdictExt)]
+pub impl ExpectationVerdict {
+    /// Adds a caveat to both `remarks` and `observed`.
+    fn add_remark(&mut self, remark: String) {
+        self.observed += &format!("; {remark}");
+        self.remarks.push(remark);
+    }
+}

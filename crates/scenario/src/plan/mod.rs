@@ -1,0 +1,484 @@
+//! Defines [`Plan`]: a validated scenario with all defaults filled in, as plain data. [`crate::scenario::parse_with`] creates plans.
+//!
+//! *Planned operations* are listed in the scenario with fixed times, whereas a *population* is a group of clients that generate
+//! their own operations. The *nemesis* injects random faults.
+
+mod additions;
+mod branches;
+mod data_files;
+pub(crate) mod editing_session;
+mod engine_network;
+mod fault_times;
+pub mod faults;
+pub(crate) mod fresh_keys;
+pub(crate) mod measures;
+mod memo;
+pub(crate) mod network;
+pub(crate) mod provisos;
+mod scope;
+mod shared_links;
+pub(crate) mod traces;
+mod unlinked;
+pub(crate) mod window;
+
+pub(crate) use additions::Additions;
+pub use additions::Gate;
+pub use branches::branch_off;
+pub(crate) use data_files::{ColumnUsage, DataFiles, Skipped};
+pub use data_files::{DataContent, DataFile, Direction, DurationRange, Reading};
+pub use engine_network::{DEFAULT_CLASS, REGION_CLASSES};
+pub(crate) use engine_network::{InvalidLinks, LINKS_MAX, engine_network};
+pub(crate) use fault_times::{FaultRanges, TimelineEvent};
+pub use faults::is_of_machine;
+pub use faults::{FaultAction, FaultEntry, Flapping};
+pub(crate) use measures::default_interval;
+pub(crate) use memo::Memo;
+pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
+pub(crate) use provisos::SetAside;
+pub use scope::PlanScope;
+pub(crate) use shared_links::SharedBandwidths;
+pub(crate) use traces::{LISTED_ROWS_MAX, VALUE_BYTES_MAX, reference_table, select_rows, with_mean_size};
+pub(crate) use unlinked::starts_with_node_and_edge_counts;
+pub use window::Window;
+
+use crate::arithmetic::Quantity;
+use crate::expect::{Expectation, MetricRef, SIMULATED_TIME};
+use crate::methods::*;
+use editing_session::EditingSession;
+use quorate_engine::collections::CompactSort;
+use quorate_engine::fault::ScheduledFault;
+use quorate_engine::id::NodeSet;
+use quorate_engine::internal::set_expected_costs;
+use quorate_engine::monitoring::Monitoring;
+use quorate_engine::nemesis::{Nemesis, NemesisContext};
+use quorate_engine::outcome::Digest;
+use quorate_engine::random::{Draw, Probability, Purpose, RandomStreams};
+use quorate_engine::script::Script;
+use quorate_engine::setup::{
+    Branch, ClockGroup, DiskGroup, HostGroup, Network, Population, Settings, Setup, StopCondition, TieBreak,
+};
+use quorate_engine::time::{Nanos, SECOND, Time};
+use quorate_engine::wire::Wire;
+use quorate_engine::workload::Access;
+use quorate_harness::hosted::PROBE;
+use quorate_harness::options::{Field, OptionValue, Value, Values};
+use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
+use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
+
+/// The first version of the scenario format. A scenario may also have `schema = 2`, which selects other defaults.
+pub const SCHEMA: u32 = 1;
+
+/// Default number of seeds for continuous integration.
+pub const CI_SEEDS: u32 = 20;
+
+/// A valid scenario.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Plan {
+    /// Contains only a-z, 0-9 and -.
+    pub name: String,
+    /// A one-sentence description of the scenario. May be empty.
+    pub summary: String,
+    /// What students can learn from the scenario.
+    pub teaches: Option<String>,
+    pub seed: u64,
+    /// The run ends at this time.
+    pub duration: Nanos,
+    /// The condition, if any, that ends the run before `duration`.
+    pub until: StopCondition,
+    pub protocol: ProtocolRef,
+    /// The protocol's options. Each is within its bounds; the protocol validates their combination when it starts.
+    pub options: Values,
+    /// Options that are chosen at random for each seed, with their candidate values (at least two). `options` holds the first.
+    /// [`Values::candidate`] gives the floats and distributions that the values stand for.
+    pub drawn: Vec<(&'static str, Vec<Value>)>,
+    /// `right` for the correct protocol, or the name of a variant with a planted mistake.
+    pub variant: &'static str,
+    /// How simultaneous events are ordered.
+    pub ties: TieBreak,
+    /// Number of nodes: at least 1.
+    pub nodes: u32,
+    /// The named parameters with their values, in the order of the file. Expressions in other fields are already evaluated.
+    pub parameters: Vec<(String, Quantity)>,
+    /// Number of clients that send planned operations. Each replica that receives a planned operation has its own client.
+    pub clients: u32,
+    pub regions: Vec<Region>,
+    /// `[network]` as written.
+    pub network: NetworkPlan,
+    /// The network for the engine. Derived from `network` and `regions`, except for its [`Network::settings`].
+    pub links: Network,
+    /// Processing times, inbox limits and egress bandwidths of hosts.
+    pub hosts: Vec<HostGroup>,
+    /// Write latencies and capacities of disks.
+    pub disks: Vec<DiskGroup>,
+    /// Clock offsets, drifts and jumps. A node without an entry has a perfect clock.
+    pub clocks: Vec<ClockGroup>,
+    /// `[[faults]]` as written.
+    pub faults: Vec<FaultEntry>,
+    /// The faults for the engine, in ascending order of time. Derived from `faults`.
+    pub timeline: Vec<ScheduledFault>,
+    pub nemesis: Option<Nemesis>,
+    pub populations: Vec<PopulationEntry>,
+    /// The entries of `[workload]` with planned operations.
+    pub asks: Vec<OperationEntry>,
+    /// The recorded editing session to replay.
+    pub trace: Option<SessionEntry>,
+    /// All planned operations, in ascending order of time. Derived from `asks` and `trace`.
+    pub workload: Vec<ScheduledOperation>,
+    /// Scripted outcomes that replace random draws.
+    pub schedule: Schedule,
+    pub expectations: Vec<Expectation>,
+    /// Filtered message counts, such as `messages(kind = append)`, and the metrics of alerts. Every run measures them. No duplicates.
+    pub slices: Vec<MetricRef>,
+    pub ci: Ci,
+}
+
+/// A reference to a registered protocol. Two references are equal if the protocols have the same name.
+#[derive(Clone, Copy)]
+pub struct ProtocolRef(pub &'static Protocol);
+
+/// An entry of `[workload]` with planned operations.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct OperationEntry {
+    /// Time of the first operation.
+    pub at: Time,
+    /// The replicas that receive the operation. A separate client sends it to each replica.
+    pub from: NodeSet,
+    /// Number of operations per replica: at least 1.
+    pub count: u32,
+    /// Time between two operations. Always set if `count` is above 1.
+    pub every: Option<Nanos>,
+    /// Time after which a client gives up.
+    pub timeout: Option<Nanos>,
+    /// The operation to request.
+    pub ask: ClientOperation,
+}
+
+/// A recorded editing session to replay.
+#[derive(Clone, Debug)]
+pub struct SessionEntry {
+    /// The recording as JSON text, or the path of its file. [`Plan::to_json`] writes this value back.
+    pub written: String,
+    /// The file name for error messages, or `None` if the recording is embedded in the scenario.
+    pub file: Option<String>,
+    pub session: Arc<EditingSession>,
+}
+
+/// Compares only the recordings and ignores whether they came from a file.
+impl PartialEq for SessionEntry {
+    fn eq(&self, other: &SessionEntry) -> bool {
+        self.session == other.session
+    }
+}
+
+/// An entry of `[[workload.clients]]`.
+#[derive(Clone, PartialEq, Debug)]
+pub struct PopulationEntry {
+    pub name: Option<String>,
+    /// Probability that a run includes this population.
+    pub odds: Probability,
+    /// The population's `number` is a hash of `name`, or the entry's index if there is no name.
+    pub population: Population,
+}
+
+/// The `[schedule]` section: scripted outcomes that replace random draws.
+#[derive(Clone, PartialEq, Default, Debug)]
+pub struct Schedule {
+    /// The digest of the run that was recorded.
+    pub digest: Option<Digest>,
+    pub script: Arc<Script>,
+}
+
+/// Settings for continuous integration.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Ci {
+    /// Number of seeds: at least 1.
+    pub seeds: u32,
+    /// Whether `quorate check` skips the scenario.
+    pub skip: bool,
+}
+
+impl Plan {
+    /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
+    pub fn is_hosted(&self) -> bool {
+        self.entry().capabilities.starts_programs
+    }
+
+    /// For a protocol in Python, words that change with its code. A real program has no such mark.
+    #[doc(hidden)]
+    pub fn checksum_of_class(&self) -> Option<&'static str> {
+        let capabilities = self.entry().capabilities;
+        (capabilities.has_outside_code && !capabilities.starts_programs).then_some(self.protocol.source)
+    }
+
+    /// Builds the engine setup for the run with this seed. The key `draw` and ranges of times have no effect here; see [`Plan::for_seed`].
+    pub fn setup(&self, seed: u64) -> Setup {
+        Setup { faults: self.faults_of(seed, self.branches()), ..self.setup_without_faults(seed) }
+    }
+
+    pub(crate) fn setup_without_faults(&self, seed: u64) -> Setup {
+        let populations = self.populations_of(seed);
+        Setup {
+            seed,
+            nodes: self.nodes,
+            clients: self.clients,
+            duration: self.duration,
+            until: self.until,
+            ties: self.ties,
+            network: self.links.clone().with_settings(self.settings_of(seed, &populations)),
+            populations,
+            hosts: self.hosts.clone(),
+            disks: self.disks.clone(),
+            clocks: self.clocks.clone(),
+            faults: Vec::new(),
+            script: self.schedule.script.clone(),
+            records: false,
+            round: self.round_length(seed),
+            verify: false,
+        }
+    }
+
+    /// Returns the populations that the run with this seed includes. Each population is drawn independently.
+    fn populations_of(&self, seed: u64) -> Vec<Population> {
+        self.included_population_indices(seed).into_iter().map(|index| self.populations[index].population.clone()).collect()
+    }
+
+    /// Merges the timeline with the nemesis's faults for this seed. The sort is stable, so timeline faults come first on ties.
+    fn faults_of(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
+        let mut faults = self.timeline.clone();
+        faults.extend(self.nemesis_faults(seed, branches));
+        faults.compact_sort_by_key(|fault| fault.at);
+        faults
+    }
+
+    fn is_swarm(&self) -> bool {
+        self.draws().is_some() || self.additions().is_drawn || self.nemesis.as_ref().is_some_and(|nemesis| nemesis.swarm)
+    }
+
+    /// The checks of cost that an expectation names. No others are run.
+    fn expected_costs(&self) -> Vec<&'static str> {
+        let is_expected = |name: &&str| self.expectations.iter().any(|expectation| expectation.claim.check() == Some(*name));
+        self.entry().declared.cost_checks.iter().map(|check| check.name).filter(is_expected).collect()
+    }
+
+    /// The settings of the run with this seed and these populations.
+    fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
+        let mut settings = self.settings().clone();
+        set_expected_costs(&mut settings, self.expected_costs());
+        settings.withholds_freed_records |= self.is_swarm();
+        // The engine meters the queues within the window. Signatures queue in any scenario.
+        if !populations.is_empty() || self.workload.len() > 1 {
+            settings.metered_periods = self.window(populations, |_| None).periods;
+        }
+        // A seed uses only some triggered patterns, or the preset. They belong to `nemesis`, so a plan without one has neither.
+        if let Some(reactive) = &self.settings().nemesis {
+            settings.nemesis = self.nemesis.as_ref().map(|nemesis| reactive.for_seed(seed, nemesis).0);
+            let branches = self.branches();
+            settings.faults_before_branches = (0..branches.len()).map(|count| self.faults_of(seed, &branches[..count])).collect();
+        }
+        settings
+    }
+
+    /// The protocol's options in the run with this seed. Each random option is chosen independently of the others.
+    pub fn options_of(&self, seed: u64) -> Values {
+        let mut options = self.options.clone();
+        if self.drawn.is_empty() {
+            return options;
+        }
+        let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
+        for (name, values) in &self.drawn {
+            let index = Draw(stream.draw(name.wire_digest() as u32, 0)).below(values.len() as u64);
+            options.set(name, values[index as usize].clone());
+        }
+        options
+    }
+
+    /// Returns the protocol's `interval` option for this seed, or one second if the protocol has no such option.
+    pub fn round_length(&self, seed: u64) -> Nanos {
+        self.interval(seed).unwrap_or(SECOND)
+    }
+
+    /// Number of combinations of random options.
+    pub fn option_combinations(&self) -> u64 {
+        self.drawn.iter().map(|(_, values)| values.len() as u64).product()
+    }
+
+    /// Returns the options of one combination in `0..`[`Plan::option_combinations`]. The index is read as a mixed-radix number
+    /// with one digit per random option.
+    pub fn options_of_combination(&self, mut combination: u64) -> Values {
+        let mut options = self.options.clone();
+        for (name, values) in &self.drawn {
+            options.set(name, values[(combination % values.len() as u64) as usize].clone());
+            combination /= values.len() as u64;
+        }
+        options
+    }
+
+    /// Builds the job for one run. `setup` and `options` must come from [`Plan::setup`] and [`Plan::options_of`] with the same
+    /// seed.
+    pub fn job<'a>(&'a self, setup: &'a Setup, options: &'a Values) -> Job<'a> {
+        let text = self.trace.as_ref().map(|entry| entry.session.end.as_str());
+        Job { setup, options, variant: self.variant, workload: &self.workload, text, keep: ReportDetail::Metrics }
+    }
+}
+
+#[easy_ext::ext(PlanExt)]
+pub impl Plan {
+    fn monitoring(&self) -> Option<&Monitoring> {
+        self.settings().monitoring.as_ref()
+    }
+
+    /// Whether the scenario spells out requests to a program, and its clients generate none.
+    fn has_only_listed_requests(&self) -> bool {
+        let is_listed =
+            |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
+        !self.request_bodies().is_empty() && self.populations.iter().all(is_listed)
+    }
+
+    /// Whether the program is asked for a state that must converge.
+    fn has_probes(&self) -> bool {
+        let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
+        self.entry().capabilities.options_define_test
+            && (self.options.flag(PROBE) || self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state))
+    }
+
+    /// The checks whose `client` is an integration test of real servers.
+    fn integration_tests(&self) -> Vec<&'static str> {
+        let key = quorate_harness::hosted::CHECK;
+        let is_test = |name: &&str| {
+            self.entry().capabilities.options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some()
+        };
+        self.options.table_names(key).filter(is_test).collect()
+    }
+
+    /// Whether nodes are read repeatedly apart from the updates, as measuring a program's convergence needs.
+    fn has_repeated_reads(&self) -> bool {
+        let planned_reads = self.asks.iter().filter(|entry| entry.ask.access() == Access::Read);
+        planned_reads.map(|entry| u64::from(entry.count)).sum::<u64>() > 1
+            || self.has_probes()
+            || self.populations.iter().any(|entry| entry.population.mix.updates == 0)
+    }
+
+    /// Reuses the sampling tables of the distributions that `other` has too, because building them takes longer than a short run.
+    fn share_sampling_tables(&mut self, other: &Plan) {
+        let links = other.links.clone().with_settings(self.settings().clone());
+        if self.links == links {
+            self.links = links;
+        }
+        if self.disks == other.disks {
+            self.disks = other.disks.clone();
+        }
+        if self.hosts == other.hosts {
+            self.hosts = other.hosts.clone();
+        }
+        if self.nemesis == other.nemesis {
+            self.nemesis = other.nemesis.clone();
+        }
+        for (entry, other) in self.populations.iter_mut().zip(&other.populations) {
+            if entry.population.load_model == other.population.load_model {
+                entry.population.load_model = other.population.load_model.clone();
+            }
+        }
+    }
+
+    /// Returns the indices of the populations that the run with this seed includes.
+    fn included_population_indices(&self, seed: u64) -> Vec<usize> {
+        if self.populations.is_empty() {
+            return Vec::new();
+        }
+        let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
+        let is_included = |entry: &PopulationEntry| entry.odds.happens(stream.draw(entry.population.number, 1));
+        (0..self.populations.len()).filter(|index| is_included(&self.populations[*index])).collect()
+    }
+
+    /// The faults of the nemesis's timed patterns in the run with this seed and these branches, in order of time.
+    fn nemesis_faults(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
+        let Some(nemesis) = &self.nemesis else { return Vec::new() };
+        if self.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
+            return Vec::new();
+        }
+        let context = NemesisContext {
+            node_count: self.nodes,
+            has_clients: self.clients > 0 || !self.populations.is_empty(),
+            regions: &Region::with_zones(&self.regions),
+            clocks: &self.clocks,
+            scenario_faults: &self.timeline,
+            first_number: self.faults.len() as u32,
+        };
+        let schedule = || nemesis.schedule_with_branches(seed, branches, &context);
+        let memo = &self.additions().nemesis_faults;
+        if !memo.is_enabled() || !branches.is_empty() {
+            return schedule();
+        }
+        let NemesisContext { node_count, has_clients, regions, clocks, scenario_faults, first_number } = context;
+        let inputs = (
+            seed,
+            nemesis.clone(),
+            node_count,
+            has_clients,
+            regions.to_vec(),
+            clocks.to_vec(),
+            scenario_faults.to_vec(),
+            first_number,
+        );
+        memo.get_or_compute(|(known, _)| inputs.eq(known), || (inputs.clone(), schedule())).1.clone()
+    }
+
+    fn interval(&self, seed: u64) -> Option<Nanos> {
+        let is_random = self.drawn.iter().any(|(name, _)| *name == "interval");
+        let options = if is_random { &self.options_of(seed) } else { &self.options };
+        match options.get("interval") {
+            Some(OptionValue::Basic(Value::Duration(nanos))) => Some(nanos),
+            _ => None,
+        }
+    }
+
+    /// The value of an option that the scenario omits, presets aside.
+    fn option_default(&self, field: &Field) -> OptionValue {
+        self.additions().schema.option_default(self.entry().rules(), field)
+    }
+
+    /// Makes every run measure `metric` if runs do so only on request. Ignores other metrics and duplicates.
+    fn add_message_count(&mut self, metric: &MetricRef) {
+        if self.is_sampled(metric) {
+            self.take_samples();
+        }
+        let is_on_request = metric.is_filtered() || metric.is_derived() || metric.is_event_rate() || self.is_sampled(metric);
+        if (is_on_request || *metric.name == *SIMULATED_TIME) && !self.slices.contains(metric) {
+            self.slices.push(metric.clone());
+        }
+        // Sweeps can then plot each of them.
+        let statistics = metric.program_statistics().into_iter().filter(|other| !self.slices.contains(other));
+        self.slices.extend(statistics.collect::<Vec<_>>());
+        if metric.is_event_rate() && self.slices.iter().all(|slice| *slice.name != *SIMULATED_TIME) {
+            self.slices.push(MetricRef::metric(SIMULATED_TIME, crate::metrics::Unit::Seconds));
+        }
+    }
+}
+
+impl Deref for ProtocolRef {
+    type Target = Protocol;
+
+    fn deref(&self) -> &Protocol {
+        self.0
+    }
+}
+
+impl PartialEq for ProtocolRef {
+    fn eq(&self, other: &ProtocolRef) -> bool {
+        self.name == other.name
+    }
+}
+
+impl fmt::Debug for ProtocolRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("ProtocolRef").field(&self.name).finish()
+    }
+}
+
+/// The body that an operation's key stands for. `bodies` is the result of [`Plan::request_bodies`].
+pub fn body_of<'b>(operation: &ClientOperation, bodies: &'b [serde_json::Value]) -> Option<&'b serde_json::Value> {
+    let (ClientOperation::Read { key } | ClientOperation::Update { key, .. }) = operation else { return None };
+    bodies.get(key.checked_sub(quorate_harness::hosted::FIRST_BODY_KEY)? as usize)
+}

@@ -1,0 +1,229 @@
+//! Statistics over the values of many runs: summaries, quantiles and confidence intervals. Transcendental functions come from
+//! `libm`, and sums are taken in a fixed order, so that reports are byte-identical on every platform.
+
+mod bisection;
+pub mod coverage;
+mod exponent;
+mod interval;
+mod method;
+pub(crate) mod moments;
+pub(crate) mod operations;
+mod order_statistics;
+pub mod paired;
+mod poisson;
+pub mod select;
+mod share;
+mod special;
+
+pub use exponent::fit_exponent;
+pub use interval::quantile_ranks;
+pub use interval::{
+    Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, sequential_runs_to_bound, standard_deviation,
+    standard_error,
+};
+pub(crate) use interval::{interval_between, sequential_quantile_ranks};
+pub use method::MeanMethod;
+pub use moments::is_binary;
+pub use moments::{Moments, Support, hoeffding_interval};
+pub use operations::{Latencies, PooledLatencies};
+pub use operations::{LatencyScope, MergedLatencies};
+pub(crate) use order_statistics::OrderStatistics;
+pub(crate) use poisson::poisson_interval;
+pub use share::{ConfidenceSequence, share_interval};
+
+use crate::methods::*;
+use std::{fmt, iter};
+
+/// A quantile as an exact ratio, strictly between 0 and 1.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Quantile {
+    numerator: u64,
+    denominator: u64,
+}
+
+impl Quantile {
+    pub const P50: Quantile = Quantile { numerator: 1, denominator: 2 };
+    pub const P90: Quantile = Quantile { numerator: 9, denominator: 10 };
+    pub const P99: Quantile = Quantile { numerator: 99, denominator: 100 };
+
+    /// Parses the digits that follow `p` in a quantile's name: `99` is 99 %, and both `999` and `99.9` are 99.9 %. Returns `None`
+    /// if the digits are malformed or denote 0 % or 100 %.
+    pub fn of_percent_digits(digits: &str) -> Option<Quantile> {
+        let (whole, fraction) = match digits.split_once('.') {
+            Some((whole, fraction)) if !fraction.is_empty() && whole.len() <= 2 => (whole, fraction),
+            Some(_) => return None,
+            None => digits.split_at_checked(digits.len().min(2))?,
+        };
+        let text = format!("{whole}{fraction}");
+        let all_digits = !whole.is_empty() && text.len() <= 12 && text.bytes().all(|byte| byte.is_ascii_digit());
+        let numerator = if all_digits { text.parse::<u64>().ok()? } else { return None };
+        // `p100` must be rejected explicitly, because it would otherwise be read as 10.0 %.
+        if numerator == 0 || digits == "100" {
+            return None;
+        }
+        let denominator = 10u64.pow(2 + fraction.len() as u32);
+        let divisor = gcd(numerator, denominator);
+        Some(Quantile { numerator: numerator / divisor, denominator: denominator / divisor })
+    }
+
+    pub fn to_f64(self) -> f64 {
+        self.numerator as f64 / self.denominator as f64
+    }
+
+    /// The quantile of values in ascending order, by nearest rank: the smallest value such that at least this fraction of the
+    /// values is less than or equal to it. There is no interpolation, so infinite values are allowed. `sorted` must not be empty.
+    pub fn of(self, sorted: &[f64]) -> f64 {
+        assert!(!sorted.is_empty(), "the quantile of an empty sample is undefined");
+        sorted[self.rank(sorted.len() as u64) as usize - 1]
+    }
+
+    /// The 1-based rank of the quantile among `count` values in ascending order.
+    pub fn rank(self, count: u64) -> u64 {
+        (u128::from(count) * u128::from(self.numerator)).div_ceil(u128::from(self.denominator)) as u64
+    }
+}
+
+impl fmt::Display for Quantile {
+    /// Writes the name, such as `p99` or `p99.9`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let percent_numerator = u128::from(self.numerator) * 100;
+        let denominator = u128::from(self.denominator);
+        write!(f, "p{}", percent_numerator / denominator)?;
+        let mut remainder = percent_numerator % denominator;
+        if remainder > 0 {
+            f.write_str(".")?;
+        }
+        while remainder > 0 {
+            write!(f, "{}", remainder * 10 / denominator)?;
+            remainder = remainder * 10 % denominator;
+        }
+        Ok(())
+    }
+}
+
+fn gcd(a: u64, b: u64) -> u64 {
+    if b == 0 { a } else { gcd(b, a % b) }
+}
+
+/// Summary statistics of one metric over many runs.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Summary {
+    /// Number of runs with a value.
+    pub count: u64,
+    /// Number of runs in which the measured event never happened. The statistics below count each as an infinite value.
+    pub censored: u64,
+    pub mean: f64,
+    /// The median. All percentiles use the nearest-rank method.
+    pub p50: f64,
+    pub p90: f64,
+    pub p99: f64,
+    pub min: f64,
+    pub max: f64,
+    /// The 95 % confidence interval of the mean; unbounded for a single value.
+    pub ci95: Interval,
+    /// If the sample is too small for `ci95` to be reliable, the sample size that would be needed.
+    pub runs_needed: Option<u64>,
+}
+
+impl Summary {
+    /// Summarises the values, which must be in seed order. Returns `None` if there are none.
+    pub fn of(values: &[f64], support: Support) -> Option<Summary> {
+        Summary::with_censored(values, 0, support)
+    }
+
+    /// Like [`Summary::of`], with `censored` additional values that count as infinite. `None` if `observed` is empty.
+    pub fn with_censored(observed: &[f64], censored: u64, support: Support) -> Option<Summary> {
+        Summary::in_passes(observed.iter().copied(), observed.len() as u64, censored, support)
+    }
+}
+
+#[easy_ext::ext(SummaryExt)]
+pub impl Summary {
+    /// Like [`Summary::with_censored`] for `count` observed values, in bounded memory. Each clone of `observed` is one pass.
+    fn in_passes(observed: impl Iterator<Item = f64> + Clone, count: u64, censored: u64, support: Support) -> Option<Summary> {
+        if count == 0 {
+            return None;
+        }
+        let (values, total) = (observed.chain(iter::repeat_n(f64::INFINITY, censored as usize)), count + censored);
+        let ranks = [1, Quantile::P50.rank(total), Quantile::P90.rank(total), Quantile::P99.rank(total), total];
+        let order_statistics = OrderStatistics::of(values.clone(), total, ranks);
+        let [min, p50, p90, p99, max] = ranks.map(|rank| order_statistics.at(rank));
+        let (mean, moments) = Moments::in_passes(values);
+        let ci95 = moments.interval(support, 0.95);
+        let is_student = || support != Support::Share || moments.method(support) == Some(MeanMethod::RoughStudent);
+        let runs_needed = moments.rough_below().filter(|_| is_student());
+        Some(Summary { count, censored, mean, p50, p90, p99, min, max, ci95, runs_needed })
+    }
+}
+
+pub fn sorted(values: &[f64]) -> Vec<f64> {
+    let mut sorted = values.to_vec();
+    sorted.sort_unstable_by(f64::total_cmp);
+    sorted
+}
+
+/// Returns the arithmetic mean. Panics if `values` is empty.
+pub fn mean(values: &[f64]) -> f64 {
+    assert!(!values.is_empty(), "the mean of an empty sample is undefined");
+    values.iter().sum::<f64>() / values.len() as f64
+}
+
+/// Converts an interval to an error bar, whose finite ends lie within `support`. Returns `None` if both ends are infinite.
+pub fn error_bar(interval: Interval, support: Support) -> Option<(f64, f64)> {
+    let range = match support {
+        Support::Share => Interval { low: 0.0, high: 1.0 },
+        Support::NonNegative => Interval { low: 0.0, high: f64::INFINITY },
+        Support::Real => Interval::UNBOUNDED,
+    };
+    let limit = |end: f64| if end.is_finite() { range.nearest(end) } else { end };
+    (interval != Interval::UNBOUNDED).then(|| (limit(interval.low), limit(interval.high)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quantiles_are_parsed_from_names() {
+        for (digits, expected, name) in [
+            ("50", 0.5, "p50"),
+            ("99", 0.99, "p99"),
+            ("999", 0.999, "p99.9"),
+            ("99.9", 0.999, "p99.9"),
+            ("5", 0.05, "p5"),
+            ("05", 0.05, "p5"),
+            ("9999", 0.9999, "p99.99"),
+        ] {
+            let quantile = Quantile::of_percent_digits(digits).unwrap();
+            assert_eq!((quantile.to_f64(), quantile.to_string().as_str()), (expected, name), "{digits}");
+        }
+        for digits in ["", "0", "00", "100", "x", "9x", "99.", ".9", "100.0", "9999999999999999999999", "-5", "é"] {
+            assert_eq!(Quantile::of_percent_digits(digits), None, "{digits}");
+        }
+    }
+
+    #[test]
+    fn quantiles_agree_with_the_definition_of_nearest_rank() {
+        for count in 1..=40usize {
+            let values: Vec<f64> = (1..=count).map(|value| value as f64).collect();
+            for percent in 1..=99u64 {
+                let quantile = Quantile::of_percent_digits(&format!("{percent:02}")).unwrap();
+                let reaches_percentile =
+                    |value: &&f64| values.iter().filter(|other| other <= value).count() as u64 * 100 >= percent * count as u64;
+                assert_eq!(quantile.of(&values), *values.iter().find(reaches_percentile).unwrap(), "p{percent} of {count}");
+            }
+        }
+    }
+
+    #[test]
+    fn summaries_handle_single_and_infinite_values() {
+        assert_eq!(Summary::of(&[], Support::Real), None);
+        let one = Summary::of(&[3.0], Support::Real).unwrap();
+        assert_eq!((one.mean, one.p99, one.ci95.low, one.ci95.high), (3.0, 3.0, f64::NEG_INFINITY, f64::INFINITY));
+        let five = Summary::of(&[5.0, 1.0, 3.0, 2.0, 4.0], Support::Real).unwrap();
+        assert_eq!((five.mean, five.p50, five.p90, five.min, five.max), (3.0, 3.0, 5.0, 1.0, 5.0));
+        let never = Summary::with_censored(&[1.0], 1, Support::Real).unwrap();
+        assert_eq!((never.count, never.mean, never.p50, never.max), (1, f64::INFINITY, 1.0, f64::INFINITY));
+        assert_eq!(Summary::with_censored(&[], 3, Support::Real), None);
+    }
+}

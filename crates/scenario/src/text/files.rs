@@ -1,0 +1,229 @@
+//! Gives the parser access to the files that a scenario refers to: latency samples, edge lists, matrices and traces.
+//! This crate does no I/O, so the caller of [`super::parse`] supplies the contents.
+
+use super::Source;
+use super::cells::Diagnostic;
+use super::cells::source::{holds_rows, is_inline};
+use super::error::{Origin, ParseResult, Problem, line_column};
+use super::schema::{self, Key, ValueShape};
+use super::spanned_value::SpannedValue;
+use super::tree::{Content, Position};
+use crate::escape::one_line;
+use crate::methods::*;
+use crate::units::quoted;
+use quorate_check::decode::decode;
+use quorate_engine::collections::ChunkMap;
+use quorate_engine::workload::RequestTrace;
+use std::sync::Arc;
+
+/// Maximum size of an included file: 64 MiB.
+pub const INCLUDED_BYTES_MAX: usize = 64 << 20;
+
+/// A file that a scenario refers to.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct RequiredFile {
+    /// The path as written in the scenario or override.
+    pub path: String,
+    /// The directory against which a relative path is resolved.
+    pub base: PathBase,
+}
+
+/// The directory against which a relative path is resolved.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum PathBase {
+    /// The directory that contains the scenario.
+    Scenario,
+    /// The working directory, for paths in overrides.
+    Working,
+}
+
+/// The contents of the files that a scenario refers to.
+#[derive(Clone, Default, Debug)]
+pub struct Files {
+    contents: ChunkMap<RequiredFile, FileContent>,
+    /// Long traces that have been read before, so that a scenario can refer to them without their files.
+    traces: Vec<Arc<RequestTrace>>,
+}
+
+#[derive(Clone, Debug)]
+struct FileContent {
+    /// The file's name in error messages, usually the resolved path.
+    name: String,
+    /// The file's decoded content, or the reason why the file could not be read.
+    bytes: Result<Arc<Vec<u8>>, String>,
+}
+
+impl Files {
+    /// Adds the content of a file, or the reason why it could not be read. `name` is for error messages.
+    pub fn add(&mut self, file: RequiredFile, name: impl Into<String>, bytes: Result<Vec<u8>, String>) {
+        self.contents.insert(file, FileContent { name: name.into(), bytes: bytes.map(|bytes| Arc::new(decode(&bytes))) });
+    }
+
+    /// The decoded content of a file, or `None` if it was not added or could not be read.
+    pub fn content(&self, file: &RequiredFile) -> Option<&[u8]> {
+        self.contents.get(file)?.bytes.as_deref().ok().map(Vec::as_slice)
+    }
+
+    pub(super) fn known_trace(&self, reference: &str) -> Option<&Arc<RequestTrace>> {
+        self.traces.iter().find(|trace| trace.reference.as_deref() == Some(reference))
+    }
+
+    /// Returns the name and content of the file that a problem's span refers to: an included file or the scenario itself.
+    pub fn source_of<'a>(&'a self, origin: &Origin, scenario: &Source<'a>) -> (String, &'a [u8]) {
+        let included = match origin {
+            Origin::Included(file) => self.contents.get(file),
+            Origin::File | Origin::Flag(_) => None,
+        };
+        match included {
+            Some(FileContent { name, bytes: Ok(bytes) }) => (name.clone(), bytes),
+            _ => (scenario.name.clone(), scenario.bytes),
+        }
+    }
+}
+
+#[easy_ext::ext(FilesExt)]
+pub impl Files {
+    /// What is needed to parse the result of [`crate::plan::Plan::to_json`].
+    fn of_plan(plan: &crate::plan::Plan) -> Files {
+        Files { traces: plan.settings().request_traces.values().cloned().collect(), ..Files::default() }
+    }
+}
+
+/// Formats a warning about the file `name` as one line, with its position.
+pub fn format_warning(name: &str, bytes: &[u8], warning: &Diagnostic) -> String {
+    let (line, column) = line_column(bytes, warning.span.start);
+    format!("{}:{line}:{column}: warning: {}", one_line(name), one_line(&warning.message))
+}
+
+/// The content of an included file, with the value that refers to it.
+pub(crate) struct IncludedFile<'a> {
+    value: SpannedValue<'a>,
+    required_file: RequiredFile,
+    name: &'a str,
+    bytes: &'a [u8],
+}
+
+impl<'a> SpannedValue<'a> {
+    /// Returns the string if it holds a JSON object instead of a path. Generated scenarios embed a file's content this way.
+    pub(crate) fn inline_json(&self) -> Option<&'a str> {
+        self.text().ok().filter(|text| text.trim_start().starts_with('{'))
+    }
+
+    /// Interprets the value as a path and looks up the file's content.
+    pub(crate) fn included(&self) -> ParseResult<IncludedFile<'a>> {
+        self.included_up_to(INCLUDED_BYTES_MAX)
+    }
+
+    pub(super) fn included_up_to(&self, bytes_max: usize) -> ParseResult<IncludedFile<'a>> {
+        let file = parse_required_file(self)?;
+        match self.context.files.contents.get(&file) {
+            Some(FileContent { bytes: Ok(bytes), .. }) if bytes.len() > bytes_max => Err(self.problem(format!(
+                "{} is too long: {} bytes; the maximum for an included file is {bytes_max} ({} MiB)",
+                quoted(&file.path),
+                bytes.len(),
+                bytes_max >> 20
+            ))),
+            Some(FileContent { bytes: Ok(bytes), name }) => {
+                Ok(IncludedFile { value: self.clone(), required_file: file, name, bytes })
+            }
+            Some(FileContent { bytes: Err(reason), name }) => Err(self.problem(format!("cannot read {name}: {reason}"))),
+            None => Err(self.problem(format!("{} was not supplied with the scenario", quoted(&file.path)))),
+        }
+    }
+}
+
+impl<'a> IncludedFile<'a> {
+    /// The file's name in error messages, usually the resolved path.
+    pub(crate) fn name(&self) -> &'a str {
+        self.name
+    }
+
+    pub(super) fn bytes(&self) -> &'a [u8] {
+        self.bytes
+    }
+
+    /// Passes the file's text to `parse`, and attributes the resulting error or warnings to this file.
+    pub(super) fn parse<T>(&self, parse: impl FnOnce(&'a str, &mut Vec<Diagnostic>) -> Result<T, Diagnostic>) -> ParseResult<T> {
+        let text = super::decode_utf8(self.bytes).map_err(|problem| self.with_origin(problem))?;
+        let mut warnings = Vec::new();
+        let parsed = parse(text, &mut warnings).map_err(|error| {
+            self.with_origin(Problem::without_position(error.message).with_span(error.span).with_label("here"))
+        })?;
+        let lines = warnings.iter().map(|warning| format_warning(self.name, self.bytes, warning));
+        self.value.context.warnings.borrow_mut().extend(lines);
+        Ok(parsed)
+    }
+
+    /// Attributes the problem to this file instead of the scenario.
+    fn with_origin(&self, mut problem: Box<Problem>) -> Box<Problem> {
+        problem.origin = Origin::Included(self.required_file.clone());
+        problem.path = self.value.path.clone();
+        problem
+    }
+}
+
+/// Returns the files that a scenario refers to, sorted and deduplicated. Invalid paths are skipped here and reported during
+/// parsing.
+pub(super) fn collect_required_files(root: &SpannedValue<'_>) -> Vec<RequiredFile> {
+    let mut files = Vec::new();
+    collect_from_table(root, schema::SCENARIO, &mut files);
+    files.sort_unstable();
+    files.dedup();
+    files
+}
+
+pub(super) fn collect_traces(root: &SpannedValue<'_>) -> Vec<RequiredFile> {
+    let Some(workload) = root.get("workload") else { return Vec::new() };
+    let traces = workload.list_at("clients").into_iter().chain([workload]).filter_map(|table| table.get("trace"));
+    traces.filter_map(|trace| trace_file(&trace.get("file").unwrap_or(trace))).collect()
+}
+
+fn trace_file(value: &SpannedValue<'_>) -> Option<RequiredFile> {
+    parse_required_file(value).ok().filter(|file| !is_inline(&file.path))
+}
+
+/// Recursively adds the files that a table refers to.
+fn collect_from_table(value: &SpannedValue<'_>, keys: &[Key], files: &mut Vec<RequiredFile>) {
+    for key in keys {
+        let Some(child) = value.get(key.name) else { continue };
+        match key.shape {
+            _ if holds_rows(key) && !child.is_table() => files.extend(trace_file(&child)),
+            ValueShape::File if child.inline_json().is_some() => {}
+            ValueShape::File => files.extend(parse_required_file(&child).ok()),
+            ValueShape::Table(keys)
+            | ValueShape::Tables(keys)
+            | ValueShape::TableOrTables(keys)
+            | ValueShape::ValueOrTable(keys) => child.items().iter().for_each(|item| collect_from_table(item, keys, files)),
+            ValueShape::Rows(keys) => {
+                let rows = child.list().unwrap_or_default();
+                rows.iter()
+                    .flat_map(|row| row.list().unwrap_or_default())
+                    .for_each(|cell| collect_from_table(&cell, keys, files));
+            }
+            ValueShape::Protocol | ValueShape::Names => collect_from_free_form(&child, files),
+            ValueShape::Value => {}
+        }
+    }
+}
+
+/// Adds the files of the latencies anywhere below a table whose keys the schema does not know.
+fn collect_from_free_form(value: &SpannedValue<'_>, files: &mut Vec<RequiredFile>) {
+    if value.get("empirical").is_some() {
+        collect_from_table(value, schema::LATENCY, files);
+    }
+    value.entries().flat_map(|(_, child)| child.items()).for_each(|item| collect_from_free_form(&item, files));
+}
+
+fn parse_required_file(value: &SpannedValue<'_>) -> ParseResult<RequiredFile> {
+    let Content::Text(path) = &value.node.content else {
+        return Err(value.problem(format!("expected the path of a file, such as \"latency.csv\", found {}", value.describe())));
+    };
+    if path.is_empty() || path.contains('\0') {
+        return Err(value.problem(format!("invalid path {}; write a path relative to the scenario", quoted(path))));
+    }
+    let base = match value.node.position {
+        Position::File(_) => PathBase::Scenario,
+        Position::Override(_) => PathBase::Working,
+    };
+    Ok(RequiredFile { path: path.clone(), base })
+}

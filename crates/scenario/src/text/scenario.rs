@@ -1,0 +1,234 @@
+//! Builds a [`Plan`] from a scenario: parses the top-level keys, then each section in dependency order.
+
+use super::bottlenecks::{parse_loss_unit, parse_shared_bandwidths};
+use super::branches::parse_branches;
+use super::clients::{client_rtt, parse_one_at_a_time};
+use super::clocks::parse_clock_group;
+use super::disks::parse_disk_group;
+use super::error::{ParseResult, Problems};
+use super::expectations::Questions;
+use super::explore::parse_explore;
+use super::hosts::{parse_hosts, parse_node_groups};
+use super::initial::parse_initial;
+use super::layout;
+use super::matrix::BuiltInMatrix;
+use super::monitoring::parse_monitoring;
+use super::nodes::Cluster;
+use super::request_trace::warn_of_unused_data;
+use super::schedule::{parse_late_timers, parse_schedule};
+use super::schema::scenario::{CI, CI_GATE, CI_POINTS, TOP_LEVEL, WINDOW};
+use super::spanned_value::{SpannedValue, ValueContext};
+use super::steps::parse_step;
+use super::window::check_window;
+use super::workload::{Workload, parse_workload, schedule_operations};
+use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
+use crate::arithmetic::Dimension;
+use crate::expect::Scope;
+use crate::methods::*;
+use crate::monitoring::alert_metric_refs;
+use crate::plan::{Additions, Ci, Gate, Plan, ProtocolRef, Region, engine_network};
+use quorate_engine::internal::{Bottlenecks, Initial, NamedStep, Writes};
+use quorate_engine::setup::{StopCondition, TieBreak};
+use quorate_harness::internal::Entry;
+use quorate_harness::internal::Schema;
+use quorate_harness::registry::Footprint;
+
+/// Memory limit for a scenario, in bytes.
+pub(crate) const MEMORY_MAX: u64 = 16 << 30;
+
+/// Parses the whole scenario. Returns `None` if there are problems.
+pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, problems: &mut Problems) -> Option<Plan> {
+    let schema = problems.record(parse_schema(root)).unwrap_or_default();
+    let root = &SpannedValue::root(root.node, ValueContext { schema, ..root.context });
+    let name = problems.record(parse_name(root, "a scenario"));
+    TOP_LEVEL.check(root, problems);
+    let duration = problems.record(root.require("duration").and_then(|duration| duration.positive_duration()));
+    let parse_nodes = || root.require("nodes")?.integer(1..=u64::MAX);
+    let nodes = problems.record((!layout::is_automatic(root)).then(parse_nodes).transpose());
+    let parameters = root.context.parameters;
+    duration.iter().for_each(|duration| parameters.add_top_level("duration", *duration, Dimension::Time));
+    nodes.flatten().iter().for_each(|nodes| parameters.add_top_level("nodes", *nodes, Dimension::Plain));
+    let ci = CI.read_all(&root.table_or_empty("ci"), Ci { seeds: 0, skip: false }, problems);
+    let gate = problems.record(CI_GATE.read(&root.table_or_empty("ci"))).unwrap_or_default();
+    let points = problems.record(CI_POINTS.read(&root.table_or_empty("ci"))).unwrap_or_default();
+    let parse_inputs = |table: &SpannedValue<'_>| {
+        table.entries().map(|(name, hash)| Ok((name.to_string(), hash.text_as_typed()?.to_string()))).collect()
+    };
+    let inputs = problems.optional(root, "inputs", parse_inputs).unwrap_or_default();
+    let mut protocol = protocol::parse_protocol(root, problems);
+    let bodies = super::own_requests::collect_bodies(root, protocol.as_mut(), problems);
+    let implied_roles = protocol.as_ref().and_then(|choice| layout::implied_roles(root, choice));
+    let nodes = nodes.and_then(|written| problems.record(layout::node_count(root, written, implied_roles.as_ref())));
+    let nodes =
+        nodes.and_then(|nodes| problems.record(limit_nodes(root, nodes, protocol.as_ref().map(|choice| &*choice.protocol))));
+    let variant = protocol.as_ref().and_then(|choice| problems.record(protocol::parse_variant(root, &choice.protocol)));
+    // The remaining sections depend on the duration and the node count. If either is invalid, stop to avoid follow-up errors.
+    let (duration, nodes) = (duration?, nodes?);
+    if layout::is_automatic(root) {
+        parameters.add_top_level("nodes", nodes.into(), Dimension::Plain);
+    }
+    // Without `regions`, a built-in matrix brings its own, and each place in a matrix file stands for one node.
+    let matrix_key = |key| root.get("network")?.get("matrix")?.get(key);
+    let regions = match (root.get("regions"), matrix_key("name"), matrix_key("figures").or_else(|| matrix_key("file"))) {
+        (None, Some(name), _) => regions::regions_in_turn(&problems.record(BuiltInMatrix::parse(&name))?.regions(), nodes),
+        (None, None, Some(key)) => problems.record(regions::region_per_node(&key, nodes))?,
+        (section, ..) => regions::parse_regions(section, nodes, problems)?,
+    };
+    let cluster =
+        Cluster { count: nodes, regions: &regions, roles: None, protocol: protocol.as_ref().map(|choice| &*choice.protocol) };
+    let roles = roles::parse_roles(root.get("roles"), &cluster, problems)?;
+    let roles = problems.record(layout::roles(root, roles, implied_roles.as_ref()))?;
+    let default_contacts = implied_roles.and_then(|roles| Some(roles.iter().next()?.1.clone()));
+    let cluster = Cluster { roles: Some(&roles), ..cluster };
+    let network = network::parse_network(&root.table_or_empty("network"), &cluster, duration, problems);
+    let settings = network::parse_settings(&root.table_or_empty("network"), &cluster, problems);
+    let settings = settings::add_protocol_settings(settings, root, &cluster, problems);
+    let window = root.get("window").map(|window| WINDOW.read_all(&window, Default::default(), problems));
+    let mut settings = settings.with_window(window).with_roles(roles.clone());
+    settings.regions = regions.iter().map(|zone| (Region::region_part(&zone.name).to_string(), zone.nodes.clone())).collect();
+    let hosts = parse_hosts(root.get("hosts"), &cluster, &mut settings, problems);
+    let disks = parse_node_groups(root.get("disks"), &cluster, problems, parse_disk_group);
+    let clocks = parse_node_groups(root.get("clocks"), &cluster, problems, parse_clock_group);
+    let section = root.get("workload").map(|section| section.with_bodies(&bodies));
+    let Workload { planned_operations, editing_session, mut populations, population_settings, contacts, writes } =
+        parse_workload(section, &cluster, default_contacts, duration, client_rtt(&network), problems);
+    protocol.iter().for_each(|choice| super::own_requests::weigh_operations(root, choice, &mut populations));
+    settings.contacts = contacts;
+    *Writes::of_mut(&mut settings) = writes;
+    settings.first_keys = population_settings.first_keys;
+    settings.request_traces = population_settings.traces;
+    settings.one_at_a_time =
+        root.get("workload").map(|section| parse_one_at_a_time(&section, &populations, problems)).unwrap_or_default();
+    let context = faults::FaultContext { cluster: &cluster, hosts: &hosts, disks: &disks, duration };
+    let mut parsed_faults = faults::parse_faults(root, context, problems);
+    parsed_faults
+        .extend(problems.optional(root, "outages", |value| super::outages::parse_outages(value, context)).unwrap_or_default());
+    let has_clients = !planned_operations.is_empty() || editing_session.is_some() || !populations.is_empty();
+    let timeline_context = timeline::TimelineContext { nodes, has_clients, hosts: &hosts, disks: &disks };
+    let (timeline, fault_ranges) = timeline::build_timeline(&parsed_faults, &timeline_context, problems);
+    let (nemesis, reactive_nemesis) = nemesis::parse_nemesis(root.get("nemesis"), context, problems).unzip();
+    settings.nemesis = reactive_nemesis.flatten();
+    settings.branches = problems.optional(root, "branches", |value| parse_branches(value, duration)).unwrap_or_default();
+    let schedule = parse_schedule(root.get("schedule"), nodes, problems);
+    settings.late_timers = parse_late_timers(root.get("schedule"), nodes, problems);
+    (settings.search_bounds, settings.exploration) = root.get("explore").map(|table| parse_explore(&table, problems)).unzip();
+    let steps = root.list_at("steps").iter().filter_map(|entry| problems.record(parse_step(entry, &cluster, duration))).collect();
+    NamedStep::set(&mut settings, steps);
+    let initial =
+        cluster.protocol.and_then(|entry| problems.optional(root, "initial", |section| parse_initial(section, entry, nodes)));
+    Initial::set(&mut settings, initial.flatten());
+    let protocol::ProtocolChoice { protocol: entry, mut options, random_options } = protocol?;
+    let protocol = entry.protocol;
+    Additions::default().attach(entry, &mut options);
+    // Expectations can use only the options that are the same for all seeds.
+    let mut fixed_options = options.clone();
+    random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
+    let scope = Scope { protocol, options: &fixed_options, nodes, parameters: root.context.parameters, rtt: network.rtt() }
+        .with_duration(duration);
+    let (section, bottlenecks) = (root.table_or_empty("network"), Bottlenecks::of_mut(&mut settings));
+    bottlenecks.loses_packets = problems.optional(&section, "loss-per", |unit| parse_loss_unit(unit, &network)).unwrap_or(false);
+    let shared_bandwidths = parse_shared_bandwidths(&section, &regions, problems);
+    let engine_network = engine_network(&network, &regions, nodes, &shared_bandwidths, bottlenecks);
+    let engine_network = problems.record(engine_network.map_err(|invalid| network::invalid_links_problem(root, invalid)));
+    settings.monitoring = parse_monitoring(root, scope, duration, problems);
+    let questions = Questions::parse(root, scope, changed, problems);
+    let variant = variant?;
+    if !problems.list.is_empty() {
+        return None;
+    }
+    let (mut workload, clients) = schedule_operations(&planned_operations, editing_session.as_ref());
+    crate::plan::fresh_keys::assign(&mut workload, Writes::of(&settings));
+    let plan = Plan {
+        name: name?,
+        duration,
+        protocol: ProtocolRef(protocol),
+        options,
+        drawn: random_options,
+        variant,
+        nodes,
+        parameters: root.context.parameters.to_list(),
+        clients,
+        populations,
+        links: engine_network?.with_settings(settings),
+        regions,
+        network,
+        hosts,
+        disks,
+        clocks,
+        faults: parsed_faults.into_iter().map(|fault| fault.entry).collect(),
+        timeline,
+        nemesis,
+        asks: planned_operations,
+        trace: editing_session,
+        workload,
+        schedule,
+        expectations: Vec::new(),
+        slices: Vec::new(),
+        ci,
+        // `TOP_LEVEL` fills these in.
+        summary: String::new(),
+        teaches: None,
+        seed: 0,
+        until: StopCondition::Duration,
+        ties: TieBreak::Permuted,
+    };
+    let mut plan = TOP_LEVEL.read_all(root, plan, problems);
+    plan.additions_mut().schema = schema;
+    plan.additions_mut().inputs = inputs;
+    plan.additions_mut().fault_ranges = fault_ranges;
+    plan.additions_mut().gate = gate;
+    plan.additions_mut().only_measures = problems.optional(root, "judge-histories", SpannedValue::boolean) == Some(false);
+    plan.additions_mut().points = points;
+    plan.additions_mut().has_default_seeds = gate == Gate::Headlines && root.table_or_empty("ci").get("seeds").is_none();
+    plan.additions_mut().shared_bandwidths = shared_bandwidths;
+    plan.additions_mut().data_files = crate::plan::DataFiles(root.context.data_files.take().into());
+    problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
+    plan.slices = alert_metric_refs(&plan);
+    problems.record(questions.add_to(&mut plan, root, scope))?;
+    root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
+    super::own_requests::expect_own_checks(&mut plan);
+    Some(plan)
+}
+
+pub fn parse_schema(root: &SpannedValue<'_>) -> ParseResult<Schema> {
+    let value = root.require("schema")?;
+    let number = value.integer(0..=u32::MAX)?;
+    Schema::ALL.into_iter().find(|schema| schema.number() == number).ok_or_else(|| {
+        let upgrade = if number > Schema::LATEST.number() { ", or use a later version of quorate" } else { "" };
+        value.problem(format!("unknown format version {number}; write schema = 1 or 2{upgrade}"))
+    })
+}
+
+/// Names are limited in length because they become part of file names.
+const NAME_LENGTH_MAX: usize = 100;
+
+/// Parses the name of a scenario or table. `kind` is "a scenario" or "a table".
+pub fn parse_name(root: &SpannedValue<'_>, kind: &str) -> ParseResult<String> {
+    let value = root.require("name")?;
+    let name = value.text_as_typed()?;
+    if name.len() > NAME_LENGTH_MAX || !is_plain_name(name) {
+        let sanitize = |c| if is_plain_name_character(c) { c } else { '-' };
+        let suggestion: String = name.to_lowercase().chars().map(sanitize).take(NAME_LENGTH_MAX).collect();
+        let example = if suggestion.trim_matches('-').is_empty() { String::new() } else { format!(", such as \"{suggestion}\"") };
+        return Err(value.problem(format!(
+            "{} is not a valid name for {kind}; use 1 to {NAME_LENGTH_MAX} characters of a-z, 0-9 and -{example}",
+            value.describe()
+        )));
+    }
+    Ok(name.to_string())
+}
+
+/// Fails if this many nodes of the protocol would need too much memory.
+fn limit_nodes(root: &SpannedValue<'_>, node_count: u64, protocol: Option<&Entry>) -> ParseResult<u32> {
+    let footprint = protocol.map_or(Footprint::SMALL, |protocol| root.context.registry.footprint(protocol));
+    let nodes_max = footprint.nodes_within(MEMORY_MAX).min(u32::MAX.into());
+    if node_count <= nodes_max {
+        return Ok(node_count as u32);
+    }
+    Err(root.require("nodes")?.problem(format!(
+        "{node_count} nodes{} need about {} GiB, but the limit is {} GiB; write at most {nodes_max}",
+        protocol.map_or(String::new(), |protocol| format!(" of {}", protocol.name)),
+        footprint.bytes(node_count).div_ceil(1 << 30),
+        MEMORY_MAX >> 30,
+    )))
+}
