@@ -1,6 +1,7 @@
 //! The place of one key in a map, found by one search.
 
-use crate::chunks::{Chunks, Position};
+use crate::chunks::Position;
+use crate::entries::Entries;
 use std::mem;
 
 pub enum Entry<'a, K, V> {
@@ -9,13 +10,13 @@ pub enum Entry<'a, K, V> {
 }
 
 pub struct VacantEntry<'a, K, V> {
-    pub(crate) entries: &'a mut Chunks<(K, V)>,
+    pub(crate) entries: &'a mut Entries<K, V>,
     pub(crate) at: Position,
     pub(crate) key: K,
 }
 
 pub struct OccupiedEntry<'a, K, V> {
-    pub(crate) entries: &'a mut Chunks<(K, V)>,
+    pub(crate) entries: &'a mut Entries<K, V>,
     pub(crate) at: Position,
 }
 
@@ -61,7 +62,7 @@ impl<'a, K, V> Entry<'a, K, V> {
 
 impl<'a, K, V> VacantEntry<'a, K, V> {
     pub fn insert(self, value: V) -> &'a mut V {
-        &mut self.entries.insert(self.at, (self.key, value)).1
+        self.entries.insert(self.at, self.key, value)
     }
 }
 

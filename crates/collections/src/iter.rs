@@ -1,65 +1,29 @@
 //! The iterators of maps and sets. All run in the order of the keys, from both ends.
 
-use crate::chunks::{Borrowed, Mutable, Owned};
-
-/// Walks over a part of one chunk, whole chunks, and a part of another. `Flatten` cannot start within a chunk, and is more code.
-#[derive(Clone)]
-pub(crate) struct Walk<I, C> {
-    pub(crate) front: I,
-    pub(crate) middle: C,
-    pub(crate) back: I,
-}
-
-impl<I, C> Walk<I, C>
-where
-    I: DoubleEndedIterator + ExactSizeIterator,
-    C: DoubleEndedIterator<Item: IntoIterator<IntoIter = I>> + ExactSizeIterator,
-{
-    #[inline]
-    fn next(&mut self) -> Option<I::Item> {
-        if self.front.len() == 0 {
-            match self.middle.next() {
-                Some(chunk) => self.front = chunk.into_iter(),
-                None => return self.back.next(),
-            }
-        }
-        self.front.next()
-    }
-
-    #[inline]
-    fn next_back(&mut self) -> Option<I::Item> {
-        if self.back.len() == 0 {
-            match self.middle.next_back() {
-                Some(chunk) => self.back = chunk.into_iter(),
-                None => return self.front.next_back(),
-            }
-        }
-        self.back.next_back()
-    }
-
-    /// Exact for a map of one chunk, except while it is borrowed mutably.
-    fn size_hint(&self) -> (usize, Option<usize>) {
-        let at_ends = self.front.len() + self.back.len();
-        (at_ends, if self.middle.len() == 0 { Some(at_ends) } else { None })
-    }
-}
+use crate::entries::{Entries, Pair};
+use crate::walk::{Drain, Walk};
+use std::marker::PhantomData;
+use std::ptr;
 
 /// Declares an iterator that yields a part of each entry. Its items are `ascending`, or in `any` order.
+///
+/// Invariant: the walk is over the chunks of an `Entries<K, V>`, which the iterator borrows or owns as its `PhantomData` says.
 macro_rules! iterator {
-    ($name:ident<$($life:lifetime,)? K, V>($walk:ty) -> $item:ty, $order:ident, |$entry:pat_param| $part:expr) => {
-        pub struct $name<$($life,)? K, V>(pub(crate) $walk);
+    ($name:ident<$($life:lifetime,)? K, V>($walk:ty, $access:ty) -> $item:ty, $order:ident, |$pair:ident| $part:expr) => {
+        pub struct $name<$($life,)? K, V>(pub(crate) $walk, pub(crate) PhantomData<$access>);
 
         impl<$($life,)? K, V> Iterator for $name<$($life,)? K, V> {
             type Item = $item;
 
             #[inline]
             fn next(&mut self) -> Option<$item> {
-                let $entry = self.0.next()?;
-                Some($part)
+                let $pair = self.0.next(Entries::<K, V>::PAIR_BYTES)?.as_ptr() as *mut Pair<K, V>;
+                // SAFETY: the walk gives the address of each pair once.
+                Some(unsafe { $part })
             }
 
             fn size_hint(&self) -> (usize, Option<usize>) {
-                self.0.size_hint()
+                self.0.size_hint(Entries::<K, V>::PAIR_BYTES)
             }
 
             fn last(mut self) -> Option<$item> {
@@ -72,8 +36,9 @@ macro_rules! iterator {
         impl<$($life,)? K, V> DoubleEndedIterator for $name<$($life,)? K, V> {
             #[inline]
             fn next_back(&mut self) -> Option<$item> {
-                let $entry = self.0.next_back()?;
-                Some($part)
+                let $pair = self.0.next_back(Entries::<K, V>::PAIR_BYTES)?.as_ptr() as *mut Pair<K, V>;
+                // SAFETY: the walk gives the address of each pair once.
+                Some(unsafe { $part })
             }
         }
     };
@@ -89,21 +54,21 @@ macro_rules! iterator {
     };
 }
 
-iterator!(Iter<'a, K, V>(Borrowed<'a, (K, V)>) -> (&'a K, &'a V), ascending, |(key, value)| (key, value));
-iterator!(Keys<'a, K, V>(Borrowed<'a, (K, V)>) -> &'a K, ascending, |(key, _)| key);
-iterator!(Values<'a, K, V>(Borrowed<'a, (K, V)>) -> &'a V, any, |(_, value)| value);
-iterator!(IterMut<'a, K, V>(Mutable<'a, (K, V)>) -> (&'a K, &'a mut V), ascending, |(key, value)| (key, value));
-iterator!(ValuesMut<'a, K, V>(Mutable<'a, (K, V)>) -> &'a mut V, any, |(_, value)| value);
-iterator!(IntoIter<K, V>(Owned<(K, V)>) -> (K, V), ascending, |entry| entry);
-iterator!(IntoKeys<K, V>(Owned<(K, V)>) -> K, ascending, |(key, _)| key);
-iterator!(IntoValues<K, V>(Owned<(K, V)>) -> V, any, |(_, value)| value);
+iterator!(Iter<'a, K, V>(Walk<'a>, &'a (K, V)) -> (&'a K, &'a V), ascending, |pair| (&(*pair).0, &(*pair).1));
+iterator!(Keys<'a, K, V>(Walk<'a>, &'a (K, V)) -> &'a K, ascending, |pair| &(*pair).0);
+iterator!(Values<'a, K, V>(Walk<'a>, &'a (K, V)) -> &'a V, any, |pair| &(*pair).1);
+iterator!(IterMut<'a, K, V>(Walk<'a>, &'a mut (K, V)) -> (&'a K, &'a mut V), ascending, |pair| (&(*pair).0, &mut (*pair).1));
+iterator!(ValuesMut<'a, K, V>(Walk<'a>, &'a mut (K, V)) -> &'a mut V, any, |pair| &mut (*pair).1);
+iterator!(IntoIter<K, V>(Drain, (K, V)) -> (K, V), ascending, |pair| (ptr::read(&(*pair).0), ptr::read(&(*pair).1)));
+iterator!(IntoKeys<K, V>(Drain, (K, V)) -> K, ascending, |pair| ptr::read(pair).0);
+iterator!(IntoValues<K, V>(Drain, (K, V)) -> V, any, |pair| ptr::read(pair).1);
 
 /// A derive would ask for keys and values that can be cloned.
 macro_rules! clone_borrowed {
     ($($name:ident),*) => {$(
         impl<K, V> Clone for $name<'_, K, V> {
             fn clone(&self) -> Self {
-                $name(self.0.clone())
+                $name(self.0.clone(), PhantomData)
             }
         }
     )*};

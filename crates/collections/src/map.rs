@@ -1,75 +1,72 @@
 //! An ordered map: sorted chunks of entries, and a binary search for the chunk and within it.
 
-use crate::chunks::{Chunks, Position};
+use crate::chunks::Position;
+use crate::entries::Entries;
 use crate::entry::{Entry, OccupiedEntry, VacantEntry};
 use crate::iter::{IntoIter, IntoKeys, IntoValues, Iter, IterMut, Keys, Values, ValuesMut};
+use crate::walk::{Drain, Walk};
 use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
+use std::marker::PhantomData;
 use std::mem;
 use std::ops::{Bound, Index, RangeBounds};
-
-/// Most maps have an entry for each node of a small cluster, or none. Up to this length, a scan is faster than a binary search.
-const SCANNED_LEN_MAX: usize = 10;
-
-/// The last entries of a chunk, which a search for a small key tries first.
-const RECENT_LEN: usize = 8;
 
 /// A map in the order of its keys. See `BTreeMap` for the methods.
 #[derive(Clone)]
 pub struct ChunkMap<K, V> {
     /// Invariant: the keys are strictly ascending.
-    entries: Chunks<(K, V)>,
+    entries: Entries<K, V>,
 }
 
 impl<K, V> ChunkMap<K, V> {
     pub const fn new() -> ChunkMap<K, V> {
-        ChunkMap { entries: Chunks::new() }
+        ChunkMap { entries: Entries::EMPTY }
     }
 
     pub fn len(&self) -> usize {
-        self.entries.len()
+        self.entries.chunks().len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.entries.chunks().len() == 0
     }
 
     pub fn clear(&mut self) {
         self.entries.clear();
     }
 
-    pub fn retain(&mut self, mut keep: impl FnMut(&K, &mut V) -> bool) {
-        self.entries.retain(|(key, value)| keep(key, value));
+    pub fn retain(&mut self, keep: impl FnMut(&K, &mut V) -> bool) {
+        self.entries.retain(keep);
     }
 
     pub fn iter(&self) -> Iter<'_, K, V> {
-        Iter(self.entries.walk())
+        Iter(Walk::over(self.entries.chunks()), PhantomData)
     }
 
     pub fn iter_mut(&mut self) -> IterMut<'_, K, V> {
-        IterMut(self.entries.walk_mut())
+        IterMut(self.entries.walk_mut(Position::START, self.entries.chunks().end()), PhantomData)
     }
 
     pub fn keys(&self) -> Keys<'_, K, V> {
-        Keys(self.entries.walk())
+        Keys(Walk::over(self.entries.chunks()), PhantomData)
     }
 
     pub fn values(&self) -> Values<'_, K, V> {
-        Values(self.entries.walk())
+        Values(Walk::over(self.entries.chunks()), PhantomData)
     }
 
     pub fn values_mut(&mut self) -> ValuesMut<'_, K, V> {
-        ValuesMut(self.entries.walk_mut())
+        ValuesMut(self.iter_mut().0, PhantomData)
     }
 
     pub fn into_keys(self) -> IntoKeys<K, V> {
-        IntoKeys(self.entries.into_walk())
+        IntoKeys(Drain::of(self.entries.into_chunks()), PhantomData)
     }
 
     pub fn into_values(self) -> IntoValues<K, V> {
-        IntoValues(self.entries.into_walk())
+        IntoValues(Drain::of(self.entries.into_chunks()), PhantomData)
     }
 
     pub fn first_key_value(&self) -> Option<(&K, &V)> {
@@ -85,7 +82,7 @@ impl<K, V> ChunkMap<K, V> {
     }
 
     pub fn last_entry(&mut self) -> Option<OccupiedEntry<'_, K, V>> {
-        let end = self.entries.end();
+        let end = self.entries.chunks().end();
         Some(OccupiedEntry { at: Position { index: end.index.checked_sub(1)?, ..end }, entries: &mut self.entries })
     }
 
@@ -99,109 +96,49 @@ impl<K, V> ChunkMap<K, V> {
 }
 
 impl<K: Ord, V> ChunkMap<K, V> {
-    /// The position of the key, or the position at which to insert it, and the key's entry if the map has it.
-    #[inline]
-    fn search<Q: Ord + ?Sized>(&self, key: &Q) -> (Position, Option<&(K, V)>)
-    where
-        K: Borrow<Q>,
-    {
-        let entries = match &self.entries {
-            Chunks::One(entries) if entries.len() <= SCANNED_LEN_MAX => entries,
-            _ => return self.binary_search(key),
-        };
-        let mut index = 0;
-        for entry in entries {
-            match entry.0.borrow().cmp(key) {
-                Ordering::Less => index += 1,
-                Ordering::Equal => return (Position { chunk: 0, index }, Some(entry)),
-                Ordering::Greater => break,
-            }
-        }
-        (Position { chunk: 0, index }, None)
-    }
-
-    #[inline(never)]
-    fn binary_search<Q: Ord + ?Sized>(&self, key: &Q) -> (Position, Option<&(K, V)>)
-    where
-        K: Borrow<Q>,
-    {
-        let (chunk, entries) = self.entries.last_chunk_where(|first| first.0.borrow().cmp(key).is_le());
-        // Keys are often times or sequence numbers, and one of the newest is wanted. So the search begins at the end.
-        if const { size_of::<K>() <= size_of::<u64>() } {
-            // Comparing such keys costs less than a mispredicted branch, and the search of slices has no branches.
-            let recent = entries.len().saturating_sub(RECENT_LEN);
-            let (skipped, rest) = match entries.get(recent) {
-                Some(oldest) if oldest.0.borrow() > key => (0, &entries[..recent]),
-                _ => (recent, &entries[recent..]),
-            };
-            return match rest.binary_search_by(|entry| entry.0.borrow().cmp(key)) {
-                Ok(index) => (Position { chunk, index: skipped + index }, Some(&rest[index])),
-                Err(index) => (Position { chunk, index: skipped + index }, None),
-            };
-        }
-        let (mut skipped, mut rest) = (0, entries);
-        let mut probe = rest.len().wrapping_sub(1);
-        while let Some(entry) = rest.get(probe) {
-            match entry.0.borrow().cmp(key) {
-                Ordering::Less => (skipped, rest) = (skipped + probe + 1, &rest[probe + 1..]),
-                Ordering::Equal => return (Position { chunk, index: skipped + probe }, Some(entry)),
-                Ordering::Greater => rest = &rest[..probe],
-            }
-            probe = rest.len() / 2;
-        }
-        (Position { chunk, index: skipped }, None)
-    }
-
-    #[inline]
-    fn position_of<Q: Ord + ?Sized>(&self, key: &Q) -> Option<Position>
-    where
-        K: Borrow<Q>,
-    {
-        let (at, entry) = self.search(key);
-        entry.and(Some(at))
-    }
-
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
     {
-        self.search(key).1.is_some()
+        matches!(self.entries.search(key), (_, Some(_)))
     }
 
     pub fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
     {
-        Some(&self.search(key).1?.1)
+        let (_, Some(pair)) = self.entries.search(key) else { return None };
+        Some(&pair.1)
     }
 
     pub fn get_key_value<Q: Ord + ?Sized>(&self, key: &Q) -> Option<(&K, &V)>
     where
         K: Borrow<Q>,
     {
-        let (key, value) = self.search(key).1?;
-        Some((key, value))
+        let (_, Some(pair)) = self.entries.search(key) else { return None };
+        Some((&pair.0, &pair.1))
     }
 
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
-        Some(&mut self.entries.get_mut(self.position_of(key)?).1)
+        let (at, Some(_)) = self.entries.search(key) else { return None };
+        Some(&mut self.entries.get_mut(at).1)
     }
 
     pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
-        match self.search(&key) {
+        match self.entries.search(&key) {
             (at, Some(_)) => Entry::Occupied(OccupiedEntry { entries: &mut self.entries, at }),
             (at, None) => Entry::Vacant(VacantEntry { entries: &mut self.entries, at, key }),
         }
     }
 
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        match self.search(&key) {
+        match self.entries.search(&key) {
             (at, Some(_)) => Some(mem::replace(&mut self.entries.get_mut(at).1, value)),
             (at, None) => {
-                self.entries.insert(at, (key, value));
+                self.entries.insert(at, key, value);
                 None
             }
         }
@@ -211,19 +148,21 @@ impl<K: Ord, V> ChunkMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        Some(self.remove_entry(key)?.1)
+        let (at, Some(_)) = self.entries.search(key) else { return None };
+        Some(self.entries.remove(at).1)
     }
 
     pub fn remove_entry<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<(K, V)>
     where
         K: Borrow<Q>,
     {
-        Some(self.entries.remove(self.position_of(key)?))
+        let (at, Some(_)) = self.entries.search(key) else { return None };
+        Some(self.entries.remove(at))
     }
 
     /// Removes and returns the entries from `key` on.
     pub fn split_off(&mut self, key: &K) -> ChunkMap<K, V> {
-        ChunkMap { entries: self.entries.split_off(self.search(key).0) }
+        ChunkMap { entries: self.entries.split_off(self.entries.search(key).0) }
     }
 
     /// A range that ends before it starts is empty.
@@ -235,12 +174,12 @@ impl<K: Ord, V> ChunkMap<K, V> {
             return self.iter();
         }
         let (start, end) = self.positions(range.start_bound(), range.end_bound());
-        Iter(self.entries.walk_between(start, end))
+        Iter(Walk::between(self.entries.chunks(), start, end), PhantomData)
     }
 
     pub fn range_mut(&mut self, range: impl RangeBounds<K>) -> IterMut<'_, K, V> {
         let (start, end) = self.positions(range.start_bound(), range.end_bound());
-        IterMut(self.entries.walk_between_mut(start, end))
+        IterMut(self.entries.walk_mut(start, end), PhantomData)
     }
 
     #[inline]
@@ -249,18 +188,18 @@ impl<K: Ord, V> ChunkMap<K, V> {
         K: Borrow<Q>,
     {
         let after = |key| {
-            let (at, entry) = self.search(key);
+            let (at, entry) = self.entries.search(key);
             Position { index: at.index + usize::from(entry.is_some()), ..at }
         };
         let start = match start {
-            Bound::Included(key) => self.search(key).0,
+            Bound::Included(key) => self.entries.search(key).0,
             Bound::Excluded(key) => after(key),
             Bound::Unbounded => Position::START,
         };
         let end = match end {
             Bound::Included(key) => after(key),
-            Bound::Excluded(key) => self.search(key).0,
-            Bound::Unbounded => self.entries.end(),
+            Bound::Excluded(key) => self.entries.search(key).0,
+            Bound::Unbounded => self.entries.chunks().end(),
         };
         (start, end.max(start))
     }
@@ -268,7 +207,7 @@ impl<K: Ord, V> ChunkMap<K, V> {
     /// Like [`ChunkMap::insert`], without a search if the key is the greatest.
     pub(crate) fn insert_likely_last(&mut self, key: K, value: V) {
         if self.last_key_value().is_none_or(|(last, _)| *last < key) {
-            self.entries.insert(self.entries.end(), (key, value));
+            self.entries.insert(self.entries.chunks().end(), key, value);
         } else {
             self.insert(key, value);
         }
@@ -370,7 +309,7 @@ impl<K, V> IntoIterator for ChunkMap<K, V> {
     type IntoIter = IntoIter<K, V>;
 
     fn into_iter(self) -> IntoIter<K, V> {
-        IntoIter(self.entries.into_walk())
+        IntoIter(Drain::of(self.entries.into_chunks()), PhantomData)
     }
 }
 

@@ -4,6 +4,7 @@ use crate::iter::{IntoKeys, Keys};
 use crate::map::ChunkMap;
 use std::borrow::Borrow;
 use std::fmt::{self, Debug};
+use std::marker::PhantomData;
 use std::ops::RangeBounds;
 
 /// A set in the order of its items. See `BTreeSet` for the methods.
@@ -90,7 +91,7 @@ impl<T: Ord> ChunkSet<T> {
 
     /// A range that ends before it starts is empty.
     pub fn range(&self, range: impl RangeBounds<T>) -> Keys<'_, T, ()> {
-        Keys(self.0.range(range).0)
+        Keys(self.0.range(range).0, PhantomData)
     }
 
     pub fn difference<'a>(&'a self, other: &'a ChunkSet<T>) -> impl Iterator<Item = &'a T> + Clone {

@@ -2,9 +2,14 @@
 
 use super::{ChunkMap, ChunkSet, CompactSort, Entry};
 use quorate_effort::effort;
+use std::any::TypeId;
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::marker::PhantomData;
 use std::ops::Bound;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::rc::Rc;
 
 /// So large that 16 entries fill a chunk, and a few hundred make many chunks.
 type Value = [u64; 16];
@@ -114,6 +119,108 @@ fn a_map_behaves_like_a_btree_map() {
         }
     }
     assert!(len_max > 200, "the maps must have many chunks");
+}
+
+/// Each value holds the token, so its count shows a value that is dropped twice or never.
+fn map_of_tokens(len: u32, token: &Rc<()>) -> ChunkMap<String, (Rc<()>, Value)> {
+    (0..len).map(|key| (format!("{:03}", key * 7 % len), (token.clone(), Value::default()))).collect()
+}
+
+#[test]
+fn every_value_is_dropped_once() {
+    let token = Rc::new(());
+    let held = || Rc::strong_count(&token) - 1;
+    for len in [0, 1, 5, 16, 17, 60] {
+        for (front, back) in (0..=len).flat_map(|front| (0..=len - front).map(move |back| (front as usize, back as usize))) {
+            let mut map = map_of_tokens(len, &token);
+            let mut rest = map.clone().into_values();
+            assert_eq!(rest.by_ref().take(front).count() + rest.by_ref().rev().take(back).count(), front + back);
+            assert_eq!(held(), 2 * map.len() - front - back);
+            drop(rest);
+            assert_eq!(held(), map.len());
+            let tail = map.split_off(&format!("{front:03}"));
+            map.retain(|key, _| *key >= format!("{back:03}"));
+            assert_eq!((map.len(), held()), (front.saturating_sub(back), map.len() + tail.len()));
+            assert_eq!(tail.into_keys().count(), len as usize - front);
+            map.pop_first();
+            map.clear();
+            assert_eq!(held(), 0);
+        }
+    }
+}
+
+#[test]
+fn a_panic_in_retain_leaves_the_other_entries() {
+    for (len, last) in [(5, "002"), (60, "000"), (60, "030")] {
+        let token = Rc::new(());
+        let mut map = map_of_tokens(len, &token);
+        let keep = |key: &String, _: &mut _| if key == last { panic!("as planned") } else { !key.ends_with('1') };
+        assert!(catch_unwind(AssertUnwindSafe(|| map.retain(keep))).is_err());
+        let expected = (0..len).map(|key| format!("{key:03}")).filter(|key| key.as_str() >= last || !key.ends_with('1'));
+        assert!(map.keys().cloned().eq(expected));
+        assert_eq!(Rc::strong_count(&token) - 1, map.len());
+    }
+}
+
+#[test]
+fn a_value_is_dropped_as_the_type_that_wrote_it() {
+    struct Dropped<T: 'static>(Rc<Cell<Option<TypeId>>>, PhantomData<T>);
+    impl<T> Drop for Dropped<T> {
+        fn drop(&mut self) {
+            self.0.set(Some(TypeId::of::<T>()));
+        }
+    }
+    type General = Dropped<fn(&'static str)>;
+    let writes: [fn(&mut ChunkMap<u8, General>, General); 5] = [
+        |map, value| _ = map.insert(1, value),
+        |map, value| *map.get_mut(&0).unwrap() = value,
+        |map, value| *map.values_mut().next().unwrap() = value,
+        |map, value| *map.range_mut(..).next().unwrap().1 = value,
+        |map, mut value| {
+            map.retain(|_, old| {
+                std::mem::swap(old, &mut value);
+                true
+            })
+        },
+    ];
+    for write in writes {
+        let special: ChunkMap<u8, Dropped<for<'a> fn(&'a str)>> = ChunkMap::from([(0, Dropped(Rc::default(), PhantomData))]);
+        let (mut map, seen): (ChunkMap<u8, General>, _) = (special, Rc::default());
+        write(&mut map, Dropped(Rc::clone(&seen), PhantomData));
+        drop(map);
+        assert_eq!(seen.get(), Some(TypeId::of::<fn(&'static str)>()));
+    }
+}
+
+#[test]
+fn entries_may_be_empty_or_aligned_or_borrowed() {
+    #[derive(Clone, PartialEq, Debug)]
+    #[repr(align(64))]
+    struct Aligned(u8);
+    let mut empty = ChunkSet::from([(), ()]);
+    assert_eq!((empty.clone().into_iter().count(), empty.pop_last(), empty.len()), (1, Some(()), 0));
+    let aligned = ChunkMap::from_iter((0..200).rev().map(|key| (key, Aligned(key)))).clone();
+    assert!(aligned.iter().all(|(key, value)| *value == Aligned(*key) && std::ptr::from_ref(value).is_aligned()));
+    // Like a vector, a map may outlive what its keys borrow.
+    let mut borrowing = ChunkSet::new();
+    let text = String::from("key");
+    borrowing.insert(text.as_str());
+    assert!(borrowing.contains("key"));
+}
+
+#[test]
+fn a_search_finds_each_key_and_each_gap() {
+    fn check<K: Ord + Copy + std::fmt::Debug>(key_of: fn(u32) -> K) {
+        for len in (0..40).chain([600, 1_500]) {
+            let set = ChunkSet::from_iter((0..len).map(|index| key_of(2 * index + 1)));
+            for number in 0..=2 * len {
+                assert_eq!(set.contains(&key_of(number)), number % 2 == 1);
+                assert_eq!(set.range(key_of(number)..).next().copied(), (number < 2 * len).then(|| key_of(number | 1)));
+            }
+        }
+    }
+    check(|number| number);
+    check(u128::from);
 }
 
 #[test]
