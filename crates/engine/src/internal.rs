@@ -11,6 +11,7 @@ pub use crate::cuts::as_cut;
 pub use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
 pub use crate::drivers::explore::moments::{MomentWatcher, watch_moments};
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
+pub use crate::drivers::stepper::{Stepper, start_stepper};
 pub use crate::drivers::storm::Storm;
 pub use crate::event_log::{
     Ancestry, Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact,

@@ -169,13 +169,27 @@ impl Protocol {
             ("facts", self.facts.iter().map(|fact| fact.name).collect()),
             ("metrics", self.metrics.iter().map(|metric| metric.name).collect()),
         ];
-        for (category, mut names) in names_by_category {
-            names.sort_unstable();
-            if let Some(pair) = names.windows(2).find(|pair| pair[0] == pair[1]) {
-                panic!("two {category} of the protocol {} are called {:?}; rename one of them", self.name, pair[0]);
+        for (category, names) in names_by_category {
+            if let Some(name) = first_duplicate(&names) {
+                panic!("two {category} of the protocol {} are called {name:?}; rename one of them", self.name);
             }
         }
     }
+}
+
+/// Every command checks all protocols first, also when it is not optimised. So only names of a known length and end are compared.
+fn first_duplicate<'a>(names: &[&'a str]) -> Option<&'a str> {
+    let mut ends_by_len = [0_u32; 32];
+    for index in 0..names.len() {
+        let bytes = names[index].as_bytes();
+        let end = if let [.., last] = bytes { 1 << (*last % 32) } else { 1 };
+        let known_ends = &mut ends_by_len[bytes.len() % 32];
+        if *known_ends & end != 0 && names[..index].contains(&names[index]) {
+            return Some(names[index]);
+        }
+        *known_ends |= end;
+    }
+    None
 }
 
 /// The result of testing the laws of a data type.

@@ -2,8 +2,8 @@
 //! fixed leader, and Raft with a client in each region.
 
 use crate::common::{parse_with_files, read_included_files, scenarios_folder, single_file};
+use quorate_engine::erased::simulate;
 use quorate_engine::setup::{PlannedOperation, Setup};
-use quorate_engine::simulate::simulate;
 use quorate_engine::time::SECOND;
 use quorate_engine::*;
 use quorate_lab::run::{Verify, run_seed};
@@ -143,7 +143,7 @@ fn commit_latencies(matrix: &str, rule: CommitRule) -> Vec<u64> {
         request: (),
         timeout: None,
     };
-    let run = simulate::<Proposer>(&wan_setup(matrix), &rule, (0..5).map(operation_at).collect::<Vec<_>>()).unwrap();
+    let run = simulate::<Proposer>(&wan_setup(matrix), &rule, (0..5).map(operation_at).collect::<Vec<_>>().into()).unwrap();
     let operations = run.outcome.operations.iter();
     operations.map(|operation| operation.completed().unwrap().since(operation.invoked().unwrap()) / 10_000).collect()
 }

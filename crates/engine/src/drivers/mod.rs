@@ -7,6 +7,7 @@ mod livelock;
 pub mod replay;
 mod run;
 pub mod simulate;
+pub(crate) mod stepper;
 pub(crate) mod storm;
 
 use crate::actor::Actor;

@@ -14,7 +14,9 @@ mod values;
 
 use crate::actor::Actor;
 use crate::description::RunDescription;
+use crate::drivers::stepper::Stepper;
 use crate::explore::{SearchBounds, SearchResult};
+use crate::ledger::Ledger;
 use crate::outcome::RunError;
 use crate::replay::{self, Recording};
 use crate::setup::{PlannedOperation, Setup, Workload};
@@ -96,6 +98,11 @@ impl ErasedJob {
     pub fn trace<A: Actor>(self, selection: TraceSelection, describe: Describe<'_, A>) -> Result<(Run<A>, Trace), RunError> {
         let (run, trace) = self.trace_erased(selection, &|exchanges| describe(&restore_exchanges::<A>(exchanges.to_vec())))?;
         Ok((restore_run(run), trace.with_timer_names::<A::Timer>()))
+    }
+
+    #[inline(never)]
+    pub(crate) fn start_stepper(self) -> Box<dyn Stepper> {
+        Box::new(Simulation::<ErasedActor, Ledger>::start(self.run, &self.protocol, self.workload, None))
     }
 
     #[inline(never)]

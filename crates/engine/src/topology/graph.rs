@@ -6,7 +6,6 @@
 
 use super::{EDGES_MAX, Edge};
 use crate::id::NodeId;
-use petgraph::unionfind::UnionFind;
 
 /// An undirected simple graph.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -104,9 +103,16 @@ impl Graph {
 
     /// Whether every node can reach every other. True if there is at most one node.
     pub fn is_connected(&self) -> bool {
-        let mut components = UnionFind::new(self.len() as usize);
-        let merges = self.edges().filter(|&(a, b)| components.union(a, b)).count();
-        merges + 1 >= self.len() as usize
+        let mut is_reached = vec![false; self.len() as usize];
+        let mut pending = if self.is_empty() { Vec::new() } else { vec![NodeId(0)] };
+        while let Some(node) = pending.pop() {
+            for &neighbour in self.neighbours(node) {
+                if !std::mem::replace(&mut is_reached[neighbour.0 as usize], true) {
+                    pending.push(neighbour);
+                }
+            }
+        }
+        self.len() <= 1 || !is_reached.contains(&false)
     }
 }
 

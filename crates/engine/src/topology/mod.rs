@@ -5,7 +5,7 @@
 //! Graphs are undirected and simple: no node is linked to itself, and no two nodes are linked twice. Random graphs are drawn from
 //! the seed by our own generators, so that a seed gives the same links on every platform and in every version.
 //!
-//! `petgraph` provides only the connectivity check and a test oracle for components and shortest paths. It lacks these generators
+//! `petgraph` is only a test oracle for components and shortest paths. It lacks these generators
 //! and a search that prefers the lowest next hop, and its graphs take several times as much memory.
 //!
 //! Topologies are independent of latencies, faults and partitions: a link exists even if its ends are down. Clients are not part

@@ -2,11 +2,11 @@
 
 use super::messenger::*;
 use crate::support::probability;
+use crate::support::simulate;
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::script::{Fate, Script, Transit};
 use quorate_engine::setup::{Link, Network, Setup};
-use quorate_engine::simulate::simulate;
 use quorate_engine::time::MILLISECOND;
 use quorate_engine::*;
 use std::sync::Arc;

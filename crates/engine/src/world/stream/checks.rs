@@ -12,7 +12,7 @@ use crate::world::actions::step;
 use crate::world::costs::audit;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn check(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         match event {

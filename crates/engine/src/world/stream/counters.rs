@@ -26,7 +26,7 @@ impl StatusChange {
 }
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn count(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         match event {
@@ -58,7 +58,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     fn count_sent(&mut self, sent: Sent<'_, A>) {
         let Some(class) = sent.class else { return };
         let kind = usize::from(sent.header.kind);
@@ -94,7 +94,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(in crate::world) fn add_to_digest(&mut self, id: NodeId, mark: u64) {
         self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, mark);
     }

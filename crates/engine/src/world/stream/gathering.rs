@@ -19,7 +19,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn gather(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         let occurrence = match event {
@@ -65,7 +65,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// The sampler reads the other counts from the ledger at the end of each interval.
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn sample_event(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         let now = self.now;

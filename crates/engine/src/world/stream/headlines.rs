@@ -29,7 +29,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Decides what the message of this kind, or with `None` the forced write, at the end of `chain` is for.
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(in crate::world) fn classify_work(&self, chain: Chain, kind: Option<usize>) -> Chain {
         self.headlines.as_ref().map_or(chain, |meter| chain.with_work(meter.traffic.classify(chain, kind)))
     }
@@ -42,7 +42,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn measure_headlines(&mut self, event: WorldEvent<'_, A>) {
         use WorldEvent::*;
         let Some(meter) = self.headlines.as_mut().filter(|_| S::TIMED) else { return };

@@ -167,8 +167,8 @@ impl<A: Actor> Sent<'_, A> {
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Passes an event to all observers. The checks come last, so that a trace has a violation after its event.
     ///
-    /// Every caller knows the variant, so inlining leaves only the code for that one.
-    #[inline(always)]
+    /// Every caller knows the variant, so inlining leaves only the code for that one. Without optimisation it leaves all.
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn emit(&mut self, event: WorldEvent<'_, A>) {
         self.count(event);
         if self.has_optional_observers {
@@ -181,12 +181,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     /// Why a message between replicas is a retry, if it is one.
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     fn retry_cause(&self, sent: &Sent<'_, A>) -> Option<RetryCause> {
         self.retries.outgoing_cause().filter(|_| sent.class.is_some_and(LinkClass::joins_replicas))
     }
 
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     fn notify_optional_observers(&mut self, event: WorldEvent<'_, A>) {
         if self.recorder.is_enabled() {
             self.record(event);

@@ -9,7 +9,7 @@ use crate::schedule::Schedule;
 use crate::world::World;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
-    #[inline(always)]
+    #[cfg_attr(not(unoptimised), inline(always))]
     pub(super) fn track_replicas(&mut self, event: WorldEvent<'_, A>) {
         let (node, report) = match event {
             WorldEvent::Reported(node, report) => (node, report),
