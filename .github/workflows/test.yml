@@ -1,4 +1,4 @@
-# Runs the README's commands on each system, and .ci/run on Linux. Git keeps the system's settings
+# Runs the README's commands on each system, and the parts of .ci/run on Linux. Git keeps the system's settings
 # and nothing is cached, as in a new user's clone.
 name: test
 on:
@@ -15,6 +15,10 @@ defaults:
 
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        parts: [readme, scripts lints, results, tools]
     runs-on: ubuntu-24.04
     # .ci/run installs Debian's Chromium. Its lints deny warnings, so the version of Rust is fixed.
     container:
@@ -37,7 +41,7 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends python3 libpython3.11 python3-pip python3-venv
           rustup component add clippy rustfmt
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.parts }}
 
   readme:
     strategy:

@@ -1,6 +1,6 @@
 //! Tests the time to send, incoming bandwidth, shared links and the loss of packets, against queueing theory and sums.
 
-use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, items, words};
+use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, items, sample, words};
 use serde_json::Value;
 
 const LEADER: &str = r#"
@@ -50,7 +50,7 @@ fn assert_near(actual: &Value, expected: f64, tolerance: f64) {
 
 #[test]
 fn a_leader_saturates_at_two_jobs_for_each_node() {
-    for nodes in [5, 9, 25] {
+    for nodes in sample(2, [5, 25, 9]) {
         let report = report(LEADER, &format!("--set nodes={nodes}"));
         assert_near(&report["metrics"]["ops.goodput"], 1.0 / (2.0 * f64::from(nodes) * 40e-6), 0.05);
         assert_eq!(report["diagnoses"][0]["text"], "the host of n0 is 100 % busy (hosts.service, hosts.send)");

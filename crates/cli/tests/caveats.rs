@@ -1,6 +1,6 @@
 //! Tests that a value over many runs is the same in every command, and says what it leaves out.
 
-use crate::common::{TestFolder, assert_contains, collapse_whitespace, items, words};
+use crate::common::{TestFolder, assert_contains, collapse_whitespace, items, sample, words};
 use serde_json::Value;
 
 /// Some runs end before they converge, and in some, node 5 receives nothing after 280ms.
@@ -157,7 +157,7 @@ fn all_commands_give_the_same_value_and_caveats() {
     let merge = folder.json(&command("merge sweep --columns", &[&list]));
     let diff = folder.json(&command("diff sweep sweep --metric", &[&list]));
 
-    for (index, (text, _, statistic, value)) in CASES.into_iter().enumerate() {
+    for (index, (text, _, statistic, value)) in sample(6, CASES.into_iter().enumerate()) {
         let expected = statistic(&runs.iter().map(value).collect::<Vec<_>>());
         let estimate = &table["rows"][index]["cells"][0]["estimate"];
         let number = if estimate["is"] == "never" { f64::INFINITY } else { estimate["value"].as_f64().unwrap() };

@@ -1,6 +1,6 @@
 //! Tests that reports name the option that limits a run, and that measures go by regions.
 
-use crate::common::{TestFolder, assert_contains, collapse_whitespace, items, words};
+use crate::common::{TestFolder, assert_contains, collapse_whitespace, items, sample, words};
 use serde_json::Value;
 
 const BUSY: &str = "schema = 2\nname = 'x'\nduration = '4s'\nnodes = 4\nprotocol = 'multi-paxos'\nnetwork.latency = '20ms'\n\
@@ -21,13 +21,14 @@ fn limit(report: &Value) -> Option<&str> {
 #[test]
 fn the_wait_for_a_window_is_the_latency_that_a_wide_one_saves() {
     let folder = TestFolder::with("x.toml", BUSY);
-    for (protocol, option) in [
+    let windows = [
         ("multi-paxos", "pipeline"),
         ("raft", "pipeline"),
         ("pbft", "pipeline"),
         ("token-ring", "window"),
         ("delivery", "window"),
-    ] {
+    ];
+    for (protocol, option) in sample(2, windows) {
         let run = |size: u32| report(&folder, &format!("--set protocol={protocol} --set protocol.{protocol}.{option}={size}"));
         let (narrow, wide) = (run(1), run(1_000));
         assert_eq!(limit(&wide), None, "{protocol}");

@@ -162,7 +162,7 @@ fn impossible_reports_are_rejected_with_help() {
 #[test]
 fn pages_have_the_citation_of_the_repository() {
     let folder = TestFolder::new();
-    let page = write_page(&folder, 0, &["gossip/push", "--seed", "1"]);
+    let page = write_page(&folder, 0, &["gossip/push", "--seed", "1", "--seeds", "1", "--set", "nodes=3"]);
     let citation = fs::read_to_string(common::root().join("CITATION.cff")).unwrap();
     let citation_field =
         |key: &str| citation.lines().find_map(|line| line.trim().strip_prefix(key)).unwrap().trim().trim_matches('"').to_string();

@@ -1,6 +1,6 @@
 //! Tests declared state, `[initial]`, `[[steps]]` and `--outcomes`.
 
-use crate::common::{self, TestFolder, assert_contains, check, collapse_whitespace, items, words};
+use crate::common::{self, TestFolder, assert_contains, check, collapse_whitespace, effort, items, sample, words};
 use regex_lite::{Captures, Regex};
 use serde_json::{Value, json};
 
@@ -198,7 +198,7 @@ fn the_changes_in_a_trace_add_up_to_the_final_states() {
 #[test]
 fn every_protocol_shows_its_fields_and_only_the_variables_that_it_declares() {
     let mut checked_count = 0;
-    for protocol in quorate_protocols::PROTOCOLS {
+    for protocol in sample(20, quorate_protocols::PROTOCOLS) {
         // Some protocols need further keys.
         let output = folder(protocol.name, "").run(&words("trace s.toml --set duration=1ms --set nodes=8 --to jsonl --values"));
         let Some(header) = output.stdout.lines().next() else { continue };
@@ -208,7 +208,7 @@ fn every_protocol_shows_its_fields_and_only_the_variables_that_it_declares() {
         assert!(names.all(|(name, _)| declared.iter().any(|variable| variable.name == name)), "{}", protocol.name);
         checked_count += 1;
     }
-    assert!(checked_count >= 90, "{checked_count}");
+    assert!(checked_count >= effort(14, 90), "{checked_count}");
 }
 
 #[test]
