@@ -89,11 +89,11 @@ fn main() -> ExitCode {
         ("certify careless.toml --out run.json", 4, "gave two different runs"),
         ("certify careless.toml --out run.json --set workload.updates.from=0", 0, "CERTIFIED"),
         ("verify run.json", 0, "VERIFIED"),
-        ("run careless.toml --seeds 3 --out before", 0, "warning: the protocol's code does not repeat: seed 1"),
+        ("run careless.toml --seeds 6 --out before", 0, "warning: the protocol's code does not repeat: seed 1"),
         ("run careless.toml --seeds 3 --format json", 0, "\"does_not_repeat\""),
         ("check careless.toml --seeds 3", 0, "NOTE warning: the protocol's code does not repeat: seed 1"),
         ("check careless.toml --set expect.idle=ops.ok==0", 1, "does not repeat"),
-        ("check careless.toml --seeds 3 --threads 1 --against before", 0, "does not repeat"),
+        ("check careless.toml --seeds 6 --threads 1 --against before", 0, "does not repeat"),
         ("sweep careless.toml --seeds 3 --out sweep", 0, "does not repeat"),
     ] {
         let output = Command::new(std::env::current_exe().unwrap()).args(line.split(' ')).current_dir(&folder).output().unwrap();
