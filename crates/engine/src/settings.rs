@@ -114,6 +114,8 @@ pub struct Settings {
     pub(crate) allows_fingerprints: bool,
     /// See [`crate::internal::scenario_id`].
     pub(crate) scenario_id: Option<u64>,
+    /// See [`crate::internal::only_measures`].
+    pub(crate) only_measures: bool,
 }
 
 /// How a group of hosts serves one kind of message.

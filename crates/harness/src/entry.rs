@@ -6,6 +6,7 @@ use crate::extension::Extension;
 use crate::hosted::{CHECK, OWN_CHECK};
 use crate::options::{OptionRules, OptionValue, Values};
 use crate::registry::{CheckInfo, Protocol, Registry};
+use crate::registry::{Job, JobError, Report};
 use quorate_engine::FactKind;
 use std::fmt;
 use std::ops::Deref;
@@ -20,6 +21,10 @@ pub struct Entry {
     /// The last of the protocol's checks, which the scenario declares. See [`Entry::for_options`].
     pub own_checks: Vec<CheckInfo>,
 }
+
+/// Runs a measured job with the help of another process, which builds it again from the scenario that the second argument gives in
+/// JSON. Returns what the protocol's own function `run` would, or `None` to leave the job to that function.
+pub type Launcher = fn(&Job<'_>, &dyn Fn() -> String) -> Option<Result<Report, JobError>>;
 
 impl Entry {
     pub(crate) fn new(protocol: &'static Protocol) -> Entry {
@@ -39,6 +44,10 @@ impl Entry {
     /// See [`Object::KEYS_ARE_ELEMENTS`](crate::objects::Object::KEYS_ARE_ELEMENTS).
     pub fn is_set(&self) -> bool {
         self.declared.is_set
+    }
+
+    pub fn launcher(&self) -> Option<Launcher> {
+        self.declared.launcher
     }
 
     pub fn rules(&self) -> &OptionRules {

@@ -39,6 +39,7 @@ pub struct Extension {
     /// The names of the [checks of actions](quorate_engine::actions).
     pub action_checks: Vec<&'static str>,
     pub(crate) is_set: bool,
+    pub(crate) launcher: Option<crate::entry::Launcher>,
     /// See [`Actor::STATE`].
     pub state: &'static [StateVariable],
 }
@@ -51,6 +52,7 @@ impl Extension {
             options,
             state: D::Actor::STATE,
             is_set: <D::Object as Object>::KEYS_ARE_ELEMENTS,
+            launcher: None,
             cases: D::CASES,
             cost_checks: crate::declaration::cost_checks::<D>(),
             parts: D::PARTS,

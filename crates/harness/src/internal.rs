@@ -5,15 +5,16 @@ pub use crate::candidate_backoff::{CANDIDATE_BACKOFF, CandidateBackoff, declare_
 pub use crate::compat::hosted::{is_machine_error, machine_error};
 pub use crate::compat::inquiry::{answer_for_class, entry_outside_registry};
 pub use crate::compat::mistakes::{is_planted, join_variants};
-pub use crate::compat::unjudged::HistoryChecksOff;
 pub use crate::compat::validation::validate_job;
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
 pub use crate::compat::verdict_text::finding_behind;
 pub use crate::dense_map::{DenseKey, DenseMap};
+pub use crate::entry::Launcher;
 pub use crate::entry::{Entry, find_entry, registered_entry};
 pub use crate::fingerprint::{Fingerprint, run_with_fingerprints};
 pub use crate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 pub use crate::initial::NEEDS_PAST;
+pub use crate::judge::measuring::{total_order_findings_of, unjudged, unless_measuring};
 pub use crate::judge::verdict::{WORDING, Wording};
 pub use crate::label::Label;
 pub use crate::links::inspection::early_arrivals;

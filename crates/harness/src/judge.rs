@@ -8,14 +8,14 @@ mod cases;
 mod convergence;
 pub(crate) mod difference;
 mod locks;
+pub(crate) mod measuring;
 mod report;
 mod rules;
 pub(crate) mod verdict;
 
 use super::machine::{Access, Object, Request, Response};
-use crate::compat::unjudged::HistoryChecksOff;
 use crate::history::{self, HistoryAdapter};
-use crate::registry::{Check, CheckInfo, Report};
+use crate::registry::{Check, CheckInfo, Job, Report};
 use crate::run::RunView;
 use quorate_check::budget::Budget;
 use quorate_check::history::{Act, Answer, Call, History, Model, Outcome, ReadResult, Value, ValueTable};
@@ -82,6 +82,9 @@ pub trait ServesObject: Actor<Request = Request, Response = Response> {}
 
 impl<A: Actor<Request = Request, Response = Response>> ServesObject for A {}
 
+const TOTAL_ORDER_CHECKS: [CheckInfo; 5] =
+    [LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, MUTUAL_EXCLUSION, FENCING_TOKENS];
+
 /// Builds the history of all client operations.
 pub fn history<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> History {
     history::history(&history_adapter(object), run, &report.outcome.operations)
@@ -118,8 +121,7 @@ pub fn total_order_findings(object: Object, history: &History, holds: &[LockInte
         }
         _ => [no_locks.clone(), no_locks],
     };
-    let checks = [LINEARIZABLE, SESSION_GUARANTEES, STRICT_SERIALIZABLE, MUTUAL_EXCLUSION, FENCING_TOKENS];
-    checks.into_iter().zip([linearizable, session_guarantees, strict, exclusion, fencing]).collect()
+    TOTAL_ORDER_CHECKS.into_iter().zip([linearizable, session_guarantees, strict, exclusion, fencing]).collect()
 }
 
 fn to_check((check, finding): (CheckInfo, Finding)) -> Check {
@@ -138,7 +140,7 @@ pub fn judge_history(name: &str, history: &History) -> Finding {
 }
 
 fn within_budget(steps_max: u64, judge: impl FnOnce(&mut Budget<'_>) -> Finding) -> Finding {
-    HistoryChecksOff::finding().unwrap_or_else(|| judge(&mut Budget::new(steps_max, MEMORY_BYTES_MAX)))
+    judge(&mut Budget::new(steps_max, MEMORY_BYTES_MAX))
 }
 
 /// Runs [`total_order_checks`] and [`check_reads_were_written`]. The latter is skipped for a linearizable history of registers or
@@ -149,13 +151,14 @@ pub fn consistency_checks<A: ServesObject>(object: Object, run: &RunView<'_, A>,
 
 /// Like [`consistency_checks`], as findings for [`Report::judge_all`].
 pub fn consistency_findings<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> Vec<(CheckInfo, Finding)> {
-    judge_consistency(object, &history(object, run, report), &lock_intervals_before(run, report, Time::NEVER))
+    judge_consistency(run.job, object, &history(object, run, report), &lock_intervals_before(run, report, Time::NEVER))
 }
 
-fn judge_consistency(object: Object, history: &History, holds: &[LockInterval]) -> Vec<(CheckInfo, Finding)> {
-    let mut findings = total_order_findings(object, history, holds);
+fn judge_consistency(job: &Job<'_>, object: Object, history: &History, holds: &[LockInterval]) -> Vec<(CheckInfo, Finding)> {
+    let mut findings = measuring::total_order_findings_of(job, object, history, holds);
     let is_implied = matches!(object, Object::Kv | Object::ListAppend) && findings[0].1.status == Status::Held;
-    findings.push((READS_WERE_WRITTEN, if is_implied { Finding::default() } else { judge_written(object, history) }));
+    let written = || if is_implied { Finding::default() } else { judge_written(object, history) };
+    findings.push((READS_WERE_WRITTEN, measuring::unless_measuring(job, written)));
     findings
 }
 

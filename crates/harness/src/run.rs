@@ -173,7 +173,7 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
     let mut report = start_report(job, outcome, final_states, <D::Actor as Actor>::Monitor::PROPERTIES);
     D::Actor::ACTION_CHECKS.iter().for_each(|check| add_monitored(&mut report, check.name()));
     let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
-    check_guarantees(&mut report, D::GUARANTEES, &history);
+    check_guarantees(job, &mut report, D::GUARANTEES, &history);
     D::report(&view, &mut report);
     // Reports name the harm before the step that led to it.
     let is_invariant = |name| D::Actor::ACTION_CHECKS.iter().any(|check| check.is_invariant() && check.name() == name);
@@ -257,10 +257,14 @@ fn add_cost_checks(report: &mut Report) {
     }
 }
 
-fn check_guarantees(report: &mut Report, guarantees: &[&'static str], history: &dyn Fn(&Report) -> History) {
+fn check_guarantees(job: &Job<'_>, report: &mut Report, guarantees: &[&'static str], history: &dyn Fn(&Report) -> History) {
     if !guarantees.is_empty() {
         let history = history(report);
-        report.judge_all(guarantees.iter().map(|name| (*name, judge::judge_history(name, &history))));
+        report.judge_all(
+            guarantees
+                .iter()
+                .map(|name| (*name, judge::measuring::unless_measuring(job, || judge::judge_history(name, &history)))),
+        );
     }
 }
 

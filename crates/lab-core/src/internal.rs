@@ -35,7 +35,7 @@ pub use crate::report::steps::{describe_steps, describe_steps_of_seed};
 pub use crate::report::synopsis::{Grade, Statement, Synopsis, describe_change};
 pub use crate::report::workload::{describe_workload, workload_json};
 pub use crate::run::diagnosis::DiagnosisTally;
-pub use crate::run::launcher::{Launcher, install_launcher, with_launched_job};
+pub use crate::run::launcher::with_launched_job;
 pub use crate::run::plan_runs::{PlanRuns, RunSummary};
 pub use crate::run::reservations::reservations;
 pub use crate::run::wanted::WantedMetrics;

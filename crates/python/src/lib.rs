@@ -42,7 +42,7 @@ pub use class::{LoadError, load};
 pub mod internal {
     pub use crate::class::{Loaded, load_with_invariants};
     pub use crate::debugger::debug_failures;
-    pub use crate::embedded::{JobBuilder, Usage, end_embedded_workers, run_embedded, serve_if_embedded, usage_of};
+    pub use crate::embedded::{JobBuilder, Usage, end_embedded_workers, serve_if_embedded, usage_of};
     pub use crate::process::worker_ids;
     pub use crate::worker::round_trip_count;
 }

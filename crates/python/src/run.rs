@@ -23,6 +23,7 @@ use quorate_harness::history::{HistoryAdapter, describe_operations, history};
 use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT};
 use quorate_harness::internal::answer_for_class;
 use quorate_harness::internal::machine_error;
+use quorate_harness::internal::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, judge_history, monitored};
 use quorate_harness::observed;
 use quorate_harness::options::{OptionError, OptionValue, Value};
@@ -158,7 +159,7 @@ fn judge_guarantees(run: &RunView<'_, Node>, report: &mut Report) {
     let lacks_reads =
         Cases::Reads.count(run.job, &report.outcome) == 0 && run.options.class.description.offers == Offer::Broadcast;
     for check in guarantees {
-        let finding = match judge_history(check, &history) {
+        let finding = match unless_measuring(run.job, || judge_history(check, &history)) {
             finding if finding.status == Status::Undecided && lacks_reads => Cases::Reads.nothing_seen(),
             finding if finding.cases.is_some() || finding.status == Status::NotJudged => finding,
             finding if finding.status == Status::Held && answers == 0 => Cases::Answers.nothing_seen(),
@@ -308,7 +309,7 @@ pub(crate) fn replay(job: &Job<'_>) -> Result<Replayed, JobError> {
         let mut extension = Extension::default();
         extension.state = class.variables;
         extension.is_quiescent = description.is_quiescent == Some(true);
-        answer_for_class(job, description.offers == Offer::Set, extension, capabilities);
+        answer_for_class(job, description.offers == Offer::Set, crate::embedded::run_embedded, extension, capabilities);
     }
     Err(JobError::Unexplorable("only the worker can compare the states of nodes in Python"))
 }

@@ -1,6 +1,7 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
 pub use crate::compat::mean_method::recognise_method;
+pub use crate::compat::metric_names::{follows_window, is_named_latency, suffix_of_statistic};
 
 macro_rules! share {
     ($($module:ident),*) => {$(

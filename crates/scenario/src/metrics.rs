@@ -1,9 +1,14 @@
 //! Declares the metrics that all protocols share; `quorate-run` measures them. Each protocol declares its own additional
 //! metrics.
 
+mod common;
 pub mod headlines;
+mod traits;
 
-use crate::statistics::Support;
+pub use common::{COMMON, LEADERS};
+pub use traits::Trait;
+
+use crate::statistics::{LatencyScope, Support};
 use crate::units::quoted;
 use quorate_harness::registry::{MetricInfo, Nature, Protocol};
 
@@ -46,122 +51,13 @@ impl From<Unit> for quorate_figure::Unit {
     }
 }
 
-type Metric = MetricInfo;
-
-/// The metrics that all protocols share, in display order.
-#[rustfmt::skip]
-pub const COMMON: &[MetricInfo] = &[
-    Metric::seconds("convergence.time",
-        "Time from the last update, or from the start if there is none, until all live, correct replicas agree permanently and have every acknowledged update that the protocol promises to keep. A later restart extends it, because a replica starts empty"),
-    Metric::seconds("convergence.after_heal",
-        "Time from the last heal, restart or resume until all live, correct replicas agree, as for convergence.time"),
-    Metric::number("convergence.rounds", "Rounds from the last update until convergence"),
-    Metric::ratio("convergence.coverage",
-        "Share of live replicas that have an update at the end of the run, averaged over the updates that all should have"),
-    Metric::count("messages.total",
-        "Messages sent between replicas, including those lost or dropped by full queues, but not copies made by the network"),
-    Metric::count("messages.delivered", "Messages delivered between replicas, including copies made by the network"),
-    Metric::count("messages.dropped", "Messages between replicas that were never delivered, for any reason"),
-    Metric::count("messages.duplicated", "Copies of messages made by the network"),
-    Metric::count("messages.relayed", "Messages that a replica forwarded for another replica; messages.total includes them"),
-    Metric::count("messages.client", "Messages between clients and replicas"),
-    Metric::count("messages.own", "Messages between replicas that are neither idle traffic nor retries"),
-    Metric::count("messages.idle", "Messages that replicas send even without work, such as heartbeats"),
-    Metric::count("messages.after_loss", "Retries that a lost message or a faulty node accounts for"),
-    Metric::count("messages.needless", "Retries that no lost message accounts for: repeats, requests for them, and their answers"),
-    Metric::number("messages.vs_formula", "Messages other than idle traffic, as a multiple of the protocol's closed form, if it has one"),
-    Metric::number("messages.per_op", "Messages between replicas per answered operation"),
-    Metric::count("messages.to_convergence", "Messages sent between replicas until convergence"),
-    Metric::number("messages.per_node_max", "Messages sent and received by the busiest replica"),
-    Metric::bytes("bytes.total",
-        "Size of all messages between replicas, including packet headers on links that split messages into packets"),
-    Metric::bytes("bytes.per_op", "Size of the messages between replicas per answered operation"),
-    Metric::seconds("links.wait_mean",
-        "Mean total time that a message was queued at rate-limited network interfaces and links"),
-    Metric::seconds("links.wait_max", "Longest time that a message was queued at one rate-limited network interface or link"),
-    Metric::ratio("links.utilisation",
-        "Share of the measurement window during which the busiest rate-limited link or network interface was sending"),
-    Metric::seconds("hosts.wait_mean", "Mean time that a message or request waited in the inbox of a host with a processing time"),
-    Metric::seconds("hosts.wait_max", "Longest time that a message or request waited in the inbox of a host with a processing time"),
-    Metric::harm(Nature::Count, "hosts.overrun", "Number of times that a host crashed because its inbox was full"),
-    Metric::ratio("hosts.busy_max", "Share of the run during which the busiest host was processing"),
-    Metric::ratio("hosts.utilisation",
-        "Share of the measurement window during which the busiest host was processing messages or, if that took longer, signatures"),
-    Metric::count("disk.forced_writes", "Forced writes (fsync) to disk"),
-    Metric::seconds("disk.wait_mean", "Mean time that a forced write queued behind earlier writes, on disks with a write time"),
-    Metric::seconds("disk.wait_max", "Longest time that a forced write queued behind earlier writes, on a disk with a write time"),
-    Metric::count("disk.records", "Records appended to disks"),
-    Metric::bytes("disk.bytes", "Size of the records appended to disks, including a header of 12 bytes each"),
-    Metric::count("disk.refused", "Records rejected because the disk was full"),
-    Metric::count("disk.records_lost", "Records lost to crashes, corruption and wiped disks. For real servers: unsynced changes to files that power failures lost"),
-    Metric::count("disk.torn_found", "Records that recovery could not read because a crash had truncated them"),
-    Metric::count("disk.corrupt_found", "Records that recovery could not read because of flipped bits"),
-    Metric::latency("op.latency", "Mean time from request to response, over the answered operations"),
-    Metric::latency("op.latency_p50", "Median time from request to response, over the answered operations of the run"),
-    Metric::latency("op.latency_p99",
-        "99th percentile of the time from request to response, over the answered operations of the run"),
-    Metric::latency("op.latency_max", "Longest time from request to response, over the answered operations of the run"),
-    Metric::number("op.delays", "Mean message delays per operation: the longest chain of messages from request to response"),
-    Metric::count("ops.ok", "Operations that succeeded"),
-    Metric::count("ops.refused", "Operations that were refused and had no effect"),
-    Metric::count("ops.unknown", "Operations whose client never learned the result"),
-    Metric::count("ops.retries", "Retries, over all operations"),
-    Metric::count("ops.redirects", "Redirects that clients followed, over all operations"),
-    Metric::number("ops.throughput", "Successful operations per second of the run"),
-    Metric::number("ops.goodput",
-        "Successful operations per second of the measurement window: the time in which clients are active, without warm-up and cool-down"),
-    Metric::number("ops.offered", "Requested operations per second of the measurement window, not counting retries"),
-    Metric::ratio("ops.unanswered", "Share of the operations requested in the measurement window whose client never learned the result"),
-    Metric::ratio("ops.overloaded",
-        "1 if work arrives faster than it is served when the measurement window ends, so that a backlog grows or is shed; otherwise 0"),
-    Metric::count("window.answered", "Operations requested in the measurement window that succeeded or were refused"),
-    Metric::count("window.unknown", "Operations requested in the measurement window whose client never learned the result"),
-    Metric::latency("window.latency", "Mean time from request to response, over the answered operations of the measurement window"),
-    Metric::latency("window.latency_p50", "Median time from request to response, over the answered operations of the measurement window"),
-    Metric::latency("window.latency_p90",
-        "90th percentile of the time from request to response, over the answered operations of the measurement window"),
-    Metric::latency("window.latency_p99",
-        "99th percentile of the time from request to response, over the answered operations of the measurement window"),
-    Metric::ratio("availability", "Share of the requested operations that succeeded"),
-    Metric::seconds("availability.longest_gap", "Longest time during which clients waited and no operation succeeded"),
-    Metric::seconds("availability.recovery",
-        "Longest time from a fault that interrupted the service to the next successful response; 0 if no fault interrupted it"),
-    Metric::seconds("availability.after_heal",
-        "Time from the last heal, restart or resume to the first success of an operation requested after it, even if clients are idle meanwhile"),
-    Metric::ratio("availability.majority",
-        "Share of operations that succeeded at nodes connected to a majority, while any node was cut off or down. Also written availability(majority)"),
-    Metric::ratio("availability.minority",
-        "Share of operations that succeeded at nodes that were down or not connected to a majority, without waiting for that to end. Also written availability(minority)"),
-    Metric::ratio("reads.availability", "Share of the requested reads that succeeded. Also written availability(reads)"),
-    Metric::seconds("reads.longest_gap",
-        "Like availability.longest_gap, for reads only. Also written availability.longest_gap(reads)"),
-    Metric::seconds("reads.recovery", "Like availability.recovery, for reads only. Also written availability.recovery(reads)"),
-    Metric::ratio("writes.availability",
-        "Share of the requested writes that succeeded; any operation that may change the state or takes a lock counts as a write. Also written availability(writes)"),
-    Metric::seconds("writes.longest_gap",
-        "Like availability.longest_gap, for writes only. Also written availability.longest_gap(writes)"),
-    Metric::seconds("writes.recovery", "Like availability.recovery, for writes only. Also written availability.recovery(writes)"),
-    Metric::count("events.total", "Number of message deliveries and timer expirations"),
-    Metric::harm(Nature::Count, "updates.lost",
-        "Acknowledged updates that some live replica lacks at the end; successive writes to one key count once. An update whose only copies were lost counts if the protocol promises to keep it. For a program's counter: the fewest that explain its value"),
-];
-
-/// Metrics of protocols whose replicas report who the leader is.
-#[rustfmt::skip]
-pub const LEADERS: &[MetricInfo] = &[
-    Metric::seconds("leader.longest_gap", "Longest time without a leader, including the time before the first one"),
-    Metric::seconds("leader.total_gap", "Total time without a leader, including the time before the first one"),
-    Metric::seconds("leader.recovery",
-        "Time from the last loss of a leader (by a crash, pause, partition or resignation) until there was a leader again; 0 if no leader was lost. leader.longest_gap also covers earlier losses"),
-];
-
 /// The statistics of the values that a real program reports under one name, as in `program.max(queue_length)`.
 pub const PROGRAM: [MetricInfo; 5] = [
-    Metric::count("program.max", "The largest value that any node has reported"),
-    Metric::count("program.min", "The smallest value that any node has reported"),
-    Metric::count("program.mean", "The mean of all reported values"),
-    Metric::count("program.sum", "The sum of all reported values"),
-    Metric::count("program.count", "The number of reported values"),
+    MetricInfo::count("program.max", "The largest value that any node has reported"),
+    MetricInfo::count("program.min", "The smallest value that any node has reported"),
+    MetricInfo::count("program.mean", "The mean of all reported values"),
+    MetricInfo::count("program.sum", "The sum of all reported values"),
+    MetricInfo::count("program.count", "The number of reported values"),
 ];
 
 /// For one of the metrics [`PROGRAM`], the name under which the program reports its values.
@@ -177,7 +73,7 @@ pub fn leader_metrics(protocol: &Protocol) -> &'static [MetricInfo] {
 
 /// Whether the metric covers only reads or only writes.
 pub fn covers_reads_or_writes_only(name: &str) -> bool {
-    name.starts_with("reads.") || name.starts_with("writes.")
+    Trait::OneAccess.is_of(name)
 }
 
 /// Which direction of change is an improvement.
@@ -191,30 +87,11 @@ pub enum Direction {
 
 /// Returns which direction is an improvement. Protocol-specific metrics are always [`Direction::Neutral`].
 pub fn direction(name: &str) -> Direction {
-    let higher_is_better = [
-        "convergence.coverage",
-        "ops.ok",
-        "ops.throughput",
-        "ops.goodput",
-        "window.answered",
-        "availability",
-        "availability.majority",
-        "availability.minority",
-        "reads.availability",
-        "writes.availability",
-    ];
-    let neutral = ["messages.delivered", "events.total", "ops.offered"];
-    if higher_is_better.contains(&name) {
-        return Direction::HigherIsBetter;
+    match traits::traits_of(name) {
+        Some(traits) if traits.contains(&Trait::HigherIsBetter) => Direction::HigherIsBetter,
+        Some(traits) if !traits.contains(&Trait::Neutral) => Direction::LowerIsBetter,
+        _ => Direction::Neutral,
     }
-    if neutral.contains(&name) || !is_common(name) { Direction::Neutral } else { Direction::LowerIsBetter }
-}
-
-/// Whether the metric is common to all protocols. This includes filtered message counts, such as `messages(kind = append)`.
-fn is_common(name: &str) -> bool {
-    COMMON.iter().chain(LEADERS).chain(headlines::HEADLINES).any(|metric| metric.name == name)
-        || name.starts_with("messages(")
-        || name.starts_with("bytes(")
 }
 
 /// Looks up the unit of a common metric, or of a metric of one of `protocols`.
@@ -246,9 +123,13 @@ pub fn nature_of(protocol: &Protocol, name: &str) -> Option<Nature> {
 /// Whether a missing value means that the measured event did not happen before the run ended, so that the true value is larger
 /// than any observed one. For other metrics, a missing value means that the run has nothing to measure.
 pub fn is_censored(name: &str) -> bool {
-    let convergence_metrics = ["convergence.time", "convergence.rounds", "messages.to_convergence"];
-    let recovery_metrics = ["availability.recovery", "reads.recovery", "writes.recovery", "leader.recovery"];
-    convergence_metrics.contains(&name) || recovery_metrics.contains(&name)
+    Trait::Censored.is_of(name)
+}
+
+impl LatencyScope {
+    pub fn of_metric(name: &str) -> LatencyScope {
+        if Trait::InWindow.is_of(name) { LatencyScope::Window } else { LatencyScope::Run }
+    }
 }
 
 /// Runs with fewer operations have no meaningful throughput, percentiles or costs for each operation.
@@ -268,13 +149,7 @@ pub fn support(name: &str, unit: Unit) -> Support {
 
 /// Whether every run has a value for this metric.
 pub fn is_in_every_run(name: &str) -> bool {
-    let prefixes = ["messages.", "messages(", "bytes.", "bytes(", "links.", "hosts.", "disk.", "ops.", "events.", "updates."];
-    let sometimes_missing = ["messages.to_convergence", "ops.throughput", "ops.goodput", "ops.offered", "ops.unanswered"];
-    is_common(name)
-        && prefixes.iter().any(|prefix| name.starts_with(prefix))
-        && !sometimes_missing.contains(&name)
-        && !name.contains("per_op")
-        && !name.ends_with(".utilisation")
+    Trait::InEveryRun.is_of(name)
 }
 
 /// Lists a protocol's metrics: the common metrics, the leader metrics if it reports leaders, its own, and the headline measures.
@@ -314,8 +189,7 @@ pub const SAMPLED_MAXIMA: [&str; 4] = ["ops.pending", "hosts.inbox_max", "nodes.
 
 /// Whether a count or a size is per second, which [`Unit`] cannot express.
 pub fn is_per_second(name: &str) -> bool {
-    ["throughput", "goodput", "offered", "per_sec", "per_second"].iter().any(|end| name.ends_with(end))
-        || matches!(name, headlines::IDLE_MESSAGES | headlines::IDLE_BYTES)
+    Trait::PerSecond.is_of(name)
 }
 
 /// Each alert has the metrics `alerts.NAME.MEASURE`.
@@ -328,7 +202,7 @@ pub(crate) const ALERT_MEASURES: [(&str, Unit); 5] = [
 ];
 
 /// Splits a metric's name into those of the alert and of the measure.
-pub(crate) fn split_alert_metric(name: &str) -> Option<(&str, &str)> {
+pub fn split_alert_metric(name: &str) -> Option<(&str, &str)> {
     name.strip_prefix("alerts.").map(|rest| rest.split_once('.').unwrap_or((rest, "")))
 }
 
@@ -353,7 +227,7 @@ mod tests {
     #[test]
     fn metrics_have_unique_names_and_a_unit() {
         let mut names: Vec<_> = COMMON.iter().chain(LEADERS).map(|metric| metric.name).collect();
-        assert!(names.iter().all(|name| is_common(name) && unit_of(protocols(), name).is_some()));
+        assert!(names.iter().all(|name| traits::traits_of(name).is_some() && unit_of(protocols(), name).is_some()));
         names.sort_unstable();
         names.dedup();
         assert_eq!(names.len(), COMMON.len() + LEADERS.len());

@@ -5,6 +5,7 @@ use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
 use crate::costs::Attempt;
 use crate::{Access, BuiltIn, CommitActor, CommitDeclaration, Fact, ObjectType, TxId};
 use quorate::history;
+use quorate::internal::unless_measuring;
 use quorate::internal::{after_last_fault, without_repairs};
 use quorate::internal::{chain_length, omitting};
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, judge_history};
@@ -159,7 +160,7 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     let common = A::common(run.options);
     let history = history::history(&CommitDeclaration::<A>::history(run.options), run, &report.outcome.operations);
     let check_history = |info: &CheckInfo, object_type: ObjectType, skip_reason: &str| match common.object == object_type {
-        true => judge_history(info.name, &history),
+        true => unless_measuring(run.job, || judge_history(info.name, &history)),
         false => Finding::not_judged(skip_reason),
     };
     if let Some(reason) = find_disturbance(run, &report.outcome) {

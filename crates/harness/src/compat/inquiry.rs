@@ -35,9 +35,15 @@ pub fn answer(
 }
 
 /// Like [`answer`], for a class in Python.
-pub fn answer_for_class(job: &Job<'_>, is_set: bool, extension: Extension, capabilities: Capabilities) {
+pub fn answer_for_class(
+    job: &Job<'_>,
+    is_set: bool,
+    launcher: crate::entry::Launcher,
+    extension: Extension,
+    capabilities: Capabilities,
+) {
     if let Some(slot) = &job.options.carried.inquiry {
-        _ = slot.set((Extension { is_set, ..extension }, capabilities));
+        _ = slot.set((Extension { is_set, launcher: Some(launcher), ..extension }, capabilities));
     }
 }
 

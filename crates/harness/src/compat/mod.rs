@@ -5,7 +5,6 @@ pub(crate) mod inquiry;
 mod metric_nature;
 pub(crate) mod mistakes;
 mod option_types;
-pub(crate) mod unjudged;
 pub(crate) mod validation;
 pub(crate) mod values;
 pub(crate) mod verdict_text;

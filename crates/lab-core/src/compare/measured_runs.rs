@@ -75,17 +75,17 @@ impl MeasuredRuns {
 
     /// The statistic over the runs with these indices, and its interval.
     pub(super) fn estimate(&self, indices: impl Iterator<Item = usize>, level: f64) -> Option<(f64, Interval)> {
-        let statistics = self.set_of(indices).released(0, Rigour::decisive(level)).expect(NO_IO);
+        let statistics = self.set_of(indices, Some(Released::Omitted)).released(0, Rigour::decisive(level)).expect(NO_IO);
         Some((statistics.value?, statistics.interval.unwrap_or(Interval::UNBOUNDED)))
     }
 
-    fn set_of(&self, indices: impl Iterator<Item = usize>) -> RunSet<'static> {
-        RunSet::in_memory(&[], Some((&self.measure, Released::Omitted)), indices.map(|index| &self.runs[index]))
+    fn set_of(&self, indices: impl Iterator<Item = usize>, rule: Option<Released>) -> RunSet<'static> {
+        RunSet::in_memory(&[], Some((&self.measure, rule)), indices.map(|index| &self.runs[index]))
     }
 
     /// The estimates over the pairs of runs with these indices.
     pub fn sides(sides: [&MeasuredRuns; 2], pairs: impl Iterator<Item = [usize; 2]> + Clone) -> Sides {
-        Sides([0, 1].map(|side| sides[side].set_of(pairs.clone().map(|pair| pair[side])).estimate(0).expect(NO_IO)))
+        Sides([0, 1].map(|side| sides[side].set_of(pairs.clone().map(|pair| pair[side]), None).estimate(0).expect(NO_IO)))
     }
 
     /// Whether the measure times only the operations that were answered.

@@ -5,6 +5,7 @@ use super::operations::{self, Operation, few_operations};
 use super::{Chart, Figure, availability, convergence, latency};
 use crate::expect::RunResults;
 use crate::methods::*;
+use crate::metrics::Trait;
 use crate::monitoring::fault_periods::{FaultPeriods, fault_periods};
 use crate::plan::Plan;
 use crate::report::access::OperationCounts;
@@ -145,8 +146,8 @@ pub fn default_kind(plan: &Plan, runs: &[RunData]) -> FigureKind {
     }
     let mut metrics = plan.measured_expectations().into_iter().flat_map(|expectation| expectation.claim.inputs());
     let expected_kind = metrics.find_map(|metric| match &*metric.name {
-        name if name.starts_with("convergence.") && has_gradual_spread => Some(FigureKind::Convergence),
-        name if name.starts_with("op.latency") && answered_max > 0 => Some(FigureKind::Latency),
+        name if Trait::Convergence.is_of(name) && has_gradual_spread => Some(FigureKind::Convergence),
+        name if Trait::OperationLatency.is_of(name) && answered_max > 0 => Some(FigureKind::Latency),
         _ => None,
     });
     expected_kind.unwrap_or(if has_gradual_spread || answered_max == 0 { FigureKind::Convergence } else { FigureKind::Latency })

@@ -133,7 +133,7 @@ impl OutcomeQuestion {
 
 /// Whether the protocol retried an operation after a backoff.
 pub(crate) fn has_retried(run: &RunReport<'_>) -> bool {
-    stalls(&run.outcome).by_option.iter().any(|(option, stall)| option.ends_with("backoff") && stall.count > 0)
+    stalls(&run.outcome).has_retried()
 }
 
 /// The sentence that follows a statement that an attempt was retried.

@@ -239,7 +239,7 @@ impl Tuning {
             "measure": self.question.measure,
             "verdict": self.verdict().name(),
             "value": number_json(self.value),
-            "interval": self.estimate.released.interval.map(interval_json),
+            "interval": self.interval.map(interval_json),
         "estimate": self.estimate.to_json(),
             "unit": unit_name(self.unit),
             "method": self.question.method.name(),

@@ -124,7 +124,7 @@ impl<'a> Tuner<'a> {
             {
                 violation = NARROW;
             }
-            let (value, _) = self.question.estimate(measure, runs);
+            let (value, _, _) = self.question.estimate(measure, runs);
             // Adding 0 turns -0 into 0, which the order of scores tells apart.
             Score { violation: violation + 0.0, cost: self.question.goal.cost_of(value) + 0.0 }
         })

@@ -7,12 +7,14 @@ use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError, Simulator};
+use crate::expect::Rigour;
 use crate::expect::VerdictStatus;
 use crate::measure::CaveatKind;
 use crate::measure::{Estimate, MARK, Measure, Released, RunRow};
 use crate::methods::*;
 use crate::metrics::Unit;
 use crate::run::{NO_IO, RunSet};
+use crate::statistics::Interval;
 
 use crate::text::Override;
 
@@ -70,14 +72,15 @@ impl TuningQuestion {
         Ok(trial)
     }
 
-    /// The value by which settings are ranked, and the estimate. A run without a value counts as the worst case, as in expectations.
-    pub(super) fn estimate(&self, measure: &Measure, runs: &[RunRow]) -> (f64, Estimate) {
+    /// The value by which settings are ranked, the estimate, and the released interval. A run without a value counts as the worst case, as in expectations.
+    pub(super) fn estimate(&self, measure: &Measure, runs: &[RunRow]) -> (f64, Estimate, Option<Interval>) {
         let worst = self.goal.cost_of(f64::INFINITY);
-        let estimate = RunSet::in_memory(&[], Some((measure, Released::Worst(worst))), runs).estimate(0).expect(NO_IO);
+        let set = RunSet::in_memory(&[], Some((measure, Some(Released::Worst(worst)))), runs);
+        let (estimate, released) = (set.estimate(0).expect(NO_IO), set.released(0, Rigour::REPORTED).expect(NO_IO));
         // The worst case makes a standard deviation infinite, which must not win.
         let is_defined =
             |value: &f64| value.is_finite() || !value.is_nan() && estimate.coverage.never + estimate.coverage.undefined == 0;
-        (estimate.released.value.filter(is_defined).unwrap_or(worst), estimate)
+        (released.value.filter(is_defined).unwrap_or(worst), estimate, released.interval)
     }
 }
 
@@ -90,6 +93,7 @@ pub struct Tuning {
     pub(super) winner: TrialReport,
     /// The measure on those seeds, with each run that lacks it as the worst case.
     pub(crate) value: f64,
+    pub(super) interval: Option<Interval>,
     pub(crate) estimate: Estimate,
     pub(crate) unit: Unit,
     /// Caveats on the value and the setting, one sentence each.
@@ -159,13 +163,14 @@ pub fn tune_with(question: &TuningQuestion, budget: Budget, simulator: &dyn Runn
         None => return Err(always_invalid(&tuner.trials[0])),
     };
     let (Ok(plan), Some(measure)) = (&trial.plan, &trial.measure) else { return Err(always_invalid(&trial)) };
-    let (value, estimate) = question.estimate(measure, &trial.runs);
+    let (value, estimate, interval) = question.estimate(measure, &trial.runs);
     Ok(Tuning {
         scenario: plan.name.clone(),
         question: TuningQuestion { method, ..question.clone() },
         notes: notes_on(&trial, &estimate, value, &space),
         winner,
         value,
+        interval,
         unit: measure.unit,
         estimate,
         rejected: confirmations.into_iter().map(|(_, report)| report).collect(),

@@ -6,6 +6,7 @@ use super::failure::{Symptom, run};
 use super::{FindFirst, Request, guess, has_closed_loop, is_listed};
 use crate::expect::VerdictStatus;
 use crate::methods::*;
+use crate::metrics::Trait;
 use crate::plan::Plan;
 use crate::run::RunFailure;
 use crate::text::short_keys::with_full_keys;
@@ -80,7 +81,7 @@ impl Cause {
         // What cures a program's late convergence is in its code. A guess would only find that a single node agrees at once.
         let mut metrics = starts[0].expectations.iter().flat_map(|expectation| expectation.claim.inputs());
         let is_program_late =
-            starts[0].entry().capabilities.is_opaque && metrics.any(|metric| metric.name.starts_with("convergence."));
+            starts[0].entry().capabilities.is_opaque && metrics.any(|metric| Trait::Convergence.is_of(&metric.name));
         if self.is_guessed && !is_program_late {
             best = self.guess_controls(&starts, request.runs_max, find_first);
         }

@@ -47,7 +47,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     additions.provisos.iter_mut().for_each(|(_, proviso)| proviso.unchanged = None);
     keep_only_expected_measures(plan);
     if plan.monitoring().is_some()
-        && plan.slices.iter().all(|slice| !slice.name.starts_with("alerts.") && !plan.is_sampled(slice))
+        && plan.slices.iter().all(|slice| crate::metrics::split_alert_metric(&slice.name).is_none() && !plan.is_sampled(slice))
     {
         plan.settings_mut().monitoring = None;
     }

@@ -223,9 +223,9 @@ fn measured_cell(
     runs: &[RunRow],
 ) -> (Cell, Estimate, Option<CellVerdict>) {
     let scenario = &plan.scenarios[cell.runs.scenario];
-    let set = RunSet::in_memory(&[], Some((&cell.measure, Released::Unmet)), runs);
+    let set = RunSet::in_memory(&[], Some((&cell.measure, Some(Released::Unmet))), runs);
     let unified = set.estimate(0).expect(NO_IO);
-    let estimate = unified.released;
+    let estimate = set.released(0, Rigour::REPORTED).expect(NO_IO);
     let base_cell = provenance_cell(scenario, runs);
     let mut notes = base_cell.notes;
     notes.extend(unified.notes());
@@ -254,7 +254,7 @@ fn measured_cell(
         notes,
         ..base_cell
     };
-    let shown_verdict = compare_unified(cell, &unified).or(verdict);
+    let shown_verdict = compare_unified(cell, &unified, estimate.value).or(verdict);
     (measured, unified, shown_verdict)
 }
 
@@ -296,7 +296,7 @@ fn compare(cell: &MeasuredCell, estimate: &Statistics, wide_interval: impl Fn() 
 }
 
 /// The verdict on the value that is shown, if some runs are unfinished or the released field has another value.
-fn compare_unified(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdict> {
+fn compare_unified(cell: &MeasuredCell, estimate: &Estimate, released: Option<f64>) -> Option<CellVerdict> {
     let expected = cell.claimed.or(cell.closed_form)?;
     let is_accepted = |value: f64| cell.margin.accepts(value, expected, estimate.statistics.standard_error_under(expected));
     // Longer runs could only raise such a value.
@@ -305,7 +305,7 @@ fn compare_unified(cell: &MeasuredCell, estimate: &Estimate) -> Option<CellVerdi
     match estimate.reading() {
         Reading::Never(exceeded) => Some(exceeded.map_or(CellVerdict::Differs, of_lower_bound)),
         Reading::Number(_) if estimate.omits_unfinished() => Some(CellVerdict::Undecided),
-        Reading::Number(value) if estimate.differs_from(estimate.released.value) => {
+        Reading::Number(value) if estimate.differs_from(released) => {
             Some(if is_accepted(value) { CellVerdict::Agrees } else { CellVerdict::Differs })
         }
         _ => None,

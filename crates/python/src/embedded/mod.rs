@@ -22,11 +22,14 @@ use quorate_harness::registry::{Job, JobError, Protocol, Report};
 use serde::{Deserialize, Serialize};
 use std::cell::RefCell;
 use std::rc::Rc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use stream::Stream;
 
 /// The first argument of an embedded worker. The second is its [`Arguments`] in JSON.
 const FLAG: &str = "--embedded-python-worker";
+
+/// Whether this executable begins with [`serve_if_embedded`].
+static CAN_SERVE: AtomicBool = AtomicBool::new(false);
 
 #[derive(Serialize, Deserialize)]
 struct Arguments {
@@ -53,14 +56,12 @@ pub fn serve_if_embedded(build_job: JobBuilder) {
     server::serve_if_asked(build_job);
     #[cfg(not(can_embed))]
     drop(build_job);
+    CAN_SERVE.store(true, Ordering::Relaxed);
 }
 
-/// Like the function `run` of a class's protocol. `scenario` gives the JSON from which the job was made. Only a program that begins
-/// with [`serve_if_embedded`] may call this.
-///
-/// Returns `None` if the job is not one of a class.
-pub fn run_embedded(job: &Job<'_>, scenario: &dyn Fn() -> String) -> Option<Result<Report, JobError>> {
-    let class = crate::compat::find_class(job)?;
+/// The launcher of all classes.
+pub(crate) fn run_embedded(job: &Job<'_>, scenario: &dyn Fn() -> String) -> Option<Result<Report, JobError>> {
+    let class = crate::compat::find_class(job).filter(|_| CAN_SERVE.load(Ordering::Relaxed))?;
     Some(attempt(class, job, scenario).map_or_else(|| crate::run::run(job), Ok))
 }
 

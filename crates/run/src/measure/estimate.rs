@@ -31,8 +31,6 @@ pub struct Statistics {
 pub struct Estimate {
     /// The value is infinite if it falls on an unfinished run.
     pub statistics: Statistics,
-    /// What the released fields of CSV and JSON hold; see [`super::Released`].
-    pub released: Statistics,
     pub coverage: Coverage,
     pub caveats: Caveats,
     /// Whether unfinished runs count, as they do in a quantile or a rate. A mean has to leave them out.
@@ -63,7 +61,6 @@ impl Estimate {
     pub fn of(statistics: Statistics, unit: Unit, support: Support) -> Estimate {
         Estimate {
             statistics,
-            released: statistics,
             coverage: Coverage::complete(statistics.count),
             caveats: Caveats::default(),
             is_ranked: true,

@@ -18,6 +18,7 @@ pub use coverage::Coverage;
 pub use estimate::{Distribution, Estimate, Statistics};
 pub use notes::RunNotes;
 pub use released::Released;
+pub(crate) use released::ReleasedValues;
 pub use row::RunRow;
 pub use sample::Sample;
 pub(crate) use sample::Shared;
@@ -270,35 +271,13 @@ impl Measure {
             },
         }
     }
-
-    /// The value that one run contributes to a released field.
-    pub fn released_in(&self, run: &RunRow, rule: Released) -> Option<f64> {
-        if !self.parts.is_empty() {
-            let part_of = |term: &Term| self.parts.iter().find(|(known, _)| known == term).map(|(_, part)| part);
-            return self.formula.evaluate_with_infinity(&mut |term| part_of(term)?.released_in(run, rule));
-        }
-        let reading = self.read(run);
-        self.released_value(
-            run,
-            if self.formula.is_condition && reading.is_never() { Reading::Number(0.0) } else { reading },
-            rule,
-        )
-    }
-
-    /// The value of one run in a released field, given its `reading` with an undecided condition as 0.
-    fn released_value(&self, run: &RunRow, reading: Reading, rule: Released) -> Option<f64> {
-        let is_same = self.claim.is_none() && run.notes.qualifiers.is_empty() && !self.lacks_input(run);
-        // The rate of a check is corrected in all fields.
-        let has_check = self.formula.is_condition && self.sources.iter().any(|source| source.check().is_some());
-        if is_same || has_check { reading.number() } else { rule.value(self, run) }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::arithmetic::Parameters;
-    use crate::expect::Scope;
+    use crate::expect::{Rigour, Scope};
     use crate::reading::Qualifier;
     use crate::run::run_set::RunSet;
     use crate::statistics::Latencies;
@@ -333,12 +312,16 @@ mod tests {
         test(&Scope { protocol, options: &options, nodes: 4, parameters: &Parameters::default(), rtt: None })
     }
 
-    fn evaluate(text: &str, runs: &[Run]) -> Result<(Estimate, Unit), String> {
+    fn evaluate(text: &str, runs: &[Run]) -> Result<(Statistics, Unit), String> {
+        set_of(text, runs).map(|(set, unit)| (set.released(0, Rigour::REPORTED).unwrap(), unit))
+    }
+
+    fn set_of(text: &str, runs: &[Run]) -> Result<(RunSet<'static>, Unit), String> {
         with_scope(|scope| {
             let measure = Measure::in_table(text, Names::new(Place::Table, Some(*scope), &[]))
                 .map_err(|error| format!("{:?}: {}", &text[error.span], error.message))?;
             let rows: Vec<RunRow> = runs.iter().map(row).collect();
-            Ok((RunSet::in_memory(&[], Some((&measure, Released::Unmet)), &rows).estimate(0).unwrap(), measure.unit))
+            Ok((RunSet::in_memory(&[], Some((&measure, Some(Released::Unmet))), &rows), measure.unit))
         })
     }
 
@@ -362,7 +345,7 @@ mod tests {
             ("rate(converges)", "0.5*", "1 of 4 runs undecided, and counted as not holding"),
             ("max(messages.total) - min(messages.total)", "20", ""),
         ] {
-            let (estimate, _) = evaluate(text, &four_runs()).unwrap();
+            let estimate = set_of(text, &four_runs()).unwrap().0.estimate(0).unwrap();
             assert_eq!((&*estimate.text(), &*estimate.notes().join("; ")), (expected, note), "{text}");
         }
     }
@@ -404,26 +387,26 @@ mod tests {
             ("p90(availability(minority))", 0.25, Unit::Ratio, 0),
         ] {
             let (estimate, found) = evaluate(text, &runs).unwrap_or_else(|reason| panic!("{text}: {reason}"));
-            let measured = estimate.released.value.unwrap();
+            let measured = estimate.value.unwrap();
             assert!((measured - value).abs() < 1e-9, "{text}: {measured}");
-            assert_eq!((found, 4 - estimate.released.count), (unit, missing), "{text}");
+            assert_eq!((found, 4 - estimate.count), (unit, missing), "{text}");
         }
     }
 
     #[test]
     fn intervals_need_several_runs() {
         let run = || Run(8.0, None, Verdict::Ok);
-        let one = evaluate("messages.total", &[run()]).unwrap().0.released;
+        let one = evaluate("messages.total", &[run()]).unwrap().0;
         assert_eq!((one.value, one.interval, one.standard_error), (Some(8.0), None, None));
-        let two = evaluate("messages.total", &[run(), run()]).unwrap().0.released;
+        let two = evaluate("messages.total", &[run(), run()]).unwrap().0;
         assert_eq!((two.interval.unwrap().high, two.standard_error), (f64::INFINITY, Some(0.0)));
-        let never = evaluate("rate(messages.total > 9)", &[run(), run()]).unwrap().0.released;
+        let never = evaluate("rate(messages.total > 9)", &[run(), run()]).unwrap().0;
         assert_eq!(never.value, Some(0.0));
         assert_eq!([0.5, 0.0].map(|expected| never.standard_error_under(expected)), [0.125f64.sqrt(), 0.0].map(Some));
         assert!(never.interval.is_some_and(|interval| interval.low == 0.0 && interval.high > 0.6), "{never:?}");
-        let max = evaluate("max(messages.total)", &[run(), run()]).unwrap().0.released;
+        let max = evaluate("max(messages.total)", &[run(), run()]).unwrap().0;
         assert_eq!((max.interval, max.standard_error), (None, None));
-        let none = evaluate("convergence.time", &[run(), run()]).unwrap().0.released;
+        let none = evaluate("convergence.time", &[run(), run()]).unwrap().0;
         assert_eq!((none.value, none.interval, none.count), (None, None, 0));
     }
 

@@ -1,9 +1,11 @@
 //! Earlier releases treated a run without a value differently in each command. Their fields of CSV and JSON must keep those values,
 //! and their verdicts rest on them. This is the only place that knows how.
 
-use super::Measure;
-use crate::expect::{Infinite, RunResults, VerdictStatus};
+use super::columns::{ColumnStore, MetricColumn};
+use super::{Measure, RunRow, Sample, Shared, Statistics};
+use crate::expect::{Aggregate, Estimator, Infinite, Rigour, RunResults, Statistic, Term, VerdictStatus};
 use crate::methods::*;
+use std::io;
 
 /// What becomes of a run without a value. An expectation has the rule of [`Released::Worst`], by the direction of its bound.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -32,8 +34,75 @@ impl Released {
     }
 
     /// What stands in for a run that has no [`Released::value`].
-    pub(crate) fn substitute(self, measure: &Measure) -> Option<f64> {
+    fn substitute(self, measure: &Measure) -> Option<f64> {
         let Released::Worst(worst) = self else { return None };
         Some(if measure.formula.is_condition { worst.clamp(0.0, 1.0) } else { worst })
+    }
+}
+
+impl Measure {
+    /// The value that one run contributes to a released field.
+    pub fn released_in(&self, run: &RunRow, rule: Released) -> Option<f64> {
+        if !self.parts.is_empty() {
+            let part_of = |term: &Term| self.parts.iter().find(|(known, _)| known == term).map(|(_, part)| part);
+            return self.formula.evaluate_with_infinity(&mut |term| part_of(term)?.released_in(run, rule));
+        }
+        let is_same = self.claim.is_none() && run.notes.qualifiers.is_empty() && !self.lacks_input(run);
+        // The rate of a check is corrected in all fields.
+        let has_check = self.formula.is_condition && self.sources.iter().any(|source| source.check().is_some());
+        if !is_same && !has_check {
+            return rule.value(self, run);
+        }
+        let reading = self.read(run);
+        if self.formula.is_condition && reading.is_never() { Some(0.0) } else { reading.number() }
+    }
+}
+
+/// The values of the runs of a [`Sample`] by a rule, for a caller that asks for them.
+pub(crate) struct ReleasedValues {
+    rule: Released,
+    /// `None` if they are the sample's own numbers.
+    values: Option<MetricColumn>,
+    parts: Vec<ReleasedValues>,
+}
+
+impl ReleasedValues {
+    pub(crate) fn new(measure: &Measure, rule: Released) -> ReleasedValues {
+        let is_as_listed = measure.formula.metric().is_some_and(|metric| !metric.is_derived()) && !measure.formula.is_condition;
+        let parts = measure.parts.iter().map(|(_, part)| ReleasedValues::new(part, rule)).collect();
+        ReleasedValues { rule, values: (!is_as_listed).then(MetricColumn::new), parts }
+    }
+
+    pub(crate) fn add_run(&mut self, measure: &Measure, run: &RunRow, store: &mut ColumnStore) -> io::Result<()> {
+        match &mut self.values {
+            Some(values) if self.parts.is_empty() => values.push(measure.released_in(run, self.rule), store),
+            _ => self.parts.iter_mut().zip(&measure.parts).try_for_each(|(own, (_, part))| own.add_run(part, run, store)),
+        }
+    }
+
+    /// The value of each run, before any substitute.
+    pub(crate) fn iter<'s>(&'s self, sample: &'s Sample, store: &'s ColumnStore) -> impl Iterator<Item = Option<f64>> + Clone {
+        self.values.as_ref().unwrap_or(&sample.numbers).iter(store)
+    }
+
+    pub(crate) fn statistics(&self, sample: &Sample, shared: Shared<'_>, rigour: Rigour) -> Statistics {
+        let (measure, substitute) = (&sample.measure, self.rule.substitute(&sample.measure));
+        let values = self.iter(sample, shared.store).filter_map(move |value| value.or(substitute));
+        let of_values = || {
+            let mut statistics = measure.statistics(measure.statistic(), values.clone(), rigour);
+            if self.rule != Released::Omitted && measure.statistic() == Statistic::Mean && statistics.value.is_some() {
+                // Tables and searches keep the rounding error of a sum of equal values.
+                statistics.value = Some(Estimator::new(values.clone(), measure.support()).estimate(Statistic::Mean, rigour).0);
+            }
+            statistics
+        };
+        match measure.aggregate {
+            Aggregate::Combined => sample.combine(|index| self.parts[index].statistics(&sample.parts[index], shared, rigour)),
+            Aggregate::Pooled(..) if values.clone().next().is_some() => sample.pool(shared, rigour.level),
+            Aggregate::EventRate if of_values().value.is_some_and(f64::is_finite) => {
+                Statistics { standard_error: of_values().standard_error, ..sample.pool(shared, rigour.level) }
+            }
+            _ => of_values(),
+        }
     }
 }

@@ -3,7 +3,7 @@
 use super::columns::{Column, ColumnStore, MetricColumn};
 use super::coverage::Coverage;
 use super::estimate::{Distribution, Estimate, Statistics};
-use super::{Caveats, Measure, Released, RunRow, Unanswered};
+use super::{Caveats, Measure, RunRow, Unanswered};
 use crate::expect::{Aggregate, Estimator, EventCounts, Rigour, RunResults, Statistic, Term};
 use crate::methods::*;
 use crate::reading::{Qualifier, Reading};
@@ -21,13 +21,10 @@ pub(crate) struct Shared<'s> {
 
 pub struct Sample {
     pub(crate) measure: Measure,
-    rule: Released,
     /// The number of each run that has one.
-    numbers: MetricColumn,
+    pub(super) numbers: MetricColumn,
     /// What each unfinished run exceeds.
     bounds: MetricColumn,
-    /// The values by `rule`, unless they are always the same.
-    released: Option<MetricColumn>,
     coverage: Coverage,
     /// The runs that are unfinished only by the declaration of the metric, because they have no notes.
     presumed_never: u64,
@@ -35,22 +32,19 @@ pub struct Sample {
     /// For a latency, the sum of each metric that counts operations.
     operations: Vec<(&'static str, f64)>,
     /// One for each of the measure's parts.
-    parts: Vec<Sample>,
+    pub(super) parts: Vec<Sample>,
 }
 
 impl Sample {
-    pub(crate) fn new(measure: Measure, rule: Released) -> Sample {
-        let is_as_listed = measure.formula.metric().is_some_and(|metric| !metric.is_derived()) && !measure.formula.is_condition;
+    pub(crate) fn new(measure: Measure) -> Sample {
         Sample {
-            rule,
             numbers: MetricColumn::new(),
             bounds: MetricColumn::new(),
-            released: (!is_as_listed).then(MetricColumn::new),
             coverage: Coverage::default(),
             presumed_never: 0,
             events: EventCounts::default(),
             operations: measure.latency_scope.into_iter().flat_map(Unanswered::metrics_behind).map(|name| (name, 0.0)).collect(),
-            parts: measure.parts.iter().map(|(_, part)| Sample::new(part.clone(), rule)).collect(),
+            parts: measure.parts.iter().map(|(_, part)| Sample::new(part.clone())).collect(),
             measure,
         }
     }
@@ -65,9 +59,6 @@ impl Sample {
         }
         for (name, total) in &mut self.operations {
             *total += run.metric(name).unwrap_or(0.0);
-        }
-        if let Some(released) = &mut self.released {
-            released.push(self.measure.released_value(run, reading, self.rule), store)?;
         }
         if let Reading::Never(exceeded) = reading {
             self.bounds.push(exceeded, store)?;
@@ -113,24 +104,17 @@ impl Sample {
         coverage
     }
 
-    /// The value of each run by the released rule, before any substitute.
-    pub(crate) fn released_values<'s>(&'s self, store: &'s ColumnStore) -> impl Iterator<Item = Option<f64>> + Clone {
-        self.released.as_ref().unwrap_or(&self.numbers).iter(store)
-    }
-
     pub(crate) fn estimate(&self, shared: Shared<'_>) -> Estimate {
         let (statistics, coverage) = (self.unified(shared), self.coverage());
-        let is_same = coverage.is_complete() && self.released.is_none() && self.rule == Released::Omitted;
-        let released = if is_same { statistics } else { self.released(shared, Rigour::REPORTED) };
         let values = self.numbers.iter(shared.store).chain(self.bounds.iter(shared.store)).flatten();
-        let mut estimate = self.measure.to_estimate(statistics, released, coverage, shared.caveats);
+        let mut estimate = self.measure.to_estimate(statistics, coverage, shared.caveats);
         self.measure.raise_bound(&mut estimate, self.measure.statistic(), values);
         estimate
     }
 
     /// Like [`Sample::estimate`], if the caller has computed the statistic.
     pub(crate) fn with_statistics(&self, statistics: Statistics, shared: Shared<'_>) -> Estimate {
-        self.measure.to_estimate(statistics, statistics, self.coverage(), shared.caveats)
+        self.measure.to_estimate(statistics, self.coverage(), shared.caveats)
     }
 
     pub(crate) fn distribution(&self, shared: Shared<'_>) -> Distribution {
@@ -142,7 +126,7 @@ impl Sample {
         let numbers = self.numbers.iter(shared.store).flatten();
         match self.measure.aggregate {
             Aggregate::Statistic(_) | Aggregate::Share => self.measure.rank(self.measure.statistic(), numbers, &self.coverage()),
-            Aggregate::Combined => self.combine(|part| part.unified(shared)),
+            Aggregate::Combined => self.combine(|index| self.parts[index].unified(shared)),
             _ if numbers.count() == 0 => {
                 Statistics { value: (self.coverage().never > 0).then_some(f64::INFINITY), ..Statistics::default() }
             }
@@ -150,23 +134,8 @@ impl Sample {
         }
     }
 
-    /// The statistic by the released rule.
-    pub(crate) fn released(&self, shared: Shared<'_>, rigour: Rigour) -> Statistics {
-        let substitute = self.rule.substitute(&self.measure);
-        let values = self.released_values(shared.store).filter_map(move |value| value.or(substitute));
-        let of_values = || self.measure.statistics(self.measure.statistic(), values.clone(), rigour, self.rule);
-        match self.measure.aggregate {
-            Aggregate::Combined => self.combine(|part| part.released(shared, rigour)),
-            Aggregate::Pooled(..) if values.clone().next().is_some() => self.pool(shared, rigour.level),
-            Aggregate::EventRate if of_values().value.is_some_and(f64::is_finite) => {
-                Statistics { standard_error: of_values().standard_error, ..self.pool(shared, rigour.level) }
-            }
-            _ => of_values(),
-        }
-    }
-
     /// Estimates a quantile of the operations of all runs, or a rate of their events.
-    fn pool(&self, shared: Shared<'_>, level: f64) -> Statistics {
+    pub(super) fn pool(&self, shared: Shared<'_>, level: f64) -> Statistics {
         let (value, interval) = match self.measure.aggregate {
             Aggregate::Pooled(quantile, scope) => {
                 let runs = shared.latencies.into_iter().flat_map(|column| column.iter(shared.store)).map(|run| scope.select(run));
@@ -183,22 +152,20 @@ impl Sample {
     }
 
     /// Evaluates an expression over the statistics of its parts, which has no interval.
-    fn combine(&self, statistics_of: impl Fn(&Sample) -> Statistics) -> Statistics {
-        let part_of =
-            |term: &Term| self.measure.parts.iter().position(|(known, _)| known == term).map(|index| &self.parts[index]);
-        let value = self.measure.formula.evaluate_with_infinity(&mut |term| statistics_of(part_of(term)?).value);
+    pub(super) fn combine(&self, statistics_of_part: impl Fn(usize) -> Statistics) -> Statistics {
+        let part_of = |term: &Term| self.measure.parts.iter().position(|(known, _)| known == term);
+        let value = self.measure.formula.evaluate_with_infinity(&mut |term| statistics_of_part(part_of(term)?).value);
         Statistics { value, count: self.coverage().runs, ..Statistics::default() }
     }
 }
 
 impl Measure {
     /// The one estimator of a statistic over runs. Each clone of `values` is one pass.
-    fn statistics(
+    pub(super) fn statistics(
         &self,
         statistic: Statistic,
         values: impl Iterator<Item = f64> + Clone,
         rigour: Rigour,
-        rule: Released,
     ) -> Statistics {
         if values.clone().next().is_none() {
             return Statistics::default();
@@ -214,8 +181,7 @@ impl Measure {
         // Hoeffding's interval around equal shares would suggest a variation that no run showed.
         let is_constant_share = support == Support::Share && method == Some(MeanMethod::EqualValues) && !rigour.is_decisive;
         Statistics {
-            // Tables and searches keep the rounding error of a sum of equal values.
-            value: Some(if rule == Released::Omitted { moments.mean } else { value }),
+            value: Some(moments.mean),
             interval: interval.filter(|_| !is_constant_share),
             method,
             // A condition that held in no run may still be rare, and the interval says how rare.
@@ -230,20 +196,13 @@ impl Measure {
     fn rank(&self, statistic: Statistic, numbers: impl Iterator<Item = f64> + Clone, coverage: &Coverage) -> Statistics {
         let is_counted = statistic.is_rank() || coverage.never + coverage.undefined == coverage.runs;
         let unfinished = repeat_n(f64::INFINITY, if is_counted { coverage.never as usize } else { 0 });
-        let statistics = self.statistics(statistic, numbers.chain(unfinished), Rigour::REPORTED, Released::Omitted);
+        let statistics = self.statistics(statistic, numbers.chain(unfinished), Rigour::REPORTED);
         Statistics { interval: statistics.interval.filter(|_| statistics.value != Some(f64::INFINITY)), ..statistics }
     }
 
-    pub(crate) fn to_estimate(
-        &self,
-        statistics: Statistics,
-        released: Statistics,
-        coverage: Coverage,
-        caveats: &Caveats,
-    ) -> Estimate {
+    pub(crate) fn to_estimate(&self, statistics: Statistics, coverage: Coverage, caveats: &Caveats) -> Estimate {
         Estimate {
             statistics,
-            released,
             coverage,
             caveats: caveats.concerning(self.uses_duration),
             is_ranked: coverage.never == 0 || self.statistic().is_rank() && !matches!(self.aggregate, Aggregate::Pooled(..)),
@@ -257,7 +216,7 @@ impl Measure {
     /// A rank that falls on an unfinished run exceeds that rank among `values`: the numbers, and what the unfinished runs exceed.
     fn raise_bound(&self, estimate: &mut Estimate, statistic: Statistic, values: impl Iterator<Item = f64> + Clone) {
         if matches!(estimate.reading(), Reading::Never(Some(_))) && statistic.is_rank() {
-            estimate.coverage.exceeded = self.statistics(statistic, values, Rigour::REPORTED, Released::Omitted).value;
+            estimate.coverage.exceeded = self.statistics(statistic, values, Rigour::REPORTED).value;
         }
     }
 
@@ -271,7 +230,7 @@ impl Measure {
     ) -> Distribution {
         let estimate = |statistic: Statistic| {
             let statistics = self.rank(statistic, numbers.clone(), &coverage);
-            let mut estimate = self.to_estimate(statistics, statistics, coverage, caveats);
+            let mut estimate = self.to_estimate(statistics, coverage, caveats);
             estimate.is_ranked = coverage.never == 0 || statistic.is_rank();
             self.raise_bound(&mut estimate, statistic, numbers.clone().chain(bounds.clone()));
             estimate

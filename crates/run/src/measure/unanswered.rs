@@ -51,7 +51,7 @@ impl Unanswered {
 
     /// Whether a metric times only the operations that were completed. Stored results keep only the names of metrics.
     pub fn affects(metric: &str) -> bool {
-        metric.contains("latency") || ["op.delays", "mutex.wait", "lock.acquire_time", "work.time"].contains(&metric)
+        quorate_scenario::internal::is_named_latency(metric)
     }
 
     /// The share of the requested operations, between 0 and 1.

@@ -3,6 +3,7 @@
 use super::{MultiRunReport, RunReport};
 use crate::expect::{Claim, Expectation, RunResults, VerdictStatus};
 use crate::methods::*;
+use crate::metrics::Trait;
 use quorate_check::Verdict;
 
 /// Why a scenario that held has shown little.
@@ -49,7 +50,7 @@ pub impl Caveat {
         let claims: Vec<&Claim> = expectations.into_iter().map(|expectation| &expectation.claim).collect();
         let has_any = |name| metric(name).is_some_and(|count| count > 0.0);
         let bounds_convergence =
-            claims.iter().flat_map(|claim| claim.inputs()).any(|metric| metric.name.starts_with("convergence."));
+            claims.iter().flat_map(|claim| claim.inputs()).any(|metric| Trait::Convergence.is_of(&metric.name));
         // A program has no coverage in any run, and no time without an update.
         let is_program = metric("per_op.all_messages").is_some();
         let caveats = [

@@ -11,6 +11,7 @@ use quorate_check::checks::find_check;
 use quorate_engine::internal::{HasAdditions, set_expected_costs};
 use quorate_engine::outcome::Outcome;
 use quorate_harness::internal::NEEDS_PAST;
+use quorate_harness::internal::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
 use quorate_harness::registry::{Job, Report, ReportDetail};
 use quorate_harness::run::CONVERGES;
@@ -122,5 +123,6 @@ fn judge_own_history(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<F
         run_protocol(plan, || super::launcher::launch(plan, &Job { keep: ReportDetail::History, ..job.clone() })).ok()?;
     let history = report.history.filter(|history| models.contains(&history.model))?;
     let answer_count = Cases::Answers.count(job, &report.outcome);
-    (answer_count > 0 && !history.operations.is_empty()).then(|| judge_history(name, &history).with_cases(answer_count as usize))
+    (answer_count > 0 && !history.operations.is_empty())
+        .then(|| unless_measuring(job, || judge_history(name, &history)).with_cases(answer_count as usize))
 }

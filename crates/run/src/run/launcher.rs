@@ -4,22 +4,10 @@ use super::event_measures::EventMeasures;
 use crate::methods::*;
 use crate::plan::Plan;
 use quorate_harness::registry::{Job, JobError, Report};
-use std::sync::OnceLock;
-
-/// Must return what the protocol's own function `run` would, or `None` to leave the job to that function.
-pub type Launcher = fn(&Plan, &Job<'_>) -> Option<Result<Report, JobError>>;
-
-/// The released functions that run a seed take no launcher.
-static LAUNCHER: OnceLock<Launcher> = OnceLock::new();
-
-/// Offers the launcher each measured run of outside code from now on.
-pub fn install_launcher(launcher: Launcher) {
-    LAUNCHER.get_or_init(|| launcher);
-}
 
 pub(super) fn launch(plan: &Plan, job: &Job<'_>) -> Result<Report, JobError> {
-    let launcher = LAUNCHER.get().filter(|_| plan.entry().capabilities.has_outside_code);
-    launcher.and_then(|launcher| launcher(plan, job)).unwrap_or_else(|| (plan.protocol.run)(job))
+    let launched = plan.entry().launcher().and_then(|launcher| launcher(job, &|| plan.to_json().to_string()));
+    launched.unwrap_or_else(|| (plan.protocol.run)(job))
 }
 
 /// Passes `action` a job with the same events as the one that a launcher gets for this plan and seed.

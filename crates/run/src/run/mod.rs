@@ -79,10 +79,11 @@ use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
 use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_harness::internal::HistoryChecksOff;
+use quorate_harness::internal::unjudged;
 use quorate_harness::judge::{Finding, Status, finding_of};
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, Job, JobError, Report};
+use quorate_scenario::internal::follows_window;
 pub use reruns::longest_timer;
 pub use run_set::{Judgement, NO_IO, RunSet};
 pub use sequential::{SequentialRuns, StoppingTest};
@@ -245,11 +246,13 @@ fn measure_run<'p>(
     if plan.checksum_of_class().is_some() {
         set_scenario_id(&mut setup, id_of_scenario(plan));
     }
+    if plan.additions().only_measures {
+        quorate_engine::internal::set_only_measures(&mut setup);
+    }
     let options = plan.options_of(seed);
     let job = Job { keep: detail, ..plan.job(&setup, &options) };
-    let _checks_off = plan.additions().only_measures.then(HistoryChecksOff::begin);
     let mut report = run_with_checks(plan, &job, run)?;
-    withdraw_checks_if_off(&mut report);
+    withdraw_checks_if_off(&job, &mut report);
     expected_checks::skip_pending_deadlines(plan, &mut report);
     reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
     reruns::withdraw_premature_violations(plan, &job, &mut report);
@@ -295,8 +298,8 @@ fn id_of_scenario(plan: &Plan) -> u64 {
 }
 
 /// Only what a monitor has seen stands, since that may have ended the run.
-fn withdraw_checks_if_off(report: &mut Report) {
-    let Some(unjudged) = HistoryChecksOff::finding() else { return };
+fn withdraw_checks_if_off(job: &Job<'_>, report: &mut Report) {
+    let Some(unjudged) = unjudged(job) else { return };
     let is_seen = |check: &&str| report.outcome.violations.iter().any(|violation| violation.broken.property == *check);
     let withdrawn: Vec<&str> = report.checks.iter().map(|check| check.name).filter(|check| !is_seen(check)).collect();
     for check in withdrawn {
@@ -309,7 +312,7 @@ fn withdraw_checks_if_off(report: &mut Report) {
 fn meter_final_window(plan: &Plan, job: &Job<'_>, report: &mut Report) -> Result<(), RunFailure> {
     let settings = job.setup.settings();
     let Some(margins) = plan.window_margins().filter(|_| !settings.metered_periods.is_empty()) else { return Ok(()) };
-    let has_window_metrics = report.metrics.iter().any(|(name, _)| parts::follows_window(name));
+    let has_window_metrics = report.metrics.iter().any(|(name, _)| follows_window(name));
     if margins.cool_down == 0 && !has_window_metrics {
         return Ok(());
     }

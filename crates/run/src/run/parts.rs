@@ -51,11 +51,6 @@ pub(crate) fn find_part_metric(plan: &Plan, name: &str) -> Option<&'static Metri
     plan.protocol.metrics.iter().chain(&REGION_METRICS).chain(&PROGRAM).find(|metric| metric.name == name)
 }
 
-/// Whether a protocol's metric follows the measurement window, as `service.window_wait` does.
-pub(crate) fn follows_window(metric: &str) -> bool {
-    metric.contains(".window_")
-}
-
 /// Selects the metrics of parts from all that a protocol has reported.
 pub(super) fn reported(plan: &Plan, metrics: &[(&'static str, f64)]) -> Vec<(Arc<str>, Option<f64>)> {
     let of_parts = metrics.iter().filter(|(name, value)| !value.is_nan() && metric_and_part(plan, name).is_some());

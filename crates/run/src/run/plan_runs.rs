@@ -9,7 +9,7 @@ use super::{DiagnosisTally, MarkTally, MultiRunReport};
 use crate::draw::DrawnValue;
 use crate::expect::{MetricRef, Statistic, StoppingRule};
 use crate::measure::columns::{Column, MetricColumn, SpillFile};
-use crate::measure::{Caveats, Coverage, Distribution, Estimate, Measure, Released, RunRow};
+use crate::measure::{Caveats, Coverage, Distribution, Estimate, Measure, RunRow};
 use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
@@ -59,7 +59,7 @@ impl<'p> PlanRuns<'p> {
         let mut runs = RunSet::new(&plan.expectations, Some(plan.protocol.0), memory_bytes, Box::new(file));
         runs.pool_latencies();
         for metric in plan.slices.iter().filter(|metric| metric.is_derived()) {
-            runs.add_measure(Measure::of_metric(Statistic::Mean, metric, Some(plan.protocol.0)), Released::Omitted);
+            runs.add_measure(Measure::of_metric(Statistic::Mean, metric, Some(plan.protocol.0)), None);
         }
         let metrics = metrics::for_protocol(plan.protocol.0).map(|metric| (metric.name, Unit::of_metric(metric)));
         let slices = plan.slices.iter().map(|slice| (&*slice.name, slice.unit));

@@ -7,7 +7,9 @@ use super::{CheckSummary, OperationLatencies};
 use crate::expect::checks::ENDED_BY_STORM;
 use crate::expect::{Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus};
 use crate::measure::columns::{Column, ColumnStore, SpillFile};
-use crate::measure::{CaveatKind, Caveats, Distribution, Estimate, Measure, Released, RunRow, Sample, Shared, Statistics};
+use crate::measure::{
+    CaveatKind, Caveats, Distribution, Estimate, Measure, Released, ReleasedValues, RunRow, Sample, Shared, Statistics,
+};
 use crate::methods::*;
 use crate::numbers::{count_with_noun, format_value};
 use crate::plan::Plan;
@@ -18,8 +20,8 @@ use std::io;
 pub struct RunSet<'e> {
     expectations: &'e [Expectation],
     /// For each expectation, with the sample of the value that it bounds.
-    tallies: Vec<(ExpectationTally<'e>, Option<Sample>)>,
-    samples: Vec<Sample>,
+    tallies: Vec<(ExpectationTally<'e>, Option<Tracked>)>,
+    samples: Vec<Tracked>,
     checks: CheckTallies,
     pub(crate) caveats: Caveats,
     pub(crate) store: ColumnStore,
@@ -27,6 +29,21 @@ pub struct RunSet<'e> {
     latencies: Option<Column<Latencies>>,
     pub first_seed: u64,
     pub count: u64,
+}
+
+struct Tracked {
+    sample: Sample,
+    released: Option<ReleasedValues>,
+}
+
+impl Tracked {
+    fn new(measure: Measure, rule: Option<Released>) -> Tracked {
+        Tracked { released: rule.map(|rule| ReleasedValues::new(&measure, rule)), sample: Sample::new(measure) }
+    }
+
+    fn released(&self) -> &ReleasedValues {
+        self.released.as_ref().expect("the measure was added with a rule")
+    }
 }
 
 /// The verdicts on a set of runs.
@@ -52,7 +69,7 @@ impl<'e> RunSet<'e> {
     ) -> RunSet<'e> {
         let tally = |expectation| {
             let measure = Measure::of_expectation(expectation, protocol);
-            (ExpectationTally::new(expectation), measure.map(|measure| Sample::new(measure, Released::Omitted)))
+            (ExpectationTally::new(expectation), measure.map(|measure| Tracked::new(measure, Some(Released::Omitted))))
         };
         RunSet {
             expectations,
@@ -70,7 +87,7 @@ impl<'e> RunSet<'e> {
     /// A set of runs that are in memory already. `measure` gets the index 0.
     pub fn in_memory<'r>(
         expectations: &'e [Expectation],
-        measure: Option<(&Measure, Released)>,
+        measure: Option<(&Measure, Option<Released>)>,
         runs: impl IntoIterator<Item = &'r RunRow>,
     ) -> RunSet<'e> {
         let mut set = RunSet::new(expectations, None, usize::MAX, Box::new(io::empty()));
@@ -79,13 +96,13 @@ impl<'e> RunSet<'e> {
         set
     }
 
-    /// Measures are numbered from 0, in the order of these calls.
-    pub fn add_measure(&mut self, measure: Measure, rule: Released) {
+    /// Measures are numbered from 0, in the order of these calls. Only one with a rule has a released value.
+    pub fn add_measure(&mut self, measure: Measure, rule: Option<Released>) {
         assert!(self.count == 0, "a measure must see all runs, but {} have passed", self.count);
         if matches!(measure.aggregate, Aggregate::Pooled(..)) {
             self.pool_latencies();
         }
-        self.samples.push(Sample::new(measure, rule));
+        self.samples.push(Tracked::new(measure, rule));
     }
 
     /// Pools the latencies of the runs that follow, even if no expectation or measure does.
@@ -99,7 +116,7 @@ impl<'e> RunSet<'e> {
     }
 
     fn all_samples(&self) -> impl Iterator<Item = &Sample> {
-        self.tallies.iter().filter_map(|(_, sample)| sample.as_ref()).chain(&self.samples)
+        self.tallies.iter().filter_map(|(_, sample)| sample.as_ref()).chain(&self.samples).map(|tracked| &tracked.sample)
     }
 
     /// Adds the run of the next seed.
@@ -110,11 +127,12 @@ impl<'e> RunSet<'e> {
         self.count += 1;
         self.checks.add_run(run);
         self.caveats.add_run(run.seed, &run.notes.caveats);
-        for (tally, sample) in &mut self.tallies {
-            tally.add_run(run);
-            sample.iter_mut().try_for_each(|sample| sample.add_run(run, &mut self.store))?;
+        self.tallies.iter_mut().for_each(|(tally, _)| tally.add_run(run));
+        let bounded = self.tallies.iter_mut().filter_map(|(_, tracked)| tracked.as_mut());
+        for Tracked { sample, released } in bounded.chain(&mut self.samples) {
+            sample.add_run(run, &mut self.store)?;
+            released.iter_mut().try_for_each(|released| released.add_run(&sample.measure, run, &mut self.store))?;
         }
-        self.samples.iter_mut().try_for_each(|sample| sample.add_run(run, &mut self.store))?;
         self.latencies.iter_mut().try_for_each(|column| column.push(run.latencies.clone(), &mut self.store))
     }
 
@@ -124,17 +142,18 @@ impl<'e> RunSet<'e> {
 
     /// The value of the measure with this index.
     pub fn estimate(&self, index: usize) -> io::Result<Estimate> {
-        self.store.read(|| self.samples[index].estimate(self.shared()))
+        self.store.read(|| self.samples[index].sample.estimate(self.shared()))
     }
 
-    /// The released value of that measure, with another interval.
+    /// The value of that measure in the released fields of CSV and JSON, and in the verdicts that rest on them.
     pub fn released(&self, index: usize, rigour: Rigour) -> io::Result<Statistics> {
-        self.store.read(|| self.samples[index].released(self.shared(), rigour))
+        let tracked = &self.samples[index];
+        self.store.read(|| tracked.released().statistics(&tracked.sample, self.shared(), rigour))
     }
 
     /// The usual statistics of each measure.
     pub fn distributions(&self) -> io::Result<Vec<Distribution>> {
-        self.store.read(|| self.samples.iter().map(|sample| sample.distribution(self.shared())).collect())
+        self.store.read(|| self.samples.iter().map(|tracked| tracked.sample.distribution(self.shared())).collect())
     }
 
     /// `None` unless the latencies are pooled and an operation of the scope was answered.
@@ -152,10 +171,10 @@ impl<'e> RunSet<'e> {
     pub fn judge(&self, rule: StoppingRule, is_final: bool) -> io::Result<Judgement> {
         let latencies = self.latencies.iter().flat_map(|column| column.iter(&self.store));
         let has_storm = !self.caveats.only(CaveatKind::Storm).is_empty();
-        let judge = |((tally, sample), expectation): (&(ExpectationTally<'_>, Option<Sample>), &Expectation)| {
-            let values_of = |_| sample.iter().flat_map(|sample| sample.released_values(&self.store));
+        let judge = |((tally, sample), expectation): (&(ExpectationTally<'_>, Option<Tracked>), &Expectation)| {
+            let values_of = |_| sample.iter().flat_map(|tracked| tracked.released().iter(&tracked.sample, &self.store));
             let mut verdict = tally.verdict(values_of, latencies.clone(), rule);
-            let estimate = sample.as_ref().map(|sample| self.estimate_beside(sample, &verdict));
+            let estimate = sample.as_ref().map(|tracked| self.estimate_beside(&tracked.sample, &verdict));
             estimate.iter().for_each(|estimate| qualify(&mut verdict, &expectation.claim, estimate));
             if has_storm && matches!(expectation.claim, Claim::Compare(_)) && !expectation.claim.binds_each_run() {
                 verdict.standing = VerdictStatus::Undecided;
@@ -181,7 +200,7 @@ impl<'e> RunSet<'e> {
         }
         let estimate = sample.estimate(self.shared());
         let is_judged = !estimate.differs_from(verdict.value) && estimate.reading().number().is_some();
-        Estimate { statistics: if is_judged { judged } else { estimate.statistics }, released: judged, ..estimate }
+        Estimate { statistics: if is_judged { judged } else { estimate.statistics }, ..estimate }
     }
 }
 

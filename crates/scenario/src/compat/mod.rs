@@ -6,4 +6,5 @@ mod duration;
 pub(crate) mod event_measures;
 pub(crate) mod key;
 pub(crate) mod mean_method;
+pub(crate) mod metric_names;
 pub(crate) mod plan;

@@ -1,6 +1,7 @@
 //! What expectations know of checks beyond a protocol's declaration.
 
 use super::RunResults;
+use crate::metrics::Trait;
 use quorate_check::Verdict;
 use quorate_engine::internal::HasAdditions;
 use quorate_harness::internal::finding_behind;
@@ -55,7 +56,7 @@ pub fn premature_metric_reason<'r>(metric: &str, run: &'r impl RunResults) -> Op
     if conduct_checks().any(|check| matches!(run.check(check), Some(Verdict::Violation(_)))) {
         return Some("not judged, because the run ended early");
     }
-    let describes_end = metric.starts_with("convergence.") || ["messages.to_convergence", "updates.lost"].contains(&metric);
+    let describes_end = Trait::AtEnd.is_of(metric);
     let is_of_program = run.check(PROGRAM_CONDUCT[0]).is_some();
     if is_of_program && metric == "updates.lost" && run.metric(metric).is_none() {
         return Some("not measured: a program needs a set, a broadcast or a counter, and a final read of every node");

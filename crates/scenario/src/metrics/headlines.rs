@@ -1,5 +1,6 @@
 //! Declares the headline measures, which `docs/headlines.md` defines and `quorate-run` measures.
 
+use super::traits::declare;
 use quorate_harness::registry::{MetricInfo, Protocol};
 
 pub const COST_MESSAGES: &str = "cost.messages";
@@ -13,20 +14,19 @@ pub const FAILOVER_TIME: &str = "failover.time";
 pub const FAILOVER_LEADER: &str = "failover.leader";
 pub const CATCHUP_TIME: &str = "catchup.time";
 
-#[rustfmt::skip]
-pub const HEADLINES: &[MetricInfo; 10] = &[
-    MetricInfo::number(COST_MESSAGES,
+declare! { HEADLINES, HEADLINE_TRAITS:
+    [Cost] number(COST_MESSAGES,
         "Messages between replicas per successful update, with retries but without idle traffic; per read if there are only reads"),
-    MetricInfo::bytes(COST_BYTES, "Size of the messages of cost.messages"),
-    MetricInfo::number(COST_SYNCS, "Forced writes (fsync) per successful update; per read if there are only reads"),
-    MetricInfo::number(IDLE_MESSAGES, "Messages that a node sends per second when there is nothing to do, such as heartbeats"),
-    MetricInfo::bytes(IDLE_BYTES, "Size of the messages of idle.messages, per node and second"),
-    MetricInfo::seconds(PROPAGATION_P50, "Median time from the request of an update until all live replicas have it"),
-    MetricInfo::seconds(PROPAGATION_MAX, "Longest time from the request of an update until all live replicas have it"),
-    MetricInfo::seconds(FAILOVER_TIME, "Longest time for which operations waited or failed after a fault"),
-    MetricInfo::seconds(FAILOVER_LEADER, "Longest time from a fault that removed the leader until there was a leader again"),
-    MetricInfo::seconds(CATCHUP_TIME, "Longest time from a repair until all live replicas had the updates acknowledged before it"),
-];
+    [Cost] bytes(COST_BYTES, "Size of the messages of cost.messages"),
+    [Cost] number(COST_SYNCS, "Forced writes (fsync) per successful update; per read if there are only reads"),
+    [PerSecond] number(IDLE_MESSAGES, "Messages that a node sends per second when there is nothing to do, such as heartbeats"),
+    [PerSecond] bytes(IDLE_BYTES, "Size of the messages of idle.messages, per node and second"),
+    [] seconds(PROPAGATION_P50, "Median time from the request of an update until all live replicas have it"),
+    [] seconds(PROPAGATION_MAX, "Longest time from the request of an update until all live replicas have it"),
+    [] seconds(FAILOVER_TIME, "Longest time for which operations waited or failed after a fault"),
+    [] seconds(FAILOVER_LEADER, "Longest time from a fault that removed the leader until there was a leader again"),
+    [] seconds(CATCHUP_TIME, "Longest time from a repair until all live replicas had the updates acknowledged before it"),
+}
 
 /// The headline measures of a protocol. One of its own metrics wins over a measure of the same name.
 pub fn of_protocol(protocol: &Protocol) -> impl Iterator<Item = &'static MetricInfo> + use<> {

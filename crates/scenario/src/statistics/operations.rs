@@ -42,10 +42,6 @@ pub enum LatencyScope {
 impl LatencyScope {
     pub const ALL: [LatencyScope; 2] = [LatencyScope::Run, LatencyScope::Window];
 
-    pub fn of_metric(name: &str) -> LatencyScope {
-        if name.starts_with("window.") { LatencyScope::Window } else { LatencyScope::Run }
-    }
-
     pub fn select(self, run: Cow<'_, Latencies>) -> Cow<'_, Latencies> {
         match (self, run) {
             (LatencyScope::Window, Cow::Borrowed(Latencies { window: Some(window), .. })) => Cow::Borrowed(&**window),

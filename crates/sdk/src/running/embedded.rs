@@ -2,10 +2,10 @@
 
 use crate::loading::scenario_file::files_of_report_in;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::internal::{install_launcher, with_launched_job};
+use quorate_lab::internal::with_launched_job;
 use quorate_lab::plan::Plan;
 use quorate_lab::text::{Source, parse_with};
-use quorate_python::internal::{run_embedded, serve_if_embedded};
+use quorate_python::internal::serve_if_embedded;
 use std::path::Path;
 
 /// Allows the command to start this program again as an embedded worker. In such a process, the call never returns, so it must be the
@@ -22,7 +22,6 @@ pub fn embed_python() {
             with_launched_job(plan, seed, simulate);
         }
     }));
-    install_launcher(|plan, job| run_embedded(job, &|| plan.to_json().to_string()));
 }
 
 fn parse(protocol: &'static Protocol, scenario: &str, folder: &Path) -> Option<Plan> {

@@ -7,7 +7,7 @@ use crate::resources::spill;
 use crate::terminal::CliError;
 use quorate_lab::figures::{Chart, SweepChart, SweepMeasure};
 use quorate_lab::internal::{
-    Estimate, PointEstimator, PointMeasures, PointTable, SweepSource, draw_sweep, measure_table, sweep_table,
+    PointEstimator, PointMeasures, PointTable, PointValue, SweepSource, draw_sweep, measure_table, sweep_table,
 };
 use quorate_lab::sweep::PointVerdict;
 
@@ -27,13 +27,13 @@ pub(crate) fn tabulate(results: &Results, columns: &[String], verdicts: &[PointV
 }
 
 /// The estimates of each measure at each of the points.
-fn estimate_measures(results: &Results, measures: &[&SweepMeasure], points: &[u64]) -> Result<Vec<Vec<Estimate>>, CliError> {
+fn estimate_measures(results: &Results, measures: &[&SweepMeasure], points: &[u64]) -> Result<Vec<Vec<PointValue>>, CliError> {
     let progress = progress_bar(points.len() as u64, "points");
     let measures_at = |point: &u64| PointMeasures::of(measures, *point);
     let mut reader = results.reader(PointMeasures::columns(&results.manifest, points.iter().map(measures_at)));
     let mut lists = vec![Vec::new(); measures.len()];
     for measures in points.iter().map(measures_at) {
-        let estimates = read_point(results, &mut reader, measures)?.estimates().map_err(spill::error)?;
+        let estimates = read_point(results, &mut reader, measures)?.values().map_err(spill::error)?;
         lists.iter_mut().zip(estimates).for_each(|(list, estimate)| list.push(estimate));
         progress.inc(1);
     }

@@ -8,6 +8,7 @@ use super::options::Uncertainty;
 use crate::assumptions::excess_drift;
 use crate::ns::Ns;
 use quorate::history::history;
+use quorate::internal::unless_measuring;
 use quorate::judge::{LINEARIZABLE, byzantine_node, judge_linearizable, lost_disk, truncate_history};
 use quorate::measurements::ratio;
 use quorate::prelude::*;
@@ -55,7 +56,7 @@ pub(super) fn report(run: &RunView<'_, Server>, report: &mut Report) {
     let outcome = &report.outcome;
     let (bad_clocks, anomalies) = (BadClock::all_of(run), anomalies::find(run, outcome));
     let findings = [
-        (LINEARIZABLE, judge_history(run, outcome, bad_clocks.first())),
+        (LINEARIZABLE, unless_measuring(run.job, || judge_history(run, outcome, bad_clocks.first()))),
         (EXTERNAL_CONSISTENCY, judge_timestamps(run, outcome, &anomalies, bad_clocks.first())),
         (ALARMS_SOUND, judge_alarms(run, outcome, &bad_clocks)),
     ];

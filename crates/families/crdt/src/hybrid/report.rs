@@ -9,6 +9,7 @@ use super::tally::Tallies;
 use super::{FINAL_VALUE_CHECK, HybridCounter};
 use quorate::history::{self, HistoryAdapter};
 use quorate::internal::note_omission;
+use quorate::internal::unless_measuring;
 use quorate::judge::Finding;
 use quorate::judge::{LINEARIZABLE, judge_linearizable};
 use quorate::measurements::{Measurements, mean, percentile};
@@ -42,9 +43,9 @@ pub(super) fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
     let final_total = eventual_total(run);
     report.judge(FINAL_VALUE_CHECK, check_final_value(run, &increments, final_total));
     let linearizable = match run.options.read_mode {
-        ReadMode::Linearizable => {
+        ReadMode::Linearizable => unless_measuring(run.job, || {
             judge_linearizable(&history::history(&HistoryAdapter::of::<HybridCounter>(), run, &report.outcome.operations))
-        }
+        }),
         ReadMode::Fast => Finding::not_judged("fast reads miss the uncommitted increments of other replicas"),
     };
     report.judge(LINEARIZABLE, linearizable);

@@ -5,6 +5,7 @@ use super::log::Log;
 use super::monitor::{Fact, VIEW_HAS_ACKED_WRITES};
 use super::options::Mode;
 use super::replica::Replica;
+use quorate::internal::{total_order_findings_of, unless_measuring};
 use quorate::judge;
 use quorate::judge::{Finding, IntoFinding};
 use quorate::machine::Object;
@@ -43,7 +44,7 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     let history = judge::history(object, run, report);
     let checked_history = first_failover.map_or_else(|| history.clone(), |end| judge::truncate_history(&history, end));
     let lock_intervals = judge::lock_intervals_before(run, report, first_failover.unwrap_or(Time::NEVER));
-    for (check, finding) in judge::total_order_findings(object, &checked_history, &lock_intervals) {
+    for (check, finding) in total_order_findings_of(run.job, object, &checked_history, &lock_intervals) {
         let limit =
             |end| format!("asynchronous mode guarantees this only until the first failover, at {end}; it held until then");
         report.judge(check, finding.or_else(|| first_failover.map(limit).map(Finding::not_judged).into_finding()));
@@ -59,7 +60,10 @@ pub(super) fn report(run: &RunView<'_, PrimaryBackupNode>, report: &mut Report) 
     let reason = first_failover.map(|end| format!("asynchronous mode may lose writes in a failover, and the first was at {end}"));
     // A counter's lower bound includes every acknowledged addition.
     let reason_for_counter = reason.as_deref().filter(|_| object == Object::Counter);
-    report.judge(judge::READS_WERE_WRITTEN, judge::unless_held(judge::judge_written(object, &history), reason_for_counter));
+    report.judge(
+        judge::READS_WERE_WRITTEN,
+        judge::unless_held(unless_measuring(run.job, || judge::judge_written(object, &history)), reason_for_counter),
+    );
     report.judge(judge::NOTHING_LOST, judge::unless_held(nothing_lost, reason.as_deref()));
     if run.options.mode == Mode::Asynchronous {
         // The primary's disk may have had the only copy of a write.

@@ -1,6 +1,7 @@
 //! Builds the report of a single-node register run: checks the client history, and measures the effect of group commit.
 
 use super::actor::{RECOVERS_ACKED_WRITES, RegisterNode};
+use quorate::internal::unless_measuring;
 use quorate::judge;
 use quorate::machine::Object;
 use quorate::measurements::{Measurements, ratio};
@@ -18,7 +19,7 @@ pub(super) fn report(run: &RunView<'_, RegisterNode>, report: &mut Report) {
             .ok_or("n0 reported a damaged log and refuses requests; there is no second copy to restore it from"),
         None => Err("n0 is down at the end, so its log cannot be read"),
     };
-    report.judge(judge::LINEARIZABLE, judge::judge_linearizable(&history));
+    report.judge(judge::LINEARIZABLE, unless_measuring(run.job, || judge::judge_linearizable(&history)));
     report.judge(judge::READS_WERE_WRITTEN, judge::judge_written(Object::Kv, &history));
     report.judge(judge::NOTHING_LOST, judge::check_nothing_lost(&writes, applied_operations.map_err(str::to_string)));
     let ledger = &report.outcome.ledger;

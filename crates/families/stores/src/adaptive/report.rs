@@ -6,6 +6,7 @@ use super::options::key_and_amount;
 use crate::client_calls::ClientCall;
 use crate::staleness;
 use crate::sums::{COUNTED_ONCE, Stage, Sums, Totals};
+use quorate::internal::unless_measuring;
 use quorate::judge;
 use quorate::machine::{Object, Response};
 use quorate::measurements::{mean, mean_of, metrics_as_json};
@@ -73,7 +74,8 @@ fn judge_strong_keys(run: &RunView<'_, Node>, report: &Report) -> Finding {
     }
     let mut history = judge::history(Object::Counter, run, report);
     history.operations.retain(|operation| key_and_amount(&run.client_calls[operation.id as usize].0).0 < run.options.strong_keys);
-    judge::judge_linearizable(&history).with_cases(history.operations.iter().filter(|operation| operation.is_ok()).count())
+    unless_measuring(run.job, || judge::judge_linearizable(&history))
+        .with_cases(history.operations.iter().filter(|operation| operation.is_ok()).count())
 }
 
 #[metrics(PATH_METRICS)]

@@ -8,6 +8,7 @@ use super::write_order::{Scope, Write, WriteOrder};
 use crate::client_calls::ClientCall;
 use crate::staleness;
 use crate::sums::{COUNTED_ONCE, Stage, Sums};
+use quorate::internal::unless_measuring;
 use quorate::judge::{self, LINEARIZABLE};
 use quorate::machine::Response;
 use quorate::measurements::{mean, mean_of};
@@ -77,7 +78,7 @@ fn judge_registers(run: &RunView<'_, Replica>, calls: &[ClientCall<'_>], report:
     report.judge_all([
         (REGIONAL_READS, unwritten.or_else(|| first_miss(Scope::Region).unless(wall_clock))),
         (GLOBAL_READS, first_miss(Scope::World).unless(not_global)),
-        (LINEARIZABLE, judge::unless_held(judge::judge_linearizable(&history), not_linearizable)),
+        (LINEARIZABLE, judge::unless_held(unless_measuring(run.job, || judge::judge_linearizable(&history)), not_linearizable)),
         (COUNTED_ONCE, Finding::not_judged("the keys are registers")),
     ]);
     let lost = calls.iter().filter_map(|read| writes.missed_by(read, Scope::Region)).map(|write| write.value);

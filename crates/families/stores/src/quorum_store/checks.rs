@@ -6,6 +6,7 @@ use super::key_history::{KeyHistory, NEVER};
 use super::options::{Settings, Versioning};
 use super::promises::{Excuse, Excuses};
 use super::serial_reads::{self, SERIAL_READS_SETTLE};
+use quorate::internal::unless_measuring;
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN, judge_linearizable, without_promise};
 use quorate::prelude::*;
 use quorate_check::history::History;
@@ -56,7 +57,10 @@ pub(super) fn judge(
         (WRITTEN, find(&find_unwritten_value).into_finding().unless(excuses.written)),
         (NOTHING_LOST, nothing_lost),
         (FRESH_READS, limit(find(&|key| find_stale_read(run.options, key)).into_finding(), excuses.fresh_reads)),
-        (LINEARIZABLE, skipped.unwrap_or_else(|| limit(judge_linearizable(history), excuses.linearizable))),
+        (
+            LINEARIZABLE,
+            skipped.unwrap_or_else(|| limit(unless_measuring(run.job, || judge_linearizable(history)), excuses.linearizable)),
+        ),
         (SERIAL_READS_SETTLE, serial_reads::judge(run, keys, excuses.serial_reads_settle)),
     ]
 }

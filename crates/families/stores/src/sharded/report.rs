@@ -6,6 +6,7 @@ use super::controller::{CONTROLLER, Controller};
 use super::message::{Fact, keys_of, writes_of};
 use crate::client_calls::ClientCall;
 use crate::staleness;
+use quorate::internal::unless_measuring;
 use quorate::judge::{self, LINEARIZABLE};
 use quorate::machine::{Object, Request};
 use quorate::measurements::{mean, ratio, sent_counts_as_json};
@@ -21,7 +22,7 @@ pub(super) const CHECKS: &[CheckInfo] = &[LINEARIZABLE, KEYS_KEPT];
 pub(super) fn report(run: &RunView<'_, Node>, report: &mut Report) {
     let history = judge::history(Object::Kv, run, report);
     let calls = ClientCall::list(run.client_calls, &report.outcome);
-    report.judge(judge::LINEARIZABLE, judge::judge_linearizable(&history));
+    report.judge(judge::LINEARIZABLE, unless_measuring(run.job, || judge::judge_linearizable(&history)));
     report.judge(KEYS_KEPT, judge_final_keys(run, &calls));
 
     report.add_metrics(measure(run, &calls, &history, report));

@@ -6,6 +6,7 @@ use super::message::{Change, Event};
 use super::options::Content;
 use super::progress::Phase;
 use quorate::history::history;
+use quorate::internal::unless_measuring;
 use quorate::judge::{STRICT_SERIALIZABLE, Status, judge_history};
 use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;
@@ -65,11 +66,11 @@ fn judge_isolation(run: &Run<'_>, report: &Report) -> [(CheckInfo, Finding); 3] 
         return ISOLATION.map(|info| (info, Finding::not_judged("the workload has no lists; set object = \"list-append\"")));
     }
     let history = history(&SagaNode::history(run.options), run, &report.outcome.operations);
-    let strict = judge_history(STRICT_SERIALIZABLE.name, &history);
+    let strict = unless_measuring(run.job, || judge_history(STRICT_SERIALIZABLE.name, &history));
     // Strict serializability implies the weaker levels.
     let judge = |name| match strict.status == Status::Held || name == STRICT_SERIALIZABLE.name {
         true => strict.clone(),
-        false => judge_history(name, &history),
+        false => unless_measuring(run.job, || judge_history(name, &history)),
     };
     let reason = (!run.options.semantic_locks).then_some("semantic-locks is off");
     ISOLATION.map(|info| (info, judge(info.name).unless(reason)))

@@ -7,6 +7,7 @@ use super::unlike::selects_protocol;
 use super::verdicts::culprits;
 use crate::expect::VerdictStatus;
 use crate::measure::Estimate;
+use crate::measure::Statistics;
 use crate::metrics::Unit;
 use crate::metrics::headlines::{Twin, twin_of};
 use crate::report::grid::{Footnotes, Grid};
@@ -26,6 +27,8 @@ pub(super) type Column = (Shown, Vec<Estimate>);
 pub struct PointTable {
     pub(super) manifest: Manifest,
     pub(super) measures: Vec<Column>,
+    /// For each of the `measures`, what the released fields of CSV and JSON hold.
+    pub(super) released: Vec<Vec<Statistics>>,
     /// The further `measures` are headline measures that nobody has asked for. CSV has them last.
     pub(super) released_count: usize,
     /// The `measures` that a table for people has, by index.
@@ -183,13 +186,13 @@ impl PointTable {
         let mut grid = Grid::new(names);
         for point in self.points() {
             let mut cells: Vec<String> = self.settings(point).collect();
-            cells.extend(released.iter().flat_map(|(_, estimates)| released_cells(&estimates[point])));
+            cells.extend((0..released.len()).flat_map(|column| self.released_cells(column, point)));
             cells.push(self.verdicts.get(point).map_or("", |judged| judged.verdict.name()).to_string());
             cells.extend([self.culprits(point), self.remarks(point).join("; ")]);
             cells.extend(released.iter().flat_map(|(_, estimates)| estimates[point].csv_fields()));
             cells.push(self.caveats(point));
-            for (_, estimates) in added {
-                cells.extend(released_cells(&estimates[point]).into_iter().chain(estimates[point].csv_fields()));
+            for (column, (_, estimates)) in (released.len()..).zip(added) {
+                cells.extend(self.released_cells(column, point).into_iter().chain(estimates[point].csv_fields()));
             }
             grid.add_row(cells);
         }
@@ -216,15 +219,15 @@ impl PointTable {
             json!({ "name": shown.heading(), "unit": format!("{unit}{}", shown.period()) })
         };
         let row = |point: usize| {
-            let cell = |(shown, estimates): &(Shown, Vec<Estimate>)| {
-                let estimate @ Estimate { released, support, .. } = &estimates[point];
-                let interval = released.error_bar(*support).map(|(low, high)| [low, high].map(number_json));
+            let cell = |((shown, estimates), released): (&Column, &Vec<Statistics>)| {
+                let (estimate, released) = (&estimates[point], released[point]);
+                let interval = released.error_bar(estimate.support).map(|(low, high)| [low, high].map(number_json));
                 let (value, runs) = (released.value.map(number_json), released.value.map_or(0, |_| released.count));
                 (shown.heading(), json!({ "value": value, "interval": interval, "runs": runs, "estimate": estimate.to_json() }))
             };
             json!({
                 "vary": self.manifest.settings(point as u64).iter().map(|(key, value)| format!("{key}={value}")).collect::<Value>(),
-                "values": self.measures.iter().map(cell).collect::<Map<_, _>>(),
+                "values": self.measures.iter().zip(&self.released).map(cell).collect::<Map<_, _>>(),
                 "verdict": self.verdicts.get(point).map(|judged| judged.verdict.name()),
                 "remarks": self.remarks(point),
             })
@@ -233,11 +236,12 @@ impl PointTable {
         let unlike_notes = if self.measures.iter().any(|(shown, _)| shown.is_cost()) { &self.unlike_notes[..] } else { &[] };
         json!({ "columns": columns, "rows": rows, "not_alike": unlike_notes })
     }
-}
 
-/// The value, the ends of its interval, and its runs.
-fn released_cells(Estimate { released, support, .. }: &Estimate) -> [String; 4] {
-    let (low, high) = released.error_bar(*support).unzip();
-    let text = |number: Option<f64>| number.map_or(String::new(), |number| number.to_string());
-    [text(released.value), text(low), text(high), released.value.map_or(0, |_| released.count).to_string()]
+    /// The value, the ends of its interval, and its runs.
+    fn released_cells(&self, column: usize, point: usize) -> [String; 4] {
+        let released = self.released[column][point];
+        let (low, high) = released.error_bar(self.measures[column].1[point].support).unzip();
+        let text = |number: Option<f64>| number.map_or(String::new(), |number| number.to_string());
+        [text(released.value), text(low), text(high), released.value.map_or(0, |_| released.count).to_string()]
+    }
 }

@@ -5,6 +5,7 @@ use super::measure::{SweepMeasure, statistic_name};
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::figures::labels;
 use crate::methods::*;
+use crate::metrics::Trait;
 use crate::metrics::Unit;
 use crate::run::Unanswered;
 use crate::statistics::Quantile;
@@ -67,8 +68,16 @@ impl Shown {
         }
     }
 
+    pub(super) fn has_bytes(&self) -> bool {
+        let inputs = match self {
+            Shown::Expectation(expectation) => expectation.claim.inputs(),
+            Shown::Measure(measure) => measure.parsed().map_or_else(Vec::new, |parsed| parsed.inputs.clone()),
+        };
+        self.unit() == Unit::Bytes || inputs.iter().any(|input| input.unit == Unit::Bytes)
+    }
+
     pub(super) fn is_cost(&self) -> bool {
-        self.inputs().into_iter().any(super::unlike::is_cost)
+        self.inputs().into_iter().any(|metric| Trait::Cost.is_of(metric))
     }
 
     /// The metric, if it times only the operations that were answered.

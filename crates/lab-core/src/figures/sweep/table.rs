@@ -50,7 +50,7 @@ impl SweepTable {
         let probes = source.probes(chosen.iter());
         let mut unlike_notes =
             if chosen.is_empty() || chosen.iter().any(Shown::is_cost) { unlike::notes(source) } else { Vec::new() };
-        if chosen.iter().any(|shown| shown.label().contains("bytes")) {
+        if chosen.iter().any(Shown::has_bytes) {
             unlike_notes.extend(unlike::notes_on_bytes(source));
         }
         Ok(SweepTable {
@@ -83,11 +83,13 @@ impl SweepTable {
         candidates
             .extend(headlines.filter_map(|name| SweepMeasure::of_column(&manifest, name)).map(|it| Shown::Measure(Box::new(it))));
         let values = Values::read(&manifest, &Vec::from_iter(&candidates), manifest.points() as usize, verdicts, read)?;
-        let Values { estimates, overloaded, mut unanswered, refused } = values;
-        let mut measures: Vec<(Shown, Vec<Estimate>)> = candidates.into_iter().zip(estimates).collect();
+        let Values { estimates, released, overloaded, mut unanswered, refused } = values;
+        let released_of =
+            |shown: &Shown| &released[candidates.iter().position(|known| known == shown).expect("a column is a candidate")];
+        let mut measures: Vec<(Shown, Vec<Estimate>)> = candidates.iter().cloned().zip(estimates).collect();
         let headlines = measures.split_off(released_count);
         if is_default {
-            measures.retain(|(_, estimates)| estimates.iter().any(|estimate| estimate.released.value.is_some()));
+            measures.retain(|(shown, _)| released_of(shown).iter().any(|released| released.value.is_some()));
             measures.truncate(DEFAULT_COLUMNS_MAX);
         }
         let released_count = measures.len();
@@ -98,6 +100,7 @@ impl SweepTable {
         let (verdicts, unlike_notes) = (verdicts.to_vec(), self.unlike_notes.clone());
         Ok(PointTable {
             manifest,
+            released: measures.iter().map(|(shown, _)| released_of(shown).clone()).collect(),
             measures,
             released_count,
             order,
@@ -143,7 +146,7 @@ impl SweepTable {
     /// The values that the scenario's expectations bound, then the usual measures, which keep their order even if they are expected.
     fn default_measures<E>(&self, read: Read<'_, E>) -> Result<Vec<Shown>, E> {
         let answered = read(&Vec::from_iter(&SweepMeasure::of_column(&self.manifest, "ops.ok")))?;
-        let has_load = answered.iter().flatten().any(|ok| ok.released.value >= Some(LOAD_OPERATIONS_MIN));
+        let has_load = answered.iter().flatten().any(|(ok, _)| ok.statistics.value >= Some(LOAD_OPERATIONS_MIN));
         let usual = if has_load { CLIENT_MEASURES } else { REPLICA_MEASURES };
         let usual: Vec<Shown> =
             usual.iter().filter_map(|text| SweepSource::without_plans(&self.manifest, &[]).parse("", text).ok()).collect();

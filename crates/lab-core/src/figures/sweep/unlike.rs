@@ -17,11 +17,6 @@ pub(super) fn selects_protocol(key: &str) -> bool {
     ["case", "protocol", "protocol.use"].contains(&key)
 }
 
-/// Whether a column counts messages, bytes or forced writes.
-pub(super) fn is_cost(metric: &str) -> bool {
-    ["cost.", "messages", "bytes", "disk.", "forced_writes("].iter().any(|prefix| metric.starts_with(prefix))
-}
-
 fn is_read_only(mix: &Mix) -> bool {
     let writes = [mix.updates, mix.removes, mix.cas, mix.locks, mix.joins, mix.leaves, mix.transfers];
     mix.reads > 0 && writes.iter().all(|weight| *weight == 0)

@@ -5,14 +5,15 @@ use super::footnotes::Marks;
 use super::layout::WIDTH;
 use crate::expect::MetricRef;
 use crate::methods::*;
+use crate::metrics::Trait;
 use crate::metrics::headlines::{
     self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
 };
-use crate::metrics::{COMMON, LEADERS, Unit, is_censored};
+use crate::metrics::{COMMON, LEADERS, Unit};
 use crate::numbers;
 use crate::plan::Plan;
 use crate::report::parts::PartTables;
-use crate::run::parts::follows_window;
+use quorate_scenario::internal::{follows_window, suffix_of_statistic};
 
 /// A metric selected for the short report. `value` is the run's value, or the median if there are several runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -133,15 +134,10 @@ pub(super) fn key_metrics(
 /// Whether a metric is a statistic of an observed quantity that the short report can do without. The mean and the 99th percentile
 /// suffice, and the table of the protocol's parts says more than values that pool them.
 fn is_minor_statistic(plan: &Plan, parts: &PartTables<'_>, name: &str) -> bool {
-    // The last two statistics of an observed quantity are its count and its sum.
-    let mut quantities = plan.protocol.metrics.windows(2).filter_map(|pair| {
-        pair[0].name.strip_suffix("_count").filter(|quantity| pair[1].name.strip_suffix("_sum") == Some(*quantity))
-    });
-    quantities.any(|quantity| match name.strip_prefix(quantity) {
+    match suffix_of_statistic(plan.protocol.metrics, name) {
         Some("" | "_p99") => parts.has_own_parts(),
-        Some(suffix) => ["_p50", "_p90", "_p999", "_max", "_count", "_sum"].contains(&suffix),
-        None => false,
-    })
+        suffix => suffix.is_some(),
+    }
 }
 
 /// Whether an expectation names the metric, which may have the name of a part appended.
@@ -241,32 +237,12 @@ pub(super) fn grid(metrics: &[KeyMetric], marks: &Marks) -> String {
 /// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
 /// metrics.
 pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
-    let is_optional = [
-        "links.",
-        "hosts.",
-        "disk.",
-        "messages.relayed",
-        "messages.own",
-        "messages.idle",
-        "messages.after_loss",
-        "messages.needless",
-        "messages.vs_formula",
-        "ops.unanswered",
-        "ops.overloaded",
-    ]
-    .iter()
-    .any(|prefix| metric.starts_with(prefix));
     match value {
-        None if is_optional
-            || is_headline(metric)
-            || follows_window(metric)
-            || ["ops.goodput", "ops.offered"].contains(&metric) =>
-        {
-            true
-        }
         // A censored metric, such as a recovery time, is missing if its event never happened. That absence is worth showing.
-        None => metric.starts_with("availability.") && !is_censored(metric),
-        Some(value) => value == 0.0 && is_optional && metric != "disk.forced_writes",
+        None => {
+            Trait::Minor.is_of(metric) || Trait::MinorIfMissing.is_of(metric) || is_headline(metric) || follows_window(metric)
+        }
+        Some(value) => value == 0.0 && Trait::Minor.is_of(metric),
     }
 }
 

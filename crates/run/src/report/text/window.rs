@@ -2,6 +2,7 @@
 
 use crate::expect::RunResults;
 use crate::methods::*;
+use crate::metrics::Trait;
 use crate::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
 use crate::plan::Plan;
 use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
@@ -76,7 +77,7 @@ fn is_experiment_on_load(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) ->
 
 /// Whether a metric only repeats another one, because the scenario has no `[window]`.
 pub(super) fn is_redundant(plan: &Plan, metric: &str) -> bool {
-    metric.starts_with("window.") && plan.window_margins().is_none()
+    Trait::InWindow.is_of(metric) && plan.window_margins().is_none()
 }
 
 /// `names` has a suffix that names the busiest host, and one for the busiest link.

@@ -1,6 +1,7 @@
 //! Builds the report of a single-decree Paxos run: checks on the client history, metrics, and a JSON summary (`evidence`).
 
 use super::node::{Fact, Paxos};
+use quorate::internal::unless_measuring;
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::Object;
@@ -17,7 +18,7 @@ use serde_json::{Value, json};
 
 pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
     let history = judge::history(Object::Kv, run, report);
-    report.judge(judge::LINEARIZABLE, judge::judge_linearizable(&history));
+    report.judge(judge::LINEARIZABLE, unless_measuring(run.job, || judge::judge_linearizable(&history)));
     report.judge(judge::READS_WERE_WRITTEN, judge::judge_written(Object::Kv, &history));
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
     let ballot_count = count_facts(|fact| matches!(fact, Fact::BallotStarted(_)));
