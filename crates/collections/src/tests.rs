@@ -171,7 +171,8 @@ fn a_value_is_dropped_as_the_type_that_wrote_it() {
         }
     }
     type General = Dropped<fn(&'static str)>;
-    let writes: [fn(&mut ChunkMap<u8, General>, General); 5] = [
+    type Write = fn(&mut ChunkMap<u8, General>, General);
+    let writes: [Write; 5] = [
         |map, value| _ = map.insert(1, value),
         |map, value| *map.get_mut(&0).unwrap() = value,
         |map, value| *map.values_mut().next().unwrap() = value,
