@@ -40,6 +40,8 @@ class Files:
         self.sinks: dict[str, IO[bytes]] = {}
         #: The files and folders that no other process has a use for.
         self.own_paths: set[str] = set()
+        #: The path of each descriptor that was opened for a folder. shutil removes files relative to those.
+        self.folders: dict[int | None, str] = {}
         self.read_paths: set[str] = set()
         self.written_paths: set[str] = set()
         self.real_open, self.real_os_open = builtins.open, os.open
@@ -67,12 +69,14 @@ class Files:
         return self.open_descriptor(path, flags, 0o666)
 
     def open_descriptor(self, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None) -> int:
-        name = absolute(path)
+        name = absolute(self.within(dir_fd, path))
         is_scratch = is_called_by_tempfile() or (self.access == Access.REPEAT and not os.path.lexists(name))
         if flags & os.O_CREAT and is_scratch:
             self.own_paths.add(name)
         if dir_fd is not None or self.is_own(name) or os.path.isdir(name):
-            return self.real_os_open(path, flags, mode, dir_fd=dir_fd)
+            descriptor = self.real_os_open(path, flags, mode, dir_fd=dir_fd)
+            self.folders[descriptor] = name
+            return descriptor
         if not flags & (os.O_WRONLY | os.O_CREAT):
             self.read_paths.add(name)
         if flags & WRITING:
@@ -96,6 +100,9 @@ class Files:
             return self.real_os_open(f"/proc/self/fd/{sink}", flags & ~(os.O_EXCL | os.O_CREAT))
         return os.dup(sink)
 
+    def within(self, dir_fd: int | None, path: Any) -> Any:
+        return os.path.join(self.folders[dir_fd], os.fsdecode(path)) if dir_fd in self.folders else path
+
     def is_own(self, name: str) -> bool:
         while self.own_paths and name not in self.own_paths and name != (parent := os.path.dirname(name)):
             name = parent
@@ -106,10 +113,11 @@ class Files:
 
     def guarded(self, change: Callable[..., None]) -> Callable[..., None]:
         def guard(path: Any, *arguments: Any, **keywords: Any) -> None:
-            if self.may_change(path):
+            target = self.within(keywords.get("dir_fd"), path)
+            if self.may_change(target):
                 change(path, *arguments, **keywords)
             else:
-                self.written_paths.add(absolute(path))
+                self.written_paths.add(absolute(target))
 
         return guard
 
