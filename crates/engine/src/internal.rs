@@ -157,18 +157,6 @@ pub fn lift_disk_capacities(setup: &mut crate::setup::Setup, at: crate::Time) {
     setup.settings_mut().unlimited_disks_from = Some(at);
 }
 
-/// Like [`Context::report_backlog`](crate::Context::report_backlog), if the option is a backoff before operations are retried.
-pub fn report_backoff<A: crate::Actor>(
-    ctx: &mut crate::Context<'_, A>,
-    option: &'static str,
-    queue: impl crate::wire::Wire,
-    count: usize,
-) {
-    ctx.report_backlog(option, queue, count);
-    let stalls = &mut ctx.observations.stalls;
-    stalls.has_backed_off |= stalls.by_option.get(option).is_some_and(|stall| stall.count > 0);
-}
-
 /// Whether the run only measures, so that no check needs to judge its history.
 pub fn only_measures(setup: &crate::setup::Setup) -> bool {
     setup.settings().only_measures

@@ -19,8 +19,6 @@ struct Backlog {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Stalls {
     pub by_option: ChunkMap<&'static str, Stall>,
-    /// Whether a wait of [`crate::internal::report_backoff`] has ended.
-    pub(crate) has_backed_off: bool,
     /// The waits before repeats that an adaptive timeout has made longer than configured.
     pub stretched: Stall,
     /// By the option and the hash of the queue's key. None is empty.

@@ -8,7 +8,6 @@ use super::placement::SlotTable;
 use crate::resending::Age;
 use quorate::machine::{Access, Request, Response};
 use quorate::prelude::*;
-use quorate_engine::internal::report_backoff;
 use std::collections::VecDeque;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -165,11 +164,11 @@ impl Router {
             ctx.set_timer_within(Timer::Backoff, ctx.options().conflict_backoff / 2, ctx.options().conflict_backoff);
         }
         self.postponed.insert(attempt.operation, (open.request, open.age));
-        report_backoff(ctx, "conflict-backoff", (ctx.node(), ctx.restarts()), self.postponed.len());
+        ctx.report_backlog("conflict-backoff", (ctx.node(), ctx.restarts()), self.postponed.len());
     }
 
     pub(super) fn retry_postponed(&mut self, ctx: &mut Ctx<'_>) {
-        report_backoff(ctx, "conflict-backoff", (ctx.node(), ctx.restarts()), 0);
+        ctx.report_backlog("conflict-backoff", (ctx.node(), ctx.restarts()), 0);
         for (operation, (request, age)) in std::mem::take(&mut self.postponed) {
             ctx.attribute_to(operation);
             self.begin_attempt(ctx, operation, request, age);
