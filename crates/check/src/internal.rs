@@ -2,3 +2,8 @@
 
 pub use crate::compat::evidence::rename_process;
 pub use crate::linearizable::refute::observes_unwritten_zero;
+
+/// Describes the first violation of a FIFO, causal or total order. `name` says how to call a message.
+pub fn find_disorder(run: &crate::order::Run<'_>, order: crate::order::Property, name: fn(u64) -> String) -> Option<String> {
+    crate::order::find_disorder(run, order, name)
+}

@@ -9,13 +9,24 @@ fn a_copy_has_the_real_source_a_pinned_version_and_a_comparison() {
     for protocol in sample(2, registry.iter().filter(|protocol| families.contains(&protocol.family))) {
         let folder = TestFolder::new();
         check(&folder.run(&words(&format!("new mine --from {} --crate", protocol.name))), 0, &["wrote mine/"]);
-        let source = root().join(format!("crates/families/{}/src/lib.rs", protocol.family));
-        assert_eq!(folder.read("mine/src/lib.rs"), std::fs::read_to_string(source).unwrap());
-        assert_contains(&folder.read("mine/src/family.rs"), &["&[COPY]", "name: \"mine\""]);
+        assert_contains(&folder.read("mine/src/family.rs"), &["name: \"mine\""]);
         let pin = format!("quorate-{} = {{ version = \"={}\"", protocol.family, env!("CARGO_PKG_VERSION"));
         assert_contains(&folder.read("mine/Cargo.toml"), &[&pin]);
         folder.run(&words("run mine/scenario.toml --case original --seed 1")).success();
     }
+}
+
+#[test]
+fn a_copy_lacks_the_other_protocols_of_its_family() {
+    let folder = TestFolder::new();
+    folder.run(&words("new mine --from epaxos --crate")).success();
+    let source = root().join("crates/families/consensus/src/epaxos/rounds.rs");
+    assert_eq!(folder.read("mine/src/epaxos/rounds.rs"), std::fs::read_to_string(source).unwrap());
+    let library = folder.read("mine/src/lib.rs");
+    assert_eq!(
+        ["epaxos", "ballot", "raft", "paxos"].map(|name| library.contains(&format!("mod {name};"))),
+        [true, true, false, false]
+    );
 }
 
 #[test]

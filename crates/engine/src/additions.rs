@@ -2,6 +2,8 @@
 
 use crate::closed_form::ClosedForm;
 use crate::collections::ChunkMap;
+use crate::counters::Exhaustion;
+use crate::deliveries::Deliveries;
 use crate::drivers::storm::Storm;
 use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
@@ -81,10 +83,18 @@ pub struct OutcomeAdditions {
     pub omissions: Vec<(&'static str, Omission)>,
     /// Whether the recorded script passed [its limit](crate::internal::limit_recorded_script), and was discarded.
     pub is_script_too_long: bool,
-    /// Set if a storm of messages has ended the run.
-    pub storm: Option<Storm>,
+    pub cut_short: Option<CutShort>,
+    /// `None` unless the run [expects an order](crate::internal::expected_orders).
+    pub deliveries: Option<Box<Deliveries>>,
     /// Names the objects outside the nodes that the handlers of a user's protocol have changed.
     pub shared_objects: Vec<String>,
+}
+
+/// Why the simulator has ended a run that it could not finish.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum CutShort {
+    Storm(Storm),
+    Exhaustion(Exhaustion),
 }
 
 /// Sums over the forced writes that one disk has started.

@@ -373,7 +373,7 @@ impl<'a, A: Actor> Context<'a, A> {
     /// The number of times that this node has restarted. The counter survives the loss of the disk, so identifiers that include
     /// it are unique across restarts. It wraps after 65,536 restarts.
     pub fn restarts(&self) -> u32 {
-        self.restarts
+        self.restarts + self.observations.counters.carried_restarts(self.node)
     }
 
     /// Returns a uniform random number below `bound`. Exploration tries every answer. See [`Context::draw`] and

@@ -2,12 +2,14 @@
 
 pub use crate::abridge::abridge;
 pub use crate::actions::costs::{expected_costs, is_cost_name, judge_wait, judges_waits, set_expected_costs};
-pub use crate::additions::{DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
+pub use crate::additions::{CutShort, DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
 pub use crate::compat::stand_aside::stand_aside;
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};
+pub use crate::counters::{Exhaustion, claim_unused, exhaust};
 pub use crate::cuts::as_cut;
+pub use crate::deliveries::{Deliveries, DeliveryEvent, expected_orders, set_expected_orders};
 pub use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
 pub use crate::drivers::explore::moments::{MomentWatcher, watch_moments};
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
@@ -164,4 +166,16 @@ pub fn only_measures(setup: &crate::setup::Setup) -> bool {
 
 pub fn set_only_measures(setup: &mut crate::setup::Setup) {
     setup.settings_mut().only_measures = true;
+}
+
+/// The numbers under each key of an option's table.
+pub type NumberTable = Vec<(String, Vec<f64>)>;
+
+/// Like [`Context::added_option`](crate::Context::added_option), for a table that is not empty.
+pub fn added_table<'a, A: crate::Actor>(ctx: &crate::Context<'a, A>, option: &str) -> Option<&'a NumberTable> {
+    ctx.run.settings.added_tables.iter().find(|(name, _)| *name == option).map(|(_, table)| table)
+}
+
+pub fn add_table(settings: &mut crate::setup::Settings, option: &'static str, table: NumberTable) {
+    settings.added_tables.push((option, table));
 }

@@ -131,6 +131,7 @@ pub struct Observations {
     marks: Vec<(&'static str, u64)>,
 
     pub(crate) stalls: Stalls,
+    pub(crate) counters: crate::counters::Counters,
     pub(crate) coverage: Option<Box<Coverage>>,
     pub(crate) queues: Option<Box<ProtocolQueues>>,
     /// The notes of the running handler; `None` unless the run keeps a wait graph.

@@ -93,6 +93,9 @@ pub struct Settings {
     pub(crate) links_syncs_across_crashes: bool,
     /// The names of the checks of cost that the run judges.
     pub(crate) expected_costs: Vec<&'static str>,
+    pub(crate) expected_orders: Vec<&'static str>,
+    /// See [`crate::internal::added_table`].
+    pub(crate) added_tables: Vec<(&'static str, crate::internal::NumberTable)>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
     /// Whether a node that restarts recovers without the records that its [snapshots have freed](crate::Actor::retention).

@@ -163,11 +163,8 @@ pub trait Declaration: 'static {
 
 impl Protocol {
     /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
-    /// runs. An unoptimised build is slow either way, and takes the shared engine.
+    /// runs.
     pub const fn of<D: Declaration>() -> Protocol {
-        if !quorate_engine::IS_OPTIMISED {
-            return Protocol::on_shared_engine::<D>();
-        }
         Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::on_shared_engine::<D>() }
     }
 

@@ -32,9 +32,19 @@ impl Entry {
         Entry { protocol, capabilities, declared, own_checks: compat::hosted::own_checks(protocol) }
     }
 
-    /// The checks that every run judges, and then those of cost.
+    /// The checks that every run judges, and then those of cost and of order.
     pub fn all_checks(&self) -> impl Iterator<Item = &'static CheckInfo> + use<> {
-        self.protocol.checks.iter().chain(self.declared.cost_checks)
+        self.protocol.checks.iter().chain(self.declared.cost_checks).chain(self.order_checks())
+    }
+
+    /// The orders of delivery that a scenario can expect.
+    pub fn order_checks(&self) -> &'static [CheckInfo] {
+        if self.declared.is_broadcast { crate::orders::CHECKS } else { &[] }
+    }
+
+    /// See [`Declaration::FIRST_LEADER_REFUSAL`](crate::declaration::Declaration::FIRST_LEADER_REFUSAL).
+    pub fn first_leader_refusal(&self) -> Option<&'static str> {
+        self.declared.first_leader_refusal
     }
 
     pub fn is_cost_check(&self, name: &str) -> bool {

@@ -39,6 +39,8 @@ pub struct Extension {
     /// The names of the [checks of actions](quorate_engine::actions).
     pub action_checks: Vec<&'static str>,
     pub(crate) is_set: bool,
+    pub(crate) is_broadcast: bool,
+    pub(crate) first_leader_refusal: Option<&'static str>,
     pub(crate) launcher: Option<crate::entry::Launcher>,
     /// See [`Actor::STATE`].
     pub state: &'static [StateVariable],
@@ -52,6 +54,8 @@ impl Extension {
             options,
             state: D::Actor::STATE,
             is_set: <D::Object as Object>::KEYS_ARE_ELEMENTS,
+            is_broadcast: <D::Object as Object>::MODEL == quorate_check::history::Model::Broadcast,
+            first_leader_refusal: D::FIRST_LEADER_REFUSAL,
             launcher: None,
             cases: D::CASES,
             cost_checks: crate::declaration::cost_checks::<D>(),

@@ -5,6 +5,7 @@ pub use crate::candidate_backoff::{CANDIDATE_BACKOFF, CandidateBackoff, declare_
 pub use crate::compat::hosted::{is_machine_error, machine_error};
 pub use crate::compat::inquiry::{answer_for_class, entry_outside_registry};
 pub use crate::compat::mistakes::{is_planted, join_variants};
+pub use crate::compat::option_types::{holds_numbers, number_table, number_table_field};
 pub use crate::compat::validation::validate_job;
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
 pub use crate::compat::verdict_text::finding_behind;
@@ -26,10 +27,20 @@ pub use crate::measurements::units::without_repairs;
 pub use crate::options::reach::{declare_narrower_updates, fewer_copies, narrower_updates};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};
 pub use crate::options::tuning::tunings;
+pub use crate::orders::{DeliveryOrder, declare_promised_order, judge_orders, promised_order};
 pub use crate::problems::kind::{Kind as ProblemKind, StepLog};
 pub use crate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};
 pub use crate::retransmission::reordering::{ReorderWindow, TOLERATE_REORDERING};
-pub use crate::retransmission::resends::{ADAPTIVE_RESEND, Resends};
+pub use crate::serial::Serial;
 
 /// The option of a class in Python that names the file with the scenario's invariants.
 pub const INVARIANTS: &str = "invariants";
+
+/// Like [`Protocol::of`](crate::registry::Protocol::of), but an unoptimised build, which is slow either way, takes the shared engine.
+pub const fn fast_protocol<D: crate::declaration::Declaration>() -> crate::registry::Protocol {
+    if quorate_engine::IS_OPTIMISED {
+        crate::registry::Protocol::of::<D>()
+    } else {
+        crate::registry::Protocol::on_shared_engine::<D>()
+    }
+}

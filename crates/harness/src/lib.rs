@@ -50,6 +50,7 @@ pub mod objects;
 #[doc(hidden)]
 pub mod observed;
 pub mod options;
+mod orders;
 pub mod outbox;
 pub mod parts;
 pub mod prelude;
@@ -60,6 +61,7 @@ pub mod retransmission;
 mod roles;
 pub mod rounds;
 pub mod run;
+mod serial;
 pub mod settings;
 pub mod sorted_map;
 pub mod unique;

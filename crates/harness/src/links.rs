@@ -58,8 +58,8 @@
 #[cfg(test)]
 mod tests;
 
+use crate::retransmission::Resends;
 use crate::retransmission::is_resend_due;
-use crate::retransmission::resends::Resends;
 use quorate_derive::Wire;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Actor, Context, Message, MessageKind, MessagePurpose, Nanos, NodeId, Sink, Wire};

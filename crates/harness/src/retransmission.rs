@@ -6,13 +6,16 @@
 //!
 //! There are two ways to back off. One [`ResendTimer`] serves all requests, which count its ticks for [`is_resend_due`]; this reads
 //! no clock. Or each request has its own timeout in a [`TimerQueue`](crate::deadlines::TimerQueue), and a [`Backoff`].
+//!
+//! With either timer, [`Resends`] skips the repeats that a slow link or a busy peer would make needless.
 
 mod limits;
 pub(crate) mod reordering;
-pub(crate) mod resends;
+mod resends;
 mod round_trip;
 
 use quorate_engine::{Actor, Context, Nanos};
+pub use resends::{ADAPTIVE_RESEND, Resends};
 
 /// A retransmission of up to this many log entries is not much larger than a heartbeat, and so needs no evidence of a loss.
 pub const SMALL_TRANSFER_ENTRIES_MAX: u64 = 4;

@@ -4,6 +4,7 @@
 //! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
 //! The entry points are `inline(never)`, which lets a crate that lists a protocol again use the code of the protocol's own crate.
 
+use crate::compat::option_types::{holds_numbers, number_table};
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
 use crate::given_values;
 use crate::initial;
@@ -21,7 +22,7 @@ use quorate_engine::collections::CompactSort;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
-use quorate_engine::internal::{HasAdditions, expected_costs};
+use quorate_engine::internal::{HasAdditions, add_table, expected_costs};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset_of};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
@@ -175,6 +176,7 @@ pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D:
     let history = |report: &Report| history::history(&D::history(options), &view, &report.outcome.operations);
     check_guarantees(job, &mut report, D::GUARANTEES, &history);
     D::report(&view, &mut report);
+    crate::orders::judge_applied_updates(job, &mut report);
     // Reports name the harm before the step that led to it.
     let is_invariant = |name| D::Actor::ACTION_CHECKS.iter().any(|check| check.is_invariant() && check.name() == name);
     list_last(&mut report, &is_invariant);
@@ -352,6 +354,12 @@ fn add_options(run: &mut RunDescription, job: &Job<'_>, added: &[Field], variant
     run.planted_mistake = variants.iter().map(|variant| variant.name).find(|name| *name == job.variant);
     for (name, value) in job.options.iter().filter(|(name, _)| added.iter().any(|field| field.name == *name)) {
         run.settings_mut().added_options.insert(name, value.to_number());
+    }
+    for field in added.iter().filter(|field| holds_numbers(field)) {
+        let table = number_table(job.options, field);
+        if !table.is_empty() {
+            add_table(run.settings_mut(), field.name, table);
+        }
     }
 }
 

@@ -90,7 +90,7 @@ pub enum Property {
 
 /// Checks the properties in order and reports the first violation.
 pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
-    let deliveries = DeliveryIndex::new(run);
+    let deliveries = DeliveryIndex::new(run, |message| message.to_string());
     if let Some(evidence) = properties.iter().find_map(|property| deliveries.find_violation(*property)) {
         return Verdict::Violation(evidence);
     }
@@ -101,9 +101,19 @@ pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
     Verdict::Ok
 }
 
+pub(crate) fn find_disorder(run: &Run<'_>, order: Property, name: fn(u64) -> String) -> Option<String> {
+    let deliveries = DeliveryIndex::new(run, name);
+    match order {
+        // This takes linear time, and usually saves the comparison of all pairs of processes.
+        Property::TotalOrder(scope) if deliveries.find_prefix_violation(scope).is_none() => None,
+        _ => deliveries.find_violation(order),
+    }
+}
+
 /// Lookup tables for the deliveries and broadcasts of a run.
 struct DeliveryIndex<'a> {
     run: &'a Run<'a>,
+    name: fn(u64) -> String,
     correct: ChunkSet<u32>,
     /// The deliveries of each process in order. Invariant: has an entry for every process.
     delivered: ChunkMap<u32, Vec<Delivery>>,
@@ -132,7 +142,7 @@ struct Delivery {
 }
 
 impl<'a> DeliveryIndex<'a> {
-    fn new(run: &'a Run<'a>) -> DeliveryIndex<'a> {
+    fn new(run: &'a Run<'a>, name: fn(u64) -> String) -> DeliveryIndex<'a> {
         let correct = run.processes.iter().filter(|process| process.correct).map(|process| process.process).collect();
         let mut delivered: ChunkMap<u32, Vec<Delivery>> =
             run.processes.iter().map(|process| (process.process, Vec::new())).collect();
@@ -154,7 +164,7 @@ impl<'a> DeliveryIndex<'a> {
                 }
             }
         }
-        DeliveryIndex { run, correct, delivered, slots, event_slots, messages }
+        DeliveryIndex { run, name, correct, delivered, slots, event_slots, messages }
     }
 
     fn find_violation(&self, property: Property) -> Option<String> {

@@ -18,6 +18,7 @@ impl DeliveryIndex<'_> {
             let (previous, previous_slot) = previous_broadcasts[slot]?;
             let order = self.find_wrong_order(process, index, previous_slot)?;
             let (sender, _) = self.messages[previous_slot].broadcast?;
+            let [previous, message] = [previous, message].map(self.name);
             Some(format!(
                 "FIFO: n{sender} broadcast message {previous} before {message}, but n{process} delivered {message} {order} {previous}"
             ))
@@ -42,6 +43,7 @@ impl DeliveryIndex<'_> {
             let (cause_index, order) = causes[slot].iter().find_map(with_wrong_order)?;
             let Event { process: sender, message: cause, action } = self.run.events[cause_index];
             let action = if action == Action::Broadcast { "broadcast" } else { "delivered" };
+            let [cause, message] = [cause, message].map(self.name);
             Some(format!(
                 "causal order: n{sender} had {action} message {cause} before it broadcast {message}, but n{process} delivered {message} {order} {cause}"
             ))
@@ -58,6 +60,7 @@ impl DeliveryIndex<'_> {
                 for Delivery { message, slot, .. } in messages {
                     let Some(other_index) = self.delivery_index(*other, *slot) else { continue };
                     if let Some((_, previous)) = latest_common.filter(|(latest_index, _)| *latest_index > other_index) {
+                        let [previous, message] = [previous, *message].map(self.name);
                         return Some(format!(
                             "total order: n{process} delivered message {previous} before {message}, but n{other} delivered {message} before {previous}"
                         ));

@@ -4,6 +4,7 @@ use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
 use super::storm::{Census, ENTRIES_PER_STORM_CHECK, Storm, StormDetector};
 use crate::actor::{Actor, Message};
+use crate::additions::CutShort;
 use crate::additions::{HasAdditions, OutcomeAdditions};
 use crate::chain::Chain;
 use crate::description::RunDescription;
@@ -474,6 +475,11 @@ impl<A: Actor> Simulation<A, Ledger> {
             end: end_of_run,
             retried_delays: std::mem::take(&mut world.operations.retried_delays),
             omissions: Vec::new(),
+            cut_short: self.storm.take().map(CutShort::Storm).or(world
+                .observations
+                .counters
+                .exhaustion
+                .map(CutShort::Exhaustion)),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),
@@ -481,7 +487,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             other_responders: std::mem::take(&mut world.operations.other_responders),
             last_timer: world.nodes.iter().flat_map(|node| node.timers.slots()).filter_map(TimerSlot::due_at).max(),
             findings: Vec::new(),
-            storm: self.storm.take(),
+            deliveries: world.deliveries.take(),
             shared_objects: Vec::new(),
         }
     }

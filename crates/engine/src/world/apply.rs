@@ -176,6 +176,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Effect::Withdraw => self.emit(WorldEvent::Reported(id, ReplicaReport::Withdrew)),
             Effect::Halt => {
                 self.crash(id);
+                if S::TIMED && self.observations.counters.exhaustion.is_some() {
+                    self.timeline.end_run();
+                }
             }
             _ => unreachable!("the callers handle all other effects"),
         }

@@ -286,6 +286,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         let node = &mut self.nodes[id.index()];
         node.incarnation = node.incarnation.wrapping_add(1);
+        if node.incarnation == 0 {
+            self.observations.counters.carry_restarts(id);
+        }
         node.timers = A::unarmed_timers(&self.options);
         // Replace the actor, so that no volatile state survives the crash.
         node.actor = A::new(id, self.run.nodes, &self.options);

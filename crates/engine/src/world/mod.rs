@@ -147,6 +147,7 @@ pub(crate) struct World<A: Actor, O: Observer, S> {
     headlines: Option<Box<HeadlineMeter>>,
     /// Whether the run has a recorder, a sampler or a gatherer.
     has_optional_observers: bool,
+    pub(crate) deliveries: Option<Box<crate::deliveries::Deliveries>>,
     /// Whether messages can bypass the inbox: no host has a service time, and no trigger waits for a delivery.
     delivers_on_arrival: bool,
     /// The number of crashes caused by a full inbox.
@@ -300,6 +301,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Ok(links) => (links, None),
             Err(invalid) => (Links::placeholder(run, A::message_kinds(options)), Some(RunError::Topology(invalid))),
         };
+        let deliveries = (S::TIMED && !run.settings.expected_orders.is_empty()).then(Box::default);
         let mut observations = Observations::default();
         observations.coverage = run.settings.records_features.then(|| Box::new(Coverage::new(run.nodes)));
         let active_script = ActiveScript::new(run);
@@ -345,6 +347,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             gatherer: None,
             headlines: None,
             has_optional_observers: false,
+            deliveries,
             overflows: 0,
             dynamic_targets: ChunkMap::new(),
             fault_records: run.faults.iter().map(FaultRecord::new).collect(),
@@ -386,7 +389,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     /// Starts all populations and all replicas, in ascending order. Each replica recovers from its disk, which is empty unless a
     /// driver has set its records.
     pub(crate) fn start(&mut self) {
-        self.has_optional_observers = self.recorder.is_enabled() || self.sampler.is_some() || self.gatherer.is_some();
+        self.has_optional_observers =
+            self.recorder.is_enabled() || self.sampler.is_some() || self.gatherer.is_some() || self.deliveries.is_some();
         self.update_message_inspection();
         self.write_initial_disks();
         self.schedule_first_jumps();

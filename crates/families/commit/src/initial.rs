@@ -68,7 +68,7 @@ impl<'a> Given<'a> {
     }
 
     /// The records of the participants: the yes vote, and the record of any `later` stage.
-    pub(crate) fn disks<R>(&self, prepared: fn(TxId, Box<Work>) -> R, later: impl Fn(&str) -> R) -> Vec<Vec<R>> {
+    pub(crate) fn disks<R>(&self, prepared: impl Fn(TxId, Box<Work>) -> R, later: impl Fn(&str) -> R) -> Vec<Vec<R>> {
         let records = |(node, stage): (u32, &&str)| match *stage {
             _ if !self.common.stores_keys(NodeId(node)) => Vec::new(),
             "working" => Vec::new(),

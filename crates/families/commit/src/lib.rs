@@ -22,6 +22,7 @@ mod durable;
 mod family;
 mod initial;
 pub mod monitor;
+mod no_votes;
 mod options;
 pub mod paxos_commit;
 mod promises;
@@ -52,9 +53,11 @@ pub use transaction::{
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
-use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
-use quorate::options::{OptionRules, Options};
+use quorate::internal::enable_in_schema_2;
+use quorate::options::{OptionError, OptionRules, Options};
 use quorate::prelude::*;
+use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_check::history::{self, ReadResult};
 
 /// The protocol-specific part of a commit protocol's declaration.
@@ -117,10 +120,17 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     const OPTIONS: &'static [Field] = A::OPTIONS;
     const ADDED_OPTIONS: &'static [Field] = A::ADDED_OPTIONS;
 
+    fn options(job: &Job<'_>) -> Result<A::Options, OptionError> {
+        let options = A::Options::from_job(job)?;
+        no_votes::validate(job, A::common(&options))?;
+        Ok(options)
+    }
+
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<A::Options>();
         quorate_harness::internal::declare_narrower_updates(rules, options::narrower_updates);
         enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        quorate_harness::internal::mark_added(rules, no_votes::VOTE_NO.name);
         rules.tunes("prepare-timeout", Tuning::Timeout);
         rules.tunes("lock-timeout", Tuning::Timeout);
         rules.tunes("commit-timeout", Tuning::ResendInterval);

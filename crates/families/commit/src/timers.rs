@@ -2,8 +2,8 @@
 
 use crate::TxId;
 use quorate::deadlines::Deadlines;
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 use quorate_engine::internal::{name_timeout, start_timeout};
 
 /// The single engine timer that drives a node's [`TimerQueue`].

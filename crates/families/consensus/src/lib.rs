@@ -24,6 +24,7 @@ extern crate quorate_harness as quorate;
 
 #[doc(hidden)]
 pub mod assumptions;
+mod ballot;
 mod costs;
 mod election_timer;
 #[cfg_attr(test, allow(dead_code, reason = "the unit tests list no protocols"))]

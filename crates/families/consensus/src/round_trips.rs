@@ -1,6 +1,6 @@
 //! The option `adaptive-resend` of Raft and Multi-Paxos: a leader repeats entries only when their acknowledgement is overdue.
 
-use quorate::internal::{ADAPTIVE_RESEND, Resends};
+use quorate::retransmission::{ADAPTIVE_RESEND, Resends};
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
 /// Stands for a request for votes or promises. Like an append, it takes a round trip and a forced write, so a new leader already

@@ -16,6 +16,7 @@ use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
 use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
 use super::{law_tests, object, report};
+use quorate::internal::fast_protocol;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::{is, is_not};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants as _};
@@ -27,22 +28,22 @@ use quorate_engine::state::State;
 use quorate_epidemic::gossip::options::Rounds;
 use quorate_harness::declaration::Declaration;
 
-pub const G_COUNTER: Protocol = Protocol::of::<Replicated<GCounter>>();
-pub const PN_COUNTER: Protocol = Protocol::of::<Replicated<PnCounter>>();
-pub const BOUNDED_COUNTER: Protocol = Protocol::of::<Replicated<BoundedCounter>>();
-pub const RESETTABLE_COUNTER: Protocol = Protocol::of::<Replicated<ResettableCounter>>();
-pub const EVENT_LOG: Protocol = Protocol::of::<Replicated<EventLog>>();
-pub const READ_ADD_WRITE: Protocol = Protocol::of::<Replicated<ReadModifyWrite>>();
-pub const LWW_REGISTER: Protocol = Protocol::of::<Replicated<LwwRegisters>>();
-pub const MV_REGISTER: Protocol = Protocol::of::<Replicated<MvRegisters>>();
-pub const G_SET: Protocol = Protocol::of::<Replicated<GrowSet>>();
-pub const TWO_PHASE_SET: Protocol = Protocol::of::<Replicated<TwoPhaseSet>>();
-pub const OR_SET: Protocol = Protocol::of::<Replicated<AddWinsSet>>();
-pub const REMOVE_WINS_SET: Protocol = Protocol::of::<Replicated<RemoveWinsSet>>();
-pub const OR_MAP: Protocol = Protocol::of::<Replicated<CounterMap>>();
-pub const SHOPPING_CART: Protocol = Protocol::of::<Replicated<Cart>>();
-pub const TEXT: Protocol = Protocol::of::<Replicated<Text>>();
-pub const REPLICATED_TREE: Protocol = Protocol::of::<Replicated<Tree>>();
+pub const G_COUNTER: Protocol = fast_protocol::<Replicated<GCounter>>();
+pub const PN_COUNTER: Protocol = fast_protocol::<Replicated<PnCounter>>();
+pub const BOUNDED_COUNTER: Protocol = fast_protocol::<Replicated<BoundedCounter>>();
+pub const RESETTABLE_COUNTER: Protocol = fast_protocol::<Replicated<ResettableCounter>>();
+pub const EVENT_LOG: Protocol = fast_protocol::<Replicated<EventLog>>();
+pub const READ_ADD_WRITE: Protocol = fast_protocol::<Replicated<ReadModifyWrite>>();
+pub const LWW_REGISTER: Protocol = fast_protocol::<Replicated<LwwRegisters>>();
+pub const MV_REGISTER: Protocol = fast_protocol::<Replicated<MvRegisters>>();
+pub const G_SET: Protocol = fast_protocol::<Replicated<GrowSet>>();
+pub const TWO_PHASE_SET: Protocol = fast_protocol::<Replicated<TwoPhaseSet>>();
+pub const OR_SET: Protocol = fast_protocol::<Replicated<AddWinsSet>>();
+pub const REMOVE_WINS_SET: Protocol = fast_protocol::<Replicated<RemoveWinsSet>>();
+pub const OR_MAP: Protocol = fast_protocol::<Replicated<CounterMap>>();
+pub const SHOPPING_CART: Protocol = fast_protocol::<Replicated<Cart>>();
+pub const TEXT: Protocol = fast_protocol::<Replicated<Text>>();
+pub const REPLICATED_TREE: Protocol = fast_protocol::<Replicated<Tree>>();
 
 /// The part of a protocol declaration that differs between data types. [`Replicated`] supplies the rest.
 pub(super) trait CrdtDeclaration: 'static {

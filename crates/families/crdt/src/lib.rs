@@ -21,6 +21,7 @@ extern crate quorate_harness as quorate;
 pub mod data;
 mod declarations;
 mod family;
+mod generations;
 pub mod hybrid;
 mod judge;
 mod law_tests;

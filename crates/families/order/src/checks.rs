@@ -5,12 +5,14 @@
 //! |---|---|
 //! | integrity: at most once, and only messages that were broadcast | `no-duplication`, `no-creation` |
 //! | FIFO order, causal order, total order | `ordered` |
+//! | any of these orders, if the scenario expects it | `fifo-order`, `causal-order`, `total-order` |
 //! | validity, (uniform) agreement | `agreement`, which also repeats the other checks on the history |
 
 use crate::MessageId;
-use quorate::internal::DenseMap;
+use quorate::internal::{DenseMap, judge_orders};
 use quorate::prelude::*;
 use quorate_check::order::{self, Action, Event, Process, Property, Run, Scope};
+use quorate_engine::internal::DeliveryEvent;
 
 /// An actor that broadcasts and delivers messages. Implementing this trait lets [`DeliveryMonitor`] check the actor.
 pub(crate) trait BroadcastActor: Actor {
@@ -217,6 +219,7 @@ impl<A: BroadcastActor> Monitor<A> for DeliveryMonitor {
 
 /// Adds the check of the whole history, and removes the checks of properties that the protocol does not guarantee.
 pub(crate) fn add_to_report<A: BroadcastActor>(run: &RunView<'_, A>, report: &mut Report) {
+    judge_orders(run.job, report, &|| deliveries_by_channel(run));
     let guarantees = A::guarantees(run.options);
     if !guarantees.forbids_duplicates {
         report.revise(NO_DUPLICATION, |finding| quorate::judge::without_promise(finding, "the protocol may deliver duplicates"));
@@ -234,6 +237,16 @@ pub(crate) fn add_to_report<A: BroadcastActor>(run: &RunView<'_, A>, report: &mu
         Order::Total => properties.extend([Property::Prefix(Scope::All), Property::Numbers(Scope::All)]),
     }
     report.judge(AGREEMENT, check_history(run, &properties, |_, _| true));
+}
+
+fn deliveries_by_channel<A: BroadcastActor>(run: &RunView<'_, A>) -> Vec<Vec<DeliveryEvent>> {
+    let mut channels: ChunkMap<u32, Vec<DeliveryEvent>> = ChunkMap::new();
+    for (_, node, fact) in run.facts {
+        let Some(BroadcastEvent { kind, id, channel, .. }) = A::to_broadcast_event(fact) else { continue };
+        let event = if kind == EventKind::Broadcast { DeliveryEvent::Broadcast(id) } else { DeliveryEvent::Delivered(*node, id) };
+        channels.entry(channel).or_default().push(event);
+    }
+    channels.into_iter().map(|(_, events)| events).collect()
 }
 
 /// Checks `properties` against each channel's history. Considers only the messages

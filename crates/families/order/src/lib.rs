@@ -26,6 +26,7 @@ extern crate quorate_harness as quorate;
 pub mod broadcast;
 pub mod checks;
 mod costs;
+mod epoch;
 mod family;
 pub mod ids;
 pub mod isis;

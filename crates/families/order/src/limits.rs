@@ -7,8 +7,9 @@
 use crate::MessageId;
 use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Rate, Step, at_most};
 use quorate::costs::{SharedTimers, no_longer};
-use quorate::internal::{ADAPTIVE_RESEND, Label};
+use quorate::internal::Label;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::{SECOND, format_duration};
 

@@ -1,8 +1,9 @@
 //! The options with which the family's protocols repeat messages.
 
-use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
+use quorate::internal::enable_in_schema_2;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 /// Declares `adaptive-resend`, which applies whenever the option `interval` does.
 pub(crate) fn declare(rules: &mut OptionRules, interval: &'static str) {

@@ -1,7 +1,7 @@
 //! The backoff behind the option `resend-doublings`. Unlike that of the harness, its limit is not a constant.
 
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 
 /// The wait between the copies of one message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]

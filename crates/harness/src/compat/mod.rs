@@ -4,7 +4,7 @@ pub(crate) mod hosted;
 pub(crate) mod inquiry;
 mod metric_nature;
 pub(crate) mod mistakes;
-mod option_types;
+pub(crate) mod option_types;
 pub(crate) mod validation;
 pub(crate) mod values;
 pub(crate) mod verdict_text;

@@ -25,6 +25,7 @@ pub struct OptionRules {
     runs_on_any_topology: bool,
     pub(super) tunings: Vec<(&'static str, Tuning)>,
     pub(super) schemas: SchemaRules,
+    pub(crate) promised_order: Option<crate::orders::DeliveryOrder>,
     pub(super) narrower_updates: Option<super::reach::NarrowerUpdates>,
 }
 

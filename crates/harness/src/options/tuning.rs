@@ -1,8 +1,8 @@
 //! The options that a report names when they make a run slow or costly.
 
 use super::{Field, OptionRules};
+use crate::retransmission::ADAPTIVE_RESEND;
 use crate::retransmission::reordering::TOLERATE_REORDERING;
-use crate::retransmission::resends::ADAPTIVE_RESEND;
 
 /// How an option affects the cost of a run. The first three are durations that must exceed a round trip, and the fourth is a number.
 /// The others are cures: a report proposes their default in the latest schema, or `true`, if the run has another value and shows the

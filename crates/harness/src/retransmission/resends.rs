@@ -7,6 +7,7 @@ use quorate_engine::collections::ChunkMap;
 use quorate_engine::internal::{judge_wait, judges_waits, note_stretched_wait};
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
+/// The option with which the built-in protocols switch their [`Resends`] on.
 pub const ADAPTIVE_RESEND: Field = Field::flag(
     "adaptive-resend",
     false,
@@ -17,8 +18,25 @@ pub const ADAPTIVE_RESEND: Field = Field::flag(
 /// A node's unanswered requests, each named by its receiver and a key. The protocol keeps its own timer, and asks
 /// [`Resends::try_resend`] before each repeat. `least` is the protocol's configured interval.
 ///
-/// Without [`ADAPTIVE_RESEND`], this keeps no state, reads no clock and allows every repeat. It reads only the monotonic clock,
-/// which does not jump, and a restarted node measures anew.
+/// It reads only the monotonic clock, which does not jump, so the actor's [`Actor::reads_clocks`] must return `true`. A restarted
+/// node measures anew.
+///
+/// ```
+/// # use quorate_engine::{Actor, Context, NodeId};
+/// # use quorate_harness::retransmission::Resends;
+/// const INTERVAL: u64 = 50_000_000;
+/// # fn handlers<A: Actor>(ctx: &mut Context<'_, A>, peer: NodeId, request: A::Message) {
+/// let mut resends = Resends::adaptive();
+/// // After the first copy of request 7:
+/// resends.sent(ctx, peer, 7, INTERVAL);
+/// // At each tick of a timer with that interval:
+/// if resends.try_resend(ctx, peer, 7, INTERVAL) {
+///     ctx.resend(peer, request);
+/// }
+/// // When the answer arrives:
+/// resends.answered(ctx, peer, 7);
+/// # }
+/// ```
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Resends<K> {
     peers: Option<Box<ChunkMap<NodeId, Peer<K>>>>,
@@ -32,6 +50,7 @@ struct Peer<K> {
     limit: Option<Box<ResendLimit<K>>>,
 }
 
+/// Measures only if the run sets [`ADAPTIVE_RESEND`]. Otherwise it keeps no state, reads no clock and allows every repeat.
 impl<K> Default for Resends<K> {
     fn default() -> Resends<K> {
         Resends { peers: None }
@@ -66,6 +85,11 @@ fn other_node<A: Actor>(ctx: &Context<'_, A>, peer: NodeId) -> Option<NodeId> {
 }
 
 impl<K: Ord + Copy> Resends<K> {
+    /// Measures round trips, whatever the options are.
+    pub fn adaptive() -> Resends<K> {
+        Resends { peers: Some(Box::default()) }
+    }
+
     fn is_enabled<A: Actor>(&self, ctx: &Context<'_, A>) -> bool {
         self.peers.is_some() || ADAPTIVE_RESEND.added_value(ctx) != 0
     }

@@ -12,9 +12,10 @@ use quorate_engine::random::Probability;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::workload::LoadModel;
 use quorate_engine::{NodeSet, Time};
-use quorate_harness::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING};
+use quorate_harness::internal::{CANDIDATE_BACKOFF, TOLERATE_REORDERING};
 use quorate_harness::options::Value;
 use quorate_harness::registry::ScheduledOperation;
+use quorate_harness::retransmission::ADAPTIVE_RESEND;
 use std::sync::Arc;
 
 /// The operations that populations generate on a path, unless the scenario sets a bound.

@@ -111,7 +111,9 @@ fn check_topics(registry: &Registry) -> Vec<Topic> {
     let declared = distinct_items(registry, |protocol| protocol.checks, |check| (check.name, check.summary));
     let cost_checks = |protocol| registered_entry(registry, protocol).declared.cost_checks;
     let of_cost = distinct_items(registry, cost_checks, |check| (check.name, check.summary));
-    for (check, protocols) in declared.chain(of_cost).chain([(&ANSWERED, registry.names().collect())]) {
+    let order_checks = |protocol| registered_entry(registry, protocol).order_checks();
+    let of_order = distinct_items(registry, order_checks, |check| (check.name, check.summary));
+    for (check, protocols) in declared.chain(of_cost).chain(of_order).chain([(&ANSWERED, registry.names().collect())]) {
         let meaning = CheckMeaning { summary: check.summary, protocols };
         let earlier_meanings = checks.iter_mut().find_map(|topic| match topic {
             Topic::Check(name, meanings) if *name == check.name => Some(meanings),
@@ -176,7 +178,7 @@ mod tests {
             listed_protocols,
             protocols()
                 .iter()
-                .map(|protocol| protocol.checks.len() + protocol.extension().cost_checks.len() + [ANSWERED].len())
+                .map(|protocol| registered_entry(&builtin(), protocol).all_checks().count() + [ANSWERED].len())
                 .sum::<usize>()
         );
     }

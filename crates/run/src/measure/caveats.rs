@@ -9,7 +9,7 @@ pub const MARK: &str = "*";
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum CaveatKind {
     EndedEarly,
-    Storm,
+    CutShort,
     SharedMemory,
     FaultWithoutEffect,
     TriggerWithoutEffect,
@@ -25,7 +25,7 @@ pub enum CaveatKind {
 
 const NAMES: [(CaveatKind, &str); 12] = [
     (CaveatKind::EndedEarly, "ended-early"),
-    (CaveatKind::Storm, "storm"),
+    (CaveatKind::CutShort, "cut-short"),
     (CaveatKind::SharedMemory, "shared-memory"),
     (CaveatKind::FaultWithoutEffect, "fault-without-effect"),
     (CaveatKind::TriggerWithoutEffect, "trigger-without-effect"),
@@ -56,7 +56,7 @@ impl CaveatKind {
     fn clause(self) -> &'static str {
         match self {
             CaveatKind::EndedEarly => "a violation ended the run early",
-            CaveatKind::Storm => "a storm of messages ended the run early",
+            CaveatKind::CutShort => crate::expect::checks::CUT_SHORT,
             CaveatKind::SharedMemory => "handlers changed an object that all nodes share; give each node its own, in self",
             CaveatKind::FaultWithoutEffect => "a planned fault had no effect",
             CaveatKind::TriggerWithoutEffect => "a planned fault had no effect, because its trigger never fired",

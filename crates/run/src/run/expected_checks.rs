@@ -8,7 +8,7 @@ use crate::expect::{Claim, Expectation};
 use crate::methods::*;
 use crate::plan::Plan;
 use quorate_check::checks::find_check;
-use quorate_engine::internal::{HasAdditions, set_expected_costs};
+use quorate_engine::internal::{HasAdditions, set_expected_costs, set_expected_orders};
 use quorate_engine::outcome::Outcome;
 use quorate_harness::internal::NEEDS_PAST;
 use quorate_harness::internal::unless_measuring;
@@ -87,7 +87,7 @@ fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
 /// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
 /// an expectation, a measure does not make a violation fail the run.
 pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
-    let mut finding = report.finding(name).or_else(|| judge_cost(plan, job, name));
+    let mut finding = report.finding(name).or_else(|| judge_on_request(plan, job, name));
     let is_decided =
         |finding: &Finding| matches!(finding.status, Status::Held | Status::Violated | Status::Undecided | Status::TooShort);
     if !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
@@ -107,10 +107,12 @@ pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'s
     }
 }
 
-/// Repeats the run with a check of cost that the scenario does not expect. Returns `None` for any other check.
-fn judge_cost(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<Finding> {
-    let mut setup = plan.entry().is_cost_check(name).then(|| job.setup.clone())?;
-    set_expected_costs(setup.settings_mut(), vec![name]);
+/// Repeats the run with a check of cost or of order that the scenario does not expect. Returns `None` for any other check.
+fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<Finding> {
+    let is_order = plan.entry().order_checks().iter().any(|check| check.name == name);
+    let mut setup = (is_order || plan.entry().is_cost_check(name)).then(|| job.setup.clone())?;
+    let expect = if is_order { set_expected_orders } else { set_expected_costs };
+    expect(setup.settings_mut(), vec![name]);
     let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };
     run_protocol(plan, || (plan.protocol.run)(&job)).ok()?.finding(name)
 }

@@ -12,6 +12,7 @@ pub(crate) mod assertions;
 pub(crate) mod caveat;
 pub(crate) mod check_tally;
 
+mod cut_short;
 pub mod diagnosis;
 pub(crate) mod event_measures;
 mod expected_checks;
@@ -36,7 +37,6 @@ pub mod run_set;
 pub(crate) mod sequential;
 mod service;
 pub mod sides;
-mod storm;
 pub mod wanted;
 mod window;
 
@@ -344,7 +344,7 @@ fn run_with_checks(
 ) -> Result<Report, RunFailure> {
     let mut report = run_protocol(plan, || run(job))?;
     expected_checks::judge(plan, job, &mut report);
-    storm::judge(&mut report);
+    cut_short::judge(&mut report);
     // Reports name the harm before the message that led to it.
     report.checks.compact_sort_by_key(|check| [DURABLE_PROMISES, LEADER_ACTIONS].contains(&check.name));
     Ok(report)

@@ -1,6 +1,7 @@
 //! Finds the notes of a finished run: what its scenario planned in vain, and why a value is missing or says less than it seems to.
 
 use super::RunReport;
+use super::cut_short;
 use super::event_measures::EventMeasures;
 use super::faults::fault_totals::{FaultResult, ends_another_fault};
 use super::faults::{describe_step, fault_text};
@@ -32,7 +33,8 @@ pub(crate) struct Ending {
     pub(crate) at: Time,
     /// The check whose violation ended the run, as an exception in a class does.
     pub(crate) violated: Option<&'static str>,
-    pub(crate) is_storm: bool,
+    /// Why the simulator could not finish the run.
+    pub(crate) cut_short: Option<&'static str>,
     stopped: StopReason,
 }
 
@@ -46,13 +48,13 @@ impl Ending {
         Ending {
             at: at.filter(|at| at.0 + 1 < outcome.ended.0).unwrap_or(outcome.ended),
             violated,
-            is_storm: outcome.additions().storm.is_some(),
+            cut_short: outcome.additions().cut_short.as_ref().map(cut_short::name),
             stopped: outcome.stopped,
         }
     }
 
     pub(crate) fn cause(&self) -> String {
-        let stop = if self.is_storm { "storm of messages" } else { self.stopped.name() };
+        let stop = self.cut_short.unwrap_or(self.stopped.name());
         self.violated.map_or_else(|| stop.to_string(), |check| format!("violation of {check}"))
     }
 }
@@ -200,7 +202,7 @@ pub impl RunReport<'_> {
         }
         let additions = self.outcome.additions();
         caveats.extend(
-            additions.storm.iter().map(|storm| RunCaveat { kind: CaveatKind::Storm, detail: super::storm::describe(storm) }),
+            additions.cut_short.iter().map(|cause| RunCaveat { kind: CaveatKind::CutShort, detail: cut_short::describe(cause) }),
         );
         caveats.extend(listing(CaveatKind::SharedMemory, additions.shared_objects.clone()));
         let (untriggered, mut faults): (Vec<_>, Vec<_>) =

@@ -81,7 +81,7 @@ pub(super) fn withdraw_premature_violations(plan: &Plan, job: &Job<'_>, report: 
 /// The checks that are violated or undecided, but might hold if the run went on.
 fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     let outcome = &report.outcome;
-    if outcome.additions().storm.is_some() {
+    if outcome.additions().cut_short.is_some() {
         return Vec::new();
     }
     let is_final =
@@ -192,7 +192,7 @@ fn run_longer(plan: &Plan, job: &Job<'_>, quiet: Nanos, repairs: &[ScheduledFaul
     }
     let report =
         run_with_checks(plan, &Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() }, plan.protocol.run).ok()?;
-    report.outcome.additions().storm.is_none().then_some(report)
+    report.outcome.additions().cut_short.is_none().then_some(report)
 }
 
 fn disk_proviso(job: &Job<'_>) -> &'static str {

@@ -4,7 +4,7 @@
 use super::check_tally::CheckTallies;
 use super::multi_run::overall_verdict;
 use super::{CheckSummary, OperationLatencies};
-use crate::expect::checks::ENDED_BY_STORM;
+use crate::expect::checks::CUT_SHORT;
 use crate::expect::{Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus};
 use crate::measure::columns::{Column, ColumnStore, SpillFile};
 use crate::measure::{
@@ -170,16 +170,16 @@ impl<'e> RunSet<'e> {
     /// `is_final` says that no further runs may follow, so that an assertion which none has reached is a failure.
     pub fn judge(&self, rule: StoppingRule, is_final: bool) -> io::Result<Judgement> {
         let latencies = self.latencies.iter().flat_map(|column| column.iter(&self.store));
-        let has_storm = !self.caveats.only(CaveatKind::Storm).is_empty();
+        let is_cut_short = !self.caveats.only(CaveatKind::CutShort).is_empty();
         let judge = |((tally, sample), expectation): (&(ExpectationTally<'_>, Option<Tracked>), &Expectation)| {
             let values_of = |_| sample.iter().flat_map(|tracked| tracked.released().iter(&tracked.sample, &self.store));
             let mut verdict = tally.verdict(values_of, latencies.clone(), rule);
             let estimate = sample.as_ref().map(|tracked| self.estimate_beside(&tracked.sample, &verdict));
             estimate.iter().for_each(|estimate| qualify(&mut verdict, &expectation.claim, estimate));
-            if has_storm && matches!(expectation.claim, Claim::Compare(_)) && !expectation.claim.binds_each_run() {
+            if is_cut_short && matches!(expectation.claim, Claim::Compare(_)) && !expectation.claim.binds_each_run() {
                 verdict.standing = VerdictStatus::Undecided;
-                verdict.observed = ENDED_BY_STORM.to_string();
-                verdict.remarks = vec![ENDED_BY_STORM.to_string()];
+                verdict.observed = CUT_SHORT.to_string();
+                verdict.remarks = vec![CUT_SHORT.to_string()];
             }
             (verdict, estimate)
         };

@@ -17,7 +17,13 @@ pub const ANSWERED: CheckInfo = CheckInfo::new(
 
 /// Only a run that a storm of messages has ended has this check, which is then undecided.
 pub const NO_STORM: &str = "no-storm";
-pub const ENDED_BY_STORM: &str = "a storm of messages ended the run";
+/// Likewise, if a node has used up a counter.
+pub const NO_OVERFLOW: &str = "no-overflow";
+pub const CUT_SHORT: &str = "the simulator cut the run short";
+
+pub fn is_cut_short(run: &impl RunResults) -> bool {
+    [NO_STORM, NO_OVERFLOW].iter().any(|check| run.check(check).is_some())
+}
 
 /// The name of the check of an assertion.
 pub fn check_name(message: &str) -> String {

@@ -71,8 +71,8 @@ impl Claim {
 
     /// The reason why a bound is undecided: the run ended before the metric had its final value.
     fn premature_reason<'r>(&self, run: &'r impl RunResults) -> Option<&'r str> {
-        if matches!(self, Claim::Compare(_)) && run.check(super::checks::NO_STORM).is_some() {
-            return Some(super::checks::ENDED_BY_STORM);
+        if matches!(self, Claim::Compare(_)) && super::checks::is_cut_short(run) {
+            return Some(super::checks::CUT_SHORT);
         }
         let Claim::Compare(comparison @ Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) =
             self

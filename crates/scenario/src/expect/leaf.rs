@@ -27,6 +27,7 @@ pub(super) fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static st
         .checks
         .iter()
         .chain(scope.entry().declared.cost_checks)
+        .chain(scope.entry().order_checks())
         .chain([&crate::expect::checks::ANSWERED])
         .map(|check| check.name)
 }

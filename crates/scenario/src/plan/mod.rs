@@ -48,7 +48,7 @@ use editing_session::EditingSession;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::set_expected_costs;
+use quorate_engine::internal::{set_expected_costs, set_expected_orders};
 use quorate_engine::monitoring::Monitoring;
 use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::outcome::Digest;
@@ -62,6 +62,7 @@ use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
 use quorate_harness::hosted::PROBE;
 use quorate_harness::options::{Field, OptionValue, Value, Values};
+use quorate_harness::registry::CheckInfo;
 use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
 use std::fmt;
 use std::ops::Deref;
@@ -256,16 +257,17 @@ impl Plan {
         self.draws().is_some() || self.additions().is_drawn || self.nemesis.as_ref().is_some_and(|nemesis| nemesis.swarm)
     }
 
-    /// The checks of cost that an expectation names. No others are run.
-    fn expected_costs(&self) -> Vec<&'static str> {
+    /// Those of `checks` that an expectation names. No others are run.
+    fn expected_among(&self, checks: &[CheckInfo]) -> Vec<&'static str> {
         let is_expected = |name: &&str| self.expectations.iter().any(|expectation| expectation.claim.check() == Some(*name));
-        self.entry().declared.cost_checks.iter().map(|check| check.name).filter(is_expected).collect()
+        checks.iter().map(|check| check.name).filter(is_expected).collect()
     }
 
     /// The settings of the run with this seed and these populations.
     fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
         let mut settings = self.settings().clone();
-        set_expected_costs(&mut settings, self.expected_costs());
+        set_expected_costs(&mut settings, self.expected_among(self.entry().declared.cost_checks));
+        set_expected_orders(&mut settings, self.expected_among(self.entry().order_checks()));
         settings.withholds_freed_records |= self.is_swarm();
         // The engine meters the queues within the window. Signatures queue in any scenario.
         if !populations.is_empty() || self.workload.len() > 1 {

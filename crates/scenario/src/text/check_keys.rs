@@ -2,6 +2,7 @@
 //! as a number where a table is expected.
 
 use super::error::{Problem, Problems};
+use super::other_protocol::{ignored_options, is_chosen_by_flag};
 use super::protocol::{CHOICE_KEY, chosen_name, parse_option, protocol_name};
 use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
@@ -178,17 +179,24 @@ fn check_protocol(value: &SpannedValue<'_>, running: Option<&Protocol>, problems
     }
     for (name, options) in value.entries().filter(|(name, _)| !idle.contains(name)) {
         let Some(protocol) = value.context.registry.find(name) else { continue };
-        check_options(&options, protocol.options, running, problems);
+        let ignored = if is_chosen_by_flag(value) { ignored_options(&options, protocol) } else { Vec::new() };
+        check_options(&options, protocol.options, &ignored, running, problems);
     }
 }
 
 /// Checks the keys of a table of options, and of the named tables in it.
-fn check_options(options: &SpannedValue<'_>, fields: &[Field], running: Option<&Protocol>, problems: &mut Problems) {
+fn check_options(
+    options: &SpannedValue<'_>,
+    fields: &[Field],
+    ignored: &[&str],
+    running: Option<&Protocol>,
+    problems: &mut Problems,
+) {
     if !options.is_table() {
         return problems.add(options.problem(format!("expected a table, [{}], found {}", options.path, options.describe())));
     }
     let own_names = fields.iter().filter(|field| field.table_key().is_none()).map(|field| field.name);
-    let names: Vec<&str> = own_names.chain(table_keys(fields)).collect();
+    let names: Vec<&str> = own_names.chain(table_keys(fields)).chain(ignored.iter().copied()).collect();
     KnownKeys { names: &names, declared: &[], protocol: running }.report_others(options, problems);
     for key in table_keys(fields) {
         let Some(tables) = options.get(key) else { continue };
@@ -201,7 +209,7 @@ fn check_options(options: &SpannedValue<'_>, fields: &[Field], running: Option<&
                     table.problem(format!("invalid name {}; start with a letter and use only a-z, 0-9 and -", quoted(name))),
                 );
             }
-            check_options(&table, &fields_of_table(fields, key), running, problems);
+            check_options(&table, &fields_of_table(fields, key), &[], running, problems);
         }
     }
 }

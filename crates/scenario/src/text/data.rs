@@ -15,6 +15,22 @@ pub(super) fn parse_data(value: &SpannedValue<'_>) -> ParseResult<Value> {
     parse_any(value)
 }
 
+/// A table of numbers and lists of numbers. They may be percentages, or expressions of parameters.
+pub(super) fn parse_numbers(table: &SpannedValue<'_>) -> ParseResult<Value> {
+    if !table.is_table() {
+        return Err(table.problem(format!("expected a table, found {}", table.describe())));
+    }
+    let number = |value: &SpannedValue<'_>| -> ParseResult<Value> {
+        let number = value.number()?;
+        Ok(if f64::from(number as u32) == number { Value::from(number as u32) } else { Value::from(number) })
+    };
+    let numbers = |value: &SpannedValue<'_>| match value.list() {
+        Some(items) => items.iter().map(number).collect(),
+        None => number(value),
+    };
+    table.entries().map(|(key, value)| Ok((key, numbers(&value)?))).collect()
+}
+
 pub(crate) fn parse_any(value: &SpannedValue<'_>) -> ParseResult<Value> {
     let number = |number: Option<Number>| {
         number.map(Value::Number).ok_or_else(|| value.problem("JSON has no such number; write a finite one of at most 64 bits"))

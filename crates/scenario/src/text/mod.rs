@@ -44,6 +44,7 @@ mod monitoring;
 mod nemesis;
 pub(crate) mod network;
 mod nodes;
+mod other_protocol;
 mod outages;
 mod overrides;
 pub(crate) mod own_requests;

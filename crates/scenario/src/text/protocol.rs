@@ -1,6 +1,6 @@
 //! Parses `[protocol.NAME]` and `variant`. Each protocol declares its own options and its variants with planted bugs.
 
-use super::data::parse_data;
+use super::data::{parse_data, parse_numbers};
 use super::error::{ParseResult, Problems};
 use super::latency::parse_free_form_duration;
 use super::spanned_value::SpannedValue;
@@ -8,7 +8,7 @@ use super::tree::Position;
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
 use quorate_harness::hosted::intern;
-use quorate_harness::internal::{Entry, Schema, find_entry};
+use quorate_harness::internal::{Entry, Schema, find_entry, holds_numbers};
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};
 use quorate_harness::registry::Protocol;
 use std::sync::Arc;
@@ -170,6 +170,7 @@ pub(super) fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResu
             None => value.text().map(|text| text.split_whitespace().map(String::from).collect()),
         }
         .map(OptionValue::Words),
+        OptionType::Data if holds_numbers(field) => parse_numbers(value).map(OptionValue::Data),
         OptionType::Data => parse_data(value).map(OptionValue::Data),
         other => unreachable!("scenarios have no syntax for {other:?}"),
     };

@@ -185,6 +185,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     plan.slices = alert_metric_refs(&plan);
     problems.record(questions.add_to(&mut plan, root, scope))?;
+    super::other_protocol::ignore_value_size(&mut plan, root);
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
     super::own_requests::expect_own_checks(&mut plan);
     Some(plan)

@@ -3,6 +3,7 @@
 
 use super::error::{ParseResult, Problems};
 use super::nodes::{Cluster, parse_node_set};
+use super::other_protocol::ignores_first_leader;
 use super::regions::normalize_region_name;
 use super::schema::{scenario::TOP_LEVEL, workload::WORKLOAD};
 use super::spanned_value::SpannedValue;
@@ -22,7 +23,10 @@ pub(super) fn add_protocol_settings(
     cluster: &Cluster<'_>,
     problems: &mut Problems,
 ) -> Settings {
-    let first_leader = problems.optional(root, FIRST_LEADER, |value| parse_first_leader(value, cluster));
+    let is_used =
+        |value: &SpannedValue<'_>| !cluster.protocol.is_some_and(|protocol| ignores_first_leader(root, value, protocol));
+    let first_leader =
+        root.get(FIRST_LEADER).filter(is_used).and_then(|value| problems.record(parse_first_leader(&value, cluster)));
     let settings = WORKLOAD.settings().read_all(&root.table_or_empty("workload"), settings, problems);
     TOP_LEVEL.settings().read_all(root, settings.with_first_leader(first_leader), problems)
 }

@@ -183,7 +183,7 @@ impl<'k> KnownKeys<'k> {
     }
 }
 
-fn is_first_word_of_override(entry: &Entry) -> bool {
+pub(super) fn is_first_word_of_override(entry: &Entry) -> bool {
     matches!(&entry.key_position, Position::Override(flag) if flag.split(['.', '[', '=']).next().map(str::trim) == Some(&entry.key))
 }
 

@@ -142,6 +142,21 @@ pub(super) enum ReplicaReport {
     },
 }
 
+impl ReplicaReport {
+    fn add_to(self, log: &mut crate::deliveries::Deliveries, node: NodeId) {
+        match self {
+            ReplicaReport::Accepted(operation, update) => {
+                log.add_update(operation, update);
+                log.add_delivery(node, update);
+            }
+            ReplicaReport::Holds { origin, first, last } => {
+                (first..=last).for_each(|number| log.add_delivery(node, UpdateId { origin, number }));
+            }
+            _ => {}
+        }
+    }
+}
+
 /// `derive` would demand that the actor is `Copy`.
 macro_rules! copy_for_every_actor {
     ($($name:ident),*) => {$(
@@ -193,5 +208,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
         self.gather(event);
         self.sample_event(event);
+        match (&mut self.deliveries, event) {
+            (Some(log), WorldEvent::RequestDelivered { header, operation, .. }) => log.add_request(header.to, operation),
+            (Some(log), WorldEvent::Status(node, StatusChange::Restart)) => log.add_restart(node),
+            (Some(log), WorldEvent::Reported(node, report)) => report.add_to(log, node),
+            _ => {}
+        }
     }
 }

@@ -35,9 +35,10 @@ mod participant;
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
-use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING, enable_in_schema_2};
+use quorate::internal::{CANDIDATE_BACKOFF, TOLERATE_REORDERING, enable_in_schema_2};
 use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
@@ -45,7 +46,7 @@ pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<No
 impl BuiltIn for Node {
     const OPTIONS: &'static [Field] =
         &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING];
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING, crate::no_votes::VOTE_NO];
 
     fn deciders(options: &Options) -> (&'static str, NodeSet) {
         ("acceptor", options.acceptors().collect())
@@ -66,6 +67,7 @@ impl CommitProtocol for Node {
         "commit/paxos-commit-stress-swarm.toml",
         "commit/paxos-commit-initial-swarm.toml",
         "commit/paxos-commit-loss-swarm.toml",
+        "commit/paxos-veto-swarm.toml",
     ];
 
     fn declare_promises(rules: &mut OptionRules) {

@@ -4,6 +4,7 @@
 use super::message::{Message, Record};
 use super::node::{Ctx, Node, Task};
 use super::options::Waste;
+use crate::no_votes::own_objection;
 use crate::{
     AbortReason, Awaited, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work,
     resend_or_handle,
@@ -91,6 +92,9 @@ impl Node {
         match self.resource.read_and_validate(&state.work.accesses, &[]) {
             Ok(values) => state.values_read = values,
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
+        }
+        if let Some(abort_reason) = own_objection(ctx, tx) {
+            return self.vote_no(ctx, tx, abort_reason);
         }
         state.stage = Stage::Preparing;
         self.journal.append(ctx, Record::Prepared(tx, Box::new(state.work.clone())));

@@ -48,9 +48,10 @@ pub mod termination;
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
-use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF};
+use quorate::internal::CANDIDATE_BACKOFF;
 use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
@@ -58,7 +59,7 @@ pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<No
 impl BuiltIn for Node {
     const OPTIONS: &'static [Field] =
         &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF];
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF, crate::no_votes::VOTE_NO];
 }
 
 impl CommitProtocol for Node {
@@ -78,6 +79,7 @@ impl CommitProtocol for Node {
         "commit/three-phase-stress-swarm.toml",
         "commit/three-phase-initial-swarm.toml",
         "commit/three-phase-loss-swarm.toml",
+        "commit/three-phase-veto-swarm.toml",
     ];
 
     fn declare_promises(rules: &mut OptionRules) {

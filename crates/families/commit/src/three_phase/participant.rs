@@ -5,6 +5,7 @@ use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::Mistake;
+use crate::no_votes::own_objection;
 use crate::{AbortReason, CommitActor, Fact, LockOutcome, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
 use quorate_engine::internal::{Delay, begin_wait, end_wait};
@@ -106,6 +107,9 @@ impl Node {
         match self.resource.read_and_validate(&state.work.accesses, &[]) {
             Ok(values) => state.values_read = values,
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
+        }
+        if let Some(abort_reason) = own_objection(ctx, tx) {
+            return self.vote_no(ctx, tx, abort_reason);
         }
         state.stage = Stage::Preparing;
         self.journal.append(ctx, Record::Prepared(tx, Box::new(state.work.clone())));

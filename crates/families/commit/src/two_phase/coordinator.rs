@@ -63,8 +63,7 @@ fn voters(options: &Options, accesses: &BTreeMap<NodeId, Vec<Access>>) -> Vec<No
 
 /// Builds the request for one participant. The request lists all voters if the participant may have to contact them.
 fn work_for(options: &Options, accesses: &BTreeMap<NodeId, Vec<Access>>, node: NodeId) -> Work {
-    let lists_participants = options.cooperative || options.topology != Topology::Centralised;
-    let participants = if lists_participants { voters(options, accesses) } else { Vec::new() };
+    let participants = if options.lists_participants() { voters(options, accesses) } else { Vec::new() };
     Work::new(accesses.get(&node).cloned().unwrap_or_default(), participants)
 }
 

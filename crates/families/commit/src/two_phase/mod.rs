@@ -38,17 +38,18 @@ mod participant;
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::{Options, Presumption, Topology};
-use quorate::internal::ADAPTIVE_RESEND;
+use quorate::internal::fast_protocol;
 use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use serde_json::{Value, json};
 
-pub const PROTOCOL: Protocol = Protocol::of::<CommitDeclaration<Node>>();
+pub const PROTOCOL: Protocol = fast_protocol::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
     const OPTIONS: &'static [Field] =
         &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, crate::no_votes::VOTE_NO];
 }
 
 impl CommitProtocol for Node {
@@ -97,6 +98,7 @@ impl CommitProtocol for Node {
         "commit/initial-swarm.toml",
         "commit/loss-swarm.toml",
         "commit/by-hand.toml",
+        "commit/two-phase-veto-swarm.toml",
     ];
 
     fn declare_promises(rules: &mut OptionRules) {

@@ -101,7 +101,11 @@ impl Actor for Node {
         }
         let given = Given::read(&options.common, states, false)?;
         let tx = given.tx;
-        let mut disks = given.disks(Record::Prepared, |stage| Record::Applied { tx, commit: stage == "committed" });
+        let prepared = |tx, work: Box<Work>| {
+            let participants = if options.lists_participants() { work.participants } else { Vec::new() };
+            Record::Prepared(tx, Box::new(Work::new(work.accesses, participants)))
+        };
+        let mut disks = given.disks(prepared, |stage| Record::Applied { tx, commit: stage == "committed" });
         let coordinator = &mut disks[tx.origin.index()];
         coordinator.extend((options.presumption == Presumption::Commit).then(|| Record::Collecting(tx, given.participants())));
         coordinator.extend(given.decision().map(|commit| Record::Decision { tx, commit, receivers: given.participants() }));

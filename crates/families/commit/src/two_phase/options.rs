@@ -167,6 +167,11 @@ impl Options {
         self.read_only || self.concurrency == LockPolicy::Optimistic
     }
 
+    /// Whether a participant learns who the others are, and so can ask them.
+    pub(super) fn lists_participants(&self) -> bool {
+        self.cooperative || self.topology != Topology::Centralised
+    }
+
     /// Whether a participant with these accesses must learn the decision.
     pub(super) fn needs_decision(&self, accesses: &[Access]) -> bool {
         !self.read_only || accesses.iter().any(|access| access.is_write())

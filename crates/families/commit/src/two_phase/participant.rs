@@ -5,6 +5,7 @@ use super::forms::predecessor;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::{Mistake, Presumption, Topology, Waste};
+use crate::no_votes::own_objection;
 use crate::{
     AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work,
     participant_of,
@@ -169,6 +170,9 @@ impl Node {
     fn prepare_to_commit(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
+        if let Some(abort_reason) = own_objection(ctx, tx) {
+            return self.vote_no(ctx, tx, abort_reason);
+        }
         state.stage = Stage::Preparing;
         if !options.needs_decision(&state.accesses) {
             let values = state.values_read.clone();

@@ -4,7 +4,7 @@
 
 use super::message::{Change, FIRST_BALLOT, Id, Message, Value};
 use super::replica::{Ctx, Replica};
-use crate::paxos::ballot::{Ballot, Proposal};
+use crate::ballot::{Ballot, Proposal};
 use quorate::prelude::NodeId;
 
 impl Replica {

@@ -2,6 +2,7 @@
 
 use super::message::{Id, Message, Timer, Value};
 use super::replica::{Ctx, Replica};
+use super::waits::Awaited;
 use quorate::prelude::{NodeId, VersionVector};
 use quorate::retransmission::Backoff;
 
@@ -33,7 +34,11 @@ impl Replica {
     pub(super) fn send_heartbeat(&mut self, ctx: Ctx<'_, '_>) {
         self.catch_up.heartbeat_offset = self.catch_up.heartbeat_offset % ctx.others().len() + 1;
         let peer = NodeId((ctx.node().0 + self.catch_up.heartbeat_offset) % ctx.nodes());
-        ctx.send(peer, Message::Heartbeat { committed: self.instances.committed_prefix.clone() });
+        if self.waits.patience_for(ctx.node()) > 0 {
+            self.waits.review_own_patience(ctx);
+        }
+        let heartbeat = self.heartbeat(ctx);
+        ctx.send(peer, heartbeat);
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
     }
 
@@ -48,8 +53,14 @@ impl Replica {
 
     /// Gives up a source that has not answered. The next heartbeat names another.
     pub(super) fn handle_catch_up_timeout(&mut self, ctx: Ctx<'_, '_>) {
-        self.catch_up.source.take_if(|source| source.is_asked);
-        self.fetch(ctx);
+        let resend = ctx.options().resend;
+        match &self.catch_up.source {
+            Some(Source { is_asked: false, .. }) => self.fetch(ctx),
+            Some(source) if !self.waits.requests.try_resend(ctx, source.peer, Awaited::CatchUp, resend) => {
+                ctx.set_timer(Timer::CatchUp, resend);
+            }
+            _ => self.catch_up.source = None,
+        }
     }
 
     fn fetch(&mut self, ctx: Ctx<'_, '_>) {
@@ -62,6 +73,8 @@ impl Replica {
             return ctx.cancel_timer(Timer::CatchUp);
         }
         source.is_asked = true;
+        self.waits.requests.forget(source.peer, Awaited::CatchUp);
+        self.waits.requests.sent(ctx, source.peer, Awaited::CatchUp, ctx.options().resend);
         ctx.send(source.peer, Message::CatchUp(missing));
         ctx.set_timer(Timer::CatchUp, self.catch_up.backoff.next_wait(ctx.options().resend));
     }

@@ -3,7 +3,7 @@
 use super::message::{Change, Id, Message, Record};
 use super::options::Settings;
 use super::replica::Replica;
-use crate::paxos::ballot::Ballot;
+use crate::ballot::Ballot;
 use quorate::internal::DenseMap;
 use quorate::prelude::{DurableState, NodeId, PromiseResult, require_durable};
 

@@ -3,7 +3,7 @@
 use super::conflicts::KeyIndex;
 use super::message::{Change, FIRST_BALLOT, Id, Rivals, Value, Vote};
 use super::options::Mistake;
-use crate::paxos::ballot::{Ballot, Proposal};
+use crate::ballot::{Ballot, Proposal};
 use quorate::internal::DenseMap;
 use quorate::prelude::{ChunkMap, ChunkSet, VersionVector};
 

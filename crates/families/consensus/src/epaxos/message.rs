@@ -1,8 +1,8 @@
 //! The messages, log records and timers of EPaxos.
 
-use crate::paxos::ballot::{Ballot, Proposal};
+use crate::ballot::{Ballot, Proposal};
 use quorate::machine::Command;
-use quorate::prelude::{UpdateId, VersionVector};
+use quorate::prelude::{Nanos, UpdateId, VersionVector};
 use quorate_derive::{Message, Timer, Wire};
 
 /// An instance: its coordinator (`origin`), and its number there. Numbers start at 1 and have no gaps.
@@ -49,6 +49,18 @@ pub(super) enum Rivals {
     Committed,
     /// These were proposed so, but may still gain the dependency.
     Open(Vec<Id>),
+}
+
+/// How long the others should wait before they recover the sender's instances, if `recovery-timeout` is less. 0 takes no bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Patience(pub(super) Nanos);
+
+impl quorate_engine::Wire for Patience {
+    fn encode(&self, sink: &mut impl quorate_engine::Sink) {
+        if self.0 > 0 {
+            sink.u64(self.0);
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
@@ -107,6 +119,7 @@ pub(super) enum Message {
     #[kind(heartbeat)]
     Heartbeat {
         committed: VersionVector,
+        patience: Patience,
     },
     #[kind(recovery)]
     CatchUp(Vec<Id>),

@@ -12,12 +12,14 @@
 //! | `recovery` | finish the instance of a failed coordinator, with its command or with a no-op |
 //! | `execution` | order the committed commands by strongly connected components |
 //! | `catch_up` | fetch the commits that a replica has missed |
+//! | `waits` | adapt the timeouts to the round trips |
 //!
 //! EPaxos* assumes reliable links, and crashes without restarts. Repeats, catch-up and the log on disk are additions.
 
 mod acceptor;
 mod catch_up;
 mod conflicts;
+mod costs;
 mod durable;
 mod execution;
 mod instances;
@@ -29,16 +31,19 @@ mod replica;
 mod report;
 mod rounds;
 mod state;
+mod waits;
 
 use crate::PROGRESS;
 use crate::assumptions::{unlimited_queues, usual_time};
 pub(crate) use options::Mistake;
 use options::Settings;
+use quorate::internal::enable_in_schema_2;
 use quorate::judge;
 use quorate::machine::Request;
-use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
+use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use replica::Replica;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Replica>();
@@ -72,6 +77,8 @@ impl Declaration for Replica {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];
     const UNDECIDED_METRIC: Option<&'static str> = Some("epaxos.unexecuted");
+    const OPTIONS: &'static [Field] = &join_fields::<{ Settings::FIELDS.len() + 1 }>(&[Settings::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "epaxos/conflict.toml",
         "epaxos/recovery.toml",
@@ -81,10 +88,13 @@ impl Declaration for Replica {
         "epaxos/recovery-swarm.toml",
         "epaxos/stress-swarm.toml",
         "epaxos/lock-swarm.toml",
+        "epaxos/far-swarm.toml",
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
+        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        rules.never_draw(&[ADAPTIVE_RESEND.name]);
         let outlasts_commit = custom("recovery-timeout above two round trips and three forced writes", |scope| {
             scope.number("recovery-timeout") > usual_time(scope, 2, 3)
         });

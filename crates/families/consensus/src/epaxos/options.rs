@@ -1,17 +1,19 @@
 //! Options, planted mistakes and the sizes of quorums. Users see the doc comments of the first two as help texts.
 
 use super::monitor::{AGREEMENT, EXECUTION_ORDER, VISIBILITY};
+use quorate::costs::Cost;
 use quorate::machine::Object;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
 pub(super) struct Settings {
     /// Time after which a replica repeats a request that lacks a quorum. It doubles with each repeat, up to 4 times as much. Once a
-    /// majority has answered, a replica waits this long for a fast quorum.
+    /// majority has answered, a replica waits this long for a fast quorum, but not again for a replica that stayed silent.
     #[option(default = "200ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
     /// Time without news of an uncommitted instance after which the next replica recovers it. The others wait up to twice as long.
-    /// After k recoveries of the instance, all wait k times as long, up to 8 times.
+    /// After k recoveries of the instance, all wait k times as long, up to 8 times. With `adaptive-resend`, a coordinator whose
+    /// rounds outlast `resend` asks the others to wait longer.
     #[option(default = "500ms", tunes = Timeout)]
     pub(super) recovery_timeout: Nanos,
     /// Interval at which a replica tells one peer, each in turn, what it has committed. The peer fetches what it still lacks one
@@ -43,6 +45,15 @@ pub(crate) enum Mistake {
     #[variant(caught_by = AGREEMENT)]
     #[exempt(search = "needs three nodes", worlds = "needs three recoveries of one instance")]
     OneBallot,
+    /// A replica repeats a request also to the peers that have answered it.
+    #[variant(caught_by = Cost::Messages.name())]
+    ResendsToAll,
+    /// A replica forces its record of a commit, although a recovery would find the value again.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForcedCommit,
+    /// A coordinator takes the fast path only when all replicas have answered.
+    #[variant(caught_by = Cost::Delays.name())]
+    AwaitsAll,
 }
 
 /// Each size includes the replica that asks.

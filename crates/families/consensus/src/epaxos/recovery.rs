@@ -10,7 +10,7 @@ use super::monitor::Fact;
 use super::options::{Mistake, Quorums};
 use super::replica::{Ctx, Replica};
 use super::rounds::{Round, Stage};
-use crate::paxos::ballot::{Ballot, Proposal};
+use crate::ballot::{Ballot, Proposal};
 use quorate::prelude::{ChunkSet, NodeId};
 
 const ACCEPTED: &str = "a recovery finds an accepted value";
@@ -56,7 +56,7 @@ impl Replica {
         let nodes = u64::from(ctx.nodes());
         let rank = (u64::from(ctx.node().0) + nodes - 1 - u64::from(self.owner(id).0) % nodes) % nodes;
         let factor = self.instances.promised(id).round.clamp(1, TIMEOUT_FACTOR_MAX);
-        let timeout = ctx.options().recovery_timeout.saturating_mul(factor);
+        let timeout = ctx.options().recovery_timeout.saturating_mul(factor).max(self.waits.patience_for(self.owner(id)));
         self.recoveries.set(ctx, id, timeout.saturating_add(timeout / nodes * rank));
     }
 

@@ -9,6 +9,8 @@ use super::monitor::{Fact, Invariants};
 use super::options::{Mistake, Settings};
 use super::report::Measure;
 use super::rounds::{Round, Stage};
+use super::waits::{Awaited, Waits};
+use quorate::costs::CostChecks;
 use quorate::deadlines::TimerQueue;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
@@ -33,6 +35,7 @@ pub(super) struct Replica {
     /// The uncommitted instances that a [`Message::Waiting`] has named.
     pub(super) announced_waits: ChunkSet<Id>,
     pub(super) catch_up: CatchUp,
+    pub(super) waits: Waits,
     pub(super) proposed_count: u32,
     /// The commands that this replica has proposed since its start, and not yet executed.
     pub(super) in_flight: ChunkMap<Id, Command>,
@@ -57,6 +60,7 @@ impl Actor for Replica {
     type Monitor = Invariants;
 
     const ACTION_CHECKS: &'static [ActionCheck<Self>] = &[ActionCheck::durable_promises::<OnDisk>()];
+    const COST_CHECKS: CostChecks<Self> = super::costs::CHECKS;
     const STATE: &'static [StateVariable] = super::state::VARIABLES;
 
     quorate_engine::show_fields!();
@@ -72,6 +76,7 @@ impl Actor for Replica {
             awaiting_rivals: ChunkSet::new(),
             announced_waits: ChunkSet::new(),
             catch_up: CatchUp::default(),
+            waits: Waits::default(),
             proposed_count: 0,
             in_flight: ChunkMap::new(),
             backlog: VecDeque::new(),
@@ -123,6 +128,9 @@ impl Actor for Replica {
 
     fn message(&mut self, ctx: Ctx<'_, '_>, from: NodeId, message: Message) {
         if !self.has_lost_disk {
+            if let Some(awaited) = Awaited::answered_by(&message) {
+                self.waits.note_answer(ctx, from, awaited);
+            }
             self.dispatch(ctx, from, message);
             self.advance(ctx);
         }
@@ -200,7 +208,10 @@ impl Replica {
             Message::Validate { id, ballot, value } => self.handle_validate(ctx, from, id, ballot, value),
             Message::ValidateOk { id, ballot, rivals } => self.handle_validate_ok(ctx, from, id, ballot, rivals),
             Message::Waiting { id } => self.handle_waiting(ctx, id),
-            Message::Heartbeat { committed } => self.handle_heartbeat(ctx, from, committed),
+            Message::Heartbeat { committed, patience } => {
+                self.grant_patience(ctx, from, patience);
+                self.handle_heartbeat(ctx, from, committed);
+            }
             Message::CatchUp(missing) => self.handle_catch_up(ctx, from, missing),
             Message::CaughtUp(commits) => self.handle_caught_up(ctx, commits),
         }
@@ -255,7 +266,10 @@ impl Replica {
         }
         let change = Change::Committed(value);
         self.apply(ctx.options(), id, &change);
-        self.journal.append(ctx, Record::Instance(id, change));
+        let number = self.journal.append(ctx, Record::Instance(id, change));
+        if ctx.options().mistake == Some(Mistake::ForcedCommit) {
+            self.last_promise = number;
+        }
         self.end_round(ctx, id);
         self.recoveries.cancel(ctx, id);
         self.announced_waits.remove(&id);

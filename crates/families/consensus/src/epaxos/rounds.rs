@@ -2,13 +2,17 @@
 
 use super::message::{FIRST_BALLOT, Id, Message, Value, Vote};
 use super::monitor::Fact;
-use super::options::Quorums;
+use super::options::{Mistake, Quorums};
 use super::recovery::Validation;
 use super::replica::{Ctx, Replica};
-use crate::paxos::ballot::Ballot;
+use super::waits::Awaited;
+use crate::ballot::Ballot;
 use quorate::machine::Command;
 use quorate::prelude::{ChunkSet, NodeId, VersionVector};
 use quorate::retransmission::Backoff;
+
+/// A coordinator measures the late answers of only so many of its latest instances.
+const MEASURED_INSTANCES_MAX: u32 = 1_024;
 
 /// A request of this replica, and its answers so far.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -26,7 +30,6 @@ pub(super) enum Stage {
     PreAccept {
         initial: Value,
         deps: VersionVector,
-        is_overdue: bool,
     },
     /// The fast path ends with an acceptance by the coordinator alone. A recovery takes a coordinator without that record as proof
     /// that there was no fast commit.
@@ -49,6 +52,15 @@ impl Round {
         }
     }
 
+    fn awaited(&self, id: Id) -> Awaited {
+        match self.stage {
+            Stage::PreAccept { .. } => Awaited::PreAccept(id),
+            Stage::Accept { .. } => Awaited::Accept(id, self.ballot),
+            Stage::Recover(_) => Awaited::Recover(id, self.ballot),
+            Stage::Validate(_) => Awaited::Validate(id, self.ballot),
+        }
+    }
+
     fn awaits(&self, node: NodeId) -> bool {
         let is_asked = if let Stage::Validate(validation) = &self.stage { validation.quorum.contains(&node) } else { true };
         is_asked && !self.answered.contains(&node)
@@ -59,13 +71,17 @@ impl Replica {
     pub(super) fn propose(&mut self, ctx: Ctx<'_, '_>, command: Command) {
         self.proposed_count += 1;
         let id = Id { origin: ctx.node(), number: self.proposed_count };
+        let old = Id { number: id.number.saturating_sub(MEASURED_INSTANCES_MAX), ..id };
+        if !self.rounds.contains_key(&old) {
+            self.waits.forget_instance(ctx, old);
+        }
         ctx.attribute_to(command.operation);
         ctx.fact(Fact::Proposed { id, command: command.clone() });
         self.in_flight.insert(id, command.clone());
         let mut initial = Value { command: Some(command), deps: VersionVector::default() };
         initial.deps = self.instances.index.latest_conflicts(&initial);
         let deps = initial.deps.clone();
-        self.start_round(ctx, id, FIRST_BALLOT, Stage::PreAccept { initial, deps, is_overdue: false });
+        self.start_round(ctx, id, FIRST_BALLOT, Stage::PreAccept { initial, deps });
     }
 
     /// Asks only the replica's own acceptor. With a new instance or ballot, [`Replica::ask_peers`] must wait for that answer, or a
@@ -81,30 +97,50 @@ impl Replica {
     }
 
     pub(super) fn ask_peers(&mut self, ctx: Ctx<'_, '_>, id: Id) {
+        let round = &self.rounds[&id];
+        let peers = Vec::from_iter(ctx.others().iter().filter(|peer| round.awaits(*peer)));
+        for peer in &peers {
+            self.waits.requests.sent(ctx, *peer, round.awaited(id), ctx.options().resend);
+        }
+        self.send_request(ctx, id, peers);
+    }
+
+    fn send_request(&mut self, ctx: Ctx<'_, '_>, id: Id, peers: Vec<NodeId>) {
         let round = self.rounds.get_mut(&id).expect("the round has started");
-        let peers = ctx.others().iter().filter(|peer| round.awaits(*peer));
         ctx.multicast(peers, round.request(id));
         let wait = round.backoff.next_wait(ctx.options().resend);
         self.resends.set(ctx, id, wait);
     }
 
     pub(super) fn end_round(&mut self, ctx: Ctx<'_, '_>, id: Id) {
-        self.rounds.remove(&id);
+        if let Some(round) = self.rounds.remove(&id).filter(|round| round.ballot != FIRST_BALLOT) {
+            self.waits.forget(ctx, round.awaited(id));
+        }
         self.awaiting_rivals.remove(&id);
         self.resends.cancel(ctx, id);
     }
 
     pub(super) fn handle_resend_timeout(&mut self, ctx: Ctx<'_, '_>) {
-        let id = self.resends.pop(ctx);
-        if let Some(Round { stage: Stage::PreAccept { is_overdue, .. }, answered, .. }) = self.rounds.get_mut(&id) {
-            *is_overdue = answered.len() >= Quorums::of(ctx.nodes()).slow;
+        let (id, resend) = (self.resends.pop(ctx), ctx.options().resend);
+        let round = &self.rounds[&id];
+        let asks_all = ctx.options().mistake == Some(Mistake::ResendsToAll);
+        let mut overdue = Vec::from_iter(ctx.others().iter().filter(|peer| asks_all || round.awaits(*peer)));
+        let awaits_answers = !overdue.is_empty();
+        overdue.retain(|peer| self.waits.requests.try_resend(ctx, *peer, round.awaited(id), resend));
+        if matches!(round.stage, Stage::PreAccept { .. }) && round.answered.len() >= Quorums::of(ctx.nodes()).slow {
+            self.waits.silent.extend(overdue.iter().copied());
         }
-        if !self.try_choose_path(ctx, id) {
-            ctx.repeating(|ctx| {
-                self.ask_peers(ctx, id);
-                self.repeat_while_waiting(ctx, id);
-            });
+        if self.try_choose_path(ctx, id) {
+            return;
         }
+        self.ask_for_patience(ctx);
+        if awaits_answers && overdue.is_empty() {
+            return self.resends.set(ctx, id, resend);
+        }
+        ctx.repeating(|ctx| {
+            self.send_request(ctx, id, overdue);
+            self.repeat_while_waiting(ctx, id);
+        });
     }
 
     pub(super) fn handle_pre_accept_ok(&mut self, ctx: Ctx<'_, '_>, from: NodeId, id: Id, answer: &VersionVector) {
@@ -122,14 +158,16 @@ impl Replica {
     }
 
     /// After an answer with another dependency, the coordinator does not hope for a fast quorum among the more distant replicas.
+    /// Nor does it hope for one that needs a silent replica.
     fn try_choose_path(&mut self, ctx: Ctx<'_, '_>, id: Id) -> bool {
-        let Round { stage: Stage::PreAccept { initial, deps, is_overdue }, answered, .. } = &self.rounds[&id] else {
-            return false;
-        };
+        let Round { stage: Stage::PreAccept { initial, deps }, answered, .. } = &self.rounds[&id] else { return false };
         let quorums = Quorums::of(ctx.nodes());
         let is_unanimous = initial.deps == *deps;
-        let is_fast = is_unanimous && answered.len() >= quorums.fast;
-        let is_slow = (!is_unanimous || *is_overdue) && answered.len() >= quorums.slow;
+        let hoped_for = ctx.nodes() as usize - self.waits.silent.iter().filter(|peer| !answered.contains(peer)).count();
+        let awaits_all = ctx.options().mistake == Some(Mistake::AwaitsAll);
+        let fast = if awaits_all { hoped_for.max(quorums.fast) } else { quorums.fast };
+        let is_fast = is_unanimous && answered.len() >= fast;
+        let is_slow = (!is_unanimous || hoped_for < fast) && answered.len() >= quorums.slow;
         if is_fast {
             let value = initial.clone();
             self.start_round(ctx, id, FIRST_BALLOT, Stage::Accept { value, is_fast });

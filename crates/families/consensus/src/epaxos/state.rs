@@ -3,7 +3,7 @@
 use super::instances::Open;
 use super::message::{Id, Value};
 use super::replica::Replica;
-use crate::paxos::state::value_of;
+use crate::ballot::value_of;
 use quorate_engine::state::{Datum, State, StateVariable};
 
 pub(super) const VARIABLES: &[StateVariable] = &[

@@ -23,4 +23,4 @@ pub mod multi;
 pub mod options;
 mod quorums;
 pub mod single;
-pub(crate) mod state;
+mod state;

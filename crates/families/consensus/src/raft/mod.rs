@@ -26,6 +26,7 @@ mod disks;
 mod election;
 pub mod embedded;
 mod followers;
+pub(crate) mod host_options;
 mod leader;
 pub mod log;
 mod marks;
@@ -47,12 +48,12 @@ mod transfer;
 
 use crate::election_timer::KEEP_BACKOFF;
 use crate::log_tail::SNAPSHOT_TAIL;
-use crate::tuning::LogOptions;
+use crate::tuning::{self, NETWORK_AND_DISKS};
 use election::LEARNERS_ASK;
 use options::Options;
 use quorate::history::HistoryAdapter;
-use quorate::internal::enable_in_schema_2;
 use quorate::internal::{CANDIDATE_BACKOFF, mark_added};
+use quorate::internal::{enable_in_schema_2, fast_protocol};
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
@@ -75,7 +76,7 @@ pub const PROTOCOL: Protocol = Protocol {
     ..UNVALIDATED_PROTOCOL
 };
 
-const UNVALIDATED_PROTOCOL: Protocol = Protocol::of::<RaftDeclaration>();
+const UNVALIDATED_PROTOCOL: Protocol = fast_protocol::<RaftDeclaration>();
 
 /// Carries Raft's declaration: its name, checks, metrics and scenarios.
 struct RaftDeclaration;
@@ -130,7 +131,7 @@ impl Declaration for RaftDeclaration {
     ];
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 7 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] =
-        &join_fields::<7>(&[&[SNAPSHOT_TAIL], LogOptions::ALL.added, &[LEARNERS_ASK, KEEP_BACKOFF]]);
+        &join_fields::<7>(&[&[SNAPSHOT_TAIL], NETWORK_AND_DISKS, &[LEARNERS_ASK, KEEP_BACKOFF]]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -208,7 +209,7 @@ impl Declaration for RaftDeclaration {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, is_on("snapshots"));
-        LogOptions::ALL.declare_rules(rules);
+        tuning::declare_rules(NETWORK_AND_DISKS, rules);
         enable_in_schema_2(rules, &LEARNERS_ASK);
         // Without it, a removed learner may keep a stale state, so `converges` would not be promised.
         rules.never_draw(&[LEARNERS_ASK.name]);

@@ -9,10 +9,10 @@ use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
 use quorate::costs::CostChecks;
-use quorate::internal::Resends;
+use quorate::internal::Serial;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
-use quorate::retransmission::ResendTimer;
+use quorate::retransmission::{ResendTimer, Resends};
 use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::ActionCheck;
@@ -45,10 +45,10 @@ pub struct HybridReplica {
     /// The tally sent in the latest attempt of the in-flight proposal. `None` if no proposal is in flight.
     proposed_tally: Option<u64>,
     /// The counter from which the request ids of proposals are derived. It jumps ahead on a restart, so that no id is reused.
-    proposal_count: u32,
+    proposal_numbers: Serial<16>,
     /// Linearizable reads in progress at this replica, by read number.
     pending_reads: ChunkMap<u32, PendingRead>,
-    last_read_number: u32,
+    read_numbers: Serial<16>,
     /// Linearizable reads, local or remote, that are waiting for this replica's tally to be committed.
     waiting_readers: Vec<WaitingReader>,
     /// Requests for tallies, by read number. The proposal counts as the request [`PROPOSAL`] to this replica itself.
@@ -143,9 +143,13 @@ impl HybridReplica {
     /// committed tally, so at most one of them takes effect.
     fn propose(&mut self, ctx: &mut Ctx<'_>) {
         self.proposed_tally = Some(self.tally);
-        self.proposal_count = self.proposal_count.wrapping_add(1);
-        // Nodes use disjoint request ids: each is the node's id plus a multiple of the cluster size, truncated to 31 bits.
-        let request_id = self.proposal_count.wrapping_mul(ctx.nodes()).wrapping_add(ctx.node().0) & (u32::MAX >> 1);
+        let counter = "ids for proposals";
+        let number = self.proposal_numbers.next(ctx, counter);
+        // Nodes use disjoint request ids of 31 bits: each is the node's id plus a multiple of the cluster size.
+        let request_id = number.saturating_mul(ctx.nodes()).saturating_add(ctx.node().0);
+        if request_id > u32::MAX >> 1 {
+            return quorate_engine::internal::exhaust(ctx, counter);
+        }
         let expected_tally = self.committed.get(self.origin);
         let proposal = Proposal { request_id: OpId(request_id), origin: self.origin, expected_tally, new_tally: self.tally };
         match self.raft.server().leader() {
@@ -221,15 +225,15 @@ impl HybridReplica {
         if self.pending_reads.values().any(|read| read.operation == operation) {
             return;
         }
-        self.last_read_number = self.last_read_number.wrapping_add(1);
+        let read_number = self.read_numbers.next(ctx, "numbers for reads");
         let read = PendingRead { operation, responders: ChunkSet::new(), required_tallies: Tallies::default() };
-        self.pending_reads.insert(self.last_read_number, read);
-        ctx.broadcast(Message::TallyRequest(self.last_read_number));
+        self.pending_reads.insert(read_number, read);
+        ctx.broadcast(Message::TallyRequest(read_number));
         for peer in ctx.others().iter() {
-            self.resends.sent(ctx, peer, self.last_read_number, ctx.options().retry_interval);
+            self.resends.sent(ctx, peer, read_number, ctx.options().retry_interval);
         }
         self.arm_retry_timer(ctx);
-        self.handle_tally_request(ctx, ctx.node(), self.last_read_number);
+        self.handle_tally_request(ctx, ctx.node(), read_number);
         self.complete_reads(ctx);
     }
 
@@ -326,9 +330,9 @@ impl Actor for HybridReplica {
             raft: EmbeddedRaft::new(node, nodes, &options.raft.0),
             committed: Tallies::default(),
             proposed_tally: None,
-            proposal_count: 0,
+            proposal_numbers: Serial::default(),
             pending_reads: ChunkMap::new(),
-            last_read_number: 0,
+            read_numbers: Serial::default(),
             waiting_readers: Vec::new(),
             resends: Resends::default(),
             retry_timer: ResendTimer::default(),
@@ -349,10 +353,8 @@ impl Actor for HybridReplica {
             }
         }
         self.journal = Journal::recovered(records.iter().filter(|record| !matches!(record, Record::Raft(_))).count());
-        // Give each restart its own range of request ids and read numbers, so that a late response cannot match a new request.
-        (self.proposal_count, self.last_read_number) = (ctx.restarts() << 16, ctx.restarts() << 16);
         if ctx.disk_is_new() {
-            let generation = ctx.restarts() as u8;
+            let generation = crate::generations::unused_generation(ctx);
             self.start_generation(generation);
             self.append(ctx, Record::Generation(generation));
         }

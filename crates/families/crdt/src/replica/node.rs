@@ -12,6 +12,7 @@ use super::options::{Comparison, Dissemination, Options, REPAIR, Replication, ha
 use super::pinned::PinnedSnapshots;
 use super::texts::TextReportCause;
 use super::writes::{PendingWrite, groups_writes};
+use crate::generations::{higher_generation, unused_generation};
 use quorate::costs::CostChecks;
 use quorate_engine::actions::ActionCheck;
 use quorate_engine::convergence::UpdateGuarantee;
@@ -230,7 +231,11 @@ impl Actor for Replica {
             // The replica may have forgotten which sequence numbers it has used, so it starts a new generation. In a recorded
             // session, the replica stays in generation 0, because recorded edits have fixed ids.
             let stays_in_first_generation = options.recording.is_some() || options.config.mistake == Some(Mistake::ActorIdReuse);
-            self.origin.generation = if stays_in_first_generation { 0 } else { ctx.restarts() as u8 };
+            self.origin.generation = match options.kind {
+                _ if stays_in_first_generation => 0,
+                CrdtKind::Bounded => higher_generation(ctx),
+                _ => unused_generation(ctx),
+            };
             let (number, continues_log) = (self.origin.generation, !replayed_records.is_empty());
             self.append(ctx, Record::Generation { number, continues_log });
         }

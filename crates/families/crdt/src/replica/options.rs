@@ -3,12 +3,11 @@
 use super::super::data::CrdtKind;
 use super::super::types::CrdtConfig;
 use super::recording::Recording;
-use quorate::internal::{
-    ADAPTIVE_RESEND, GROUP_COMMIT, TOLERATE_REORDERING, declare_group_commit, enable_in_schema_2, mark_added,
-};
+use quorate::internal::{GROUP_COMMIT, TOLERATE_REORDERING, declare_group_commit, enable_in_schema_2, mark_added};
 use quorate::options::conditions::{Condition, custom, is, is_not};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Values};
 use quorate::registry::{ClientOperation, Job};
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_derive::{Choice, Options};
 use quorate_epidemic::gossip::options::{Mode, Rounds};
 use std::rc::Rc;

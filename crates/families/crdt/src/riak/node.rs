@@ -7,8 +7,9 @@ use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
 use quorate::costs::CostChecks;
-use quorate::internal::{Resends, is_planted};
+use quorate::internal::{Serial, is_planted};
 use quorate::journal::{Journal, SyncQueue};
+use quorate::retransmission::Resends;
 use quorate_engine::actions::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet, Entry};
 use quorate_engine::state::{Datum, State, StateVariable};
@@ -32,7 +33,7 @@ pub struct RiakNode {
     pending_puts: ChunkMap<OpId, PendingPut>,
     /// Reads that are still waiting for some vnode, by read number.
     pending_gets: ChunkMap<u32, PendingGet>,
-    last_read_number: u32,
+    read_numbers: Serial<16>,
     /// Increments forwarded to another node and not yet acknowledged, as `(key, amount)`.
     pending_forwards: ChunkMap<OpId, (u32, i64)>,
     /// The latest generation that each peer has reported. A missing entry means generation 0.
@@ -189,8 +190,7 @@ impl RiakNode {
 
     /// Starts a read by requesting the counter from all vnodes of the preference list.
     fn start_get(&mut self, ctx: &mut Ctx<'_>, request_id: OpId, key: u32) {
-        self.last_read_number = self.last_read_number.wrapping_add(1);
-        let (this_node, read_number) = (ctx.node(), self.last_read_number);
+        let (this_node, read_number) = (ctx.node(), self.read_numbers.next(ctx, "numbers for reads"));
         let mut preference_list = ctx.options().preference_list(key);
         let replies = preference_list.contains(&this_node).then(|| (this_node, self.counter(key))).into_iter().collect();
         preference_list.retain(|node| *node != this_node);
@@ -312,7 +312,7 @@ impl Actor for RiakNode {
             awaiting_sync: SyncQueue::default(),
             pending_puts: ChunkMap::new(),
             pending_gets: ChunkMap::new(),
-            last_read_number: 0,
+            read_numbers: Serial::default(),
             pending_forwards: ChunkMap::new(),
             peer_generations: ChunkMap::new(),
             resends: Resends::default(),
@@ -335,12 +335,10 @@ impl Actor for RiakNode {
                 Record::Generation(generation) => self.actor_id.generation = *generation,
             }
         }
-        // Give each restart its own range of read numbers, so that a late response cannot match a new read.
-        self.last_read_number = ctx.restarts() << 16;
         if ctx.disk_is_new() {
             ctx.fact(Fact::LostDisk);
             if ctx.options().mistake != Some(Mistake::ActorIdReuse) {
-                self.actor_id.generation = ctx.restarts() as u8;
+                self.actor_id.generation = crate::generations::unused_generation(ctx);
                 self.journal.append(ctx, Record::Generation(self.actor_id.generation));
                 self.journal.sync_if_idle(ctx);
             }

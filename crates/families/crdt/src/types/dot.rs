@@ -14,7 +14,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Origin {
     pub node: NodeId,
-    /// The node's restart count when the generation began. The simulator preserves this count even if the disk is lost.
+    /// The node's restart count when the generation began, or after 255 restarts a number that the node has not used.
     pub generation: u8,
 }
 

@@ -3,8 +3,8 @@
 use super::is_enabled;
 use quorate::costs::no_longer;
 use quorate::costs::{Audit, Cost, Step};
-use quorate::internal::ADAPTIVE_RESEND;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_engine::time::{SECOND, format_duration};
 use std::ops::RangeBounds;
 

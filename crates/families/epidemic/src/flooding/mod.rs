@@ -14,10 +14,11 @@ mod node;
 pub(crate) mod options;
 
 use node::Node;
-use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
+use quorate::internal::enable_in_schema_2;
 use quorate::objects::broadcast::Broadcast;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Flooding>();
 

@@ -15,13 +15,13 @@ pub mod store;
 use actor::Replica;
 use monitor::NO_LOST_UPDATE;
 use options::Rounds;
-use quorate::internal::{GROUP_COMMIT, declare_group_commit};
+use quorate::internal::{GROUP_COMMIT, declare_group_commit, fast_protocol};
 use quorate::objects::register::Register;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 
-pub const PROTOCOL: Protocol = Protocol::of::<Gossip>();
+pub const PROTOCOL: Protocol = fast_protocol::<Gossip>();
 
 const REGISTER_CHECK: &str = "register";
 pub const ROUNDS_METRIC: &str = "gossip.rounds";

@@ -29,8 +29,8 @@ impl DurableState<Node> for OnDisk {
         let require = |id: UpdateId| require_durable(self.ids.contains(id), format_args!("the entry {id}"));
         match message {
             Message::Gossip(Entry { id, .. }) | Message::Announce(id) => require(*id),
-            Message::Heartbeat(ranges) => ranges.iter().flat_map(|range| self.ids.lacking(*range)).try_for_each(require),
-            Message::Graft(_) | Message::Prune => Ok(()),
+            Message::Ids(ranges) => ranges.iter().flat_map(|range| self.ids.lacking(*range)).try_for_each(require),
+            Message::Graft(_) | Message::Prune | Message::Heartbeat(_) | Message::AskIds => Ok(()),
         }
     }
 

@@ -1,15 +1,18 @@
 //! What Plumtree may cost. It sends on the same links as flooding, but only n - 1 of those messages carry the payload.
 
-use super::message::{Entry, Fact, Message, Timer};
+use super::message::{Entry, Fact, Message, REPAIR_KINDS, Timer};
 use super::node::Node;
 use crate::costs::{flooding_message_count, require};
 use crate::entry_log::Record;
-use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step, no_longer};
+use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step, at_most, no_longer};
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[
-    (Cost::Messages, "a neighbour gets an entry or its id once, and once for each graft; only a duplicate causes a prune"),
-    (Cost::Bytes, "a pruned link carries no payload"),
+    (
+        Cost::Messages,
+        "a neighbour gets an entry or its id once, and once for each graft; only a duplicate causes a prune, and only a heartbeat an exchange of ids",
+    ),
+    (Cost::Bytes, "a pruned link carries no payload, and a heartbeat has a constant size"),
     (Cost::Syncs, "a node logs each entry once, and entries that arrive during a forced write share the next"),
     (Cost::Retries, "a further graft for an entry waits for `regraft-after`"),
     (Cost::Idle, "a neighbour gets one heartbeat per `heartbeat`"),
@@ -22,7 +25,7 @@ pub(super) fn closed_form(run: &RunView<'_, Node>, report: &Report) -> Option<Cl
         return None;
     }
     let broadcast_count = report.outcome.convergence.updates.len() as u64;
-    let form = ClosedForm::new("broadcast", flooding_message_count(run.job.setup)?, broadcast_count);
+    let form = ClosedForm::new("broadcast", flooding_message_count(run.job.setup)?, broadcast_count).without(REPAIR_KINDS);
     let was_sent = |name: &str| report.outcome.ledger.by_kind().any(|(kind, counts)| kind.name == name && counts.sent > 0);
     Some(if was_sent("graft") {
         form.exceeded_because("nodes rebuilt the tree, as they do after faults, overlapping broadcasts or a short `graft-after`")
@@ -48,6 +51,8 @@ struct Observed {
     pruned: ChunkSet<NodeId>,
     forwards: Budget<(NodeId, UpdateId)>,
     prunes: Budget<NodeId>,
+    requests_for_ids: Budget<NodeId>,
+    lists_of_ids: Budget<NodeId>,
     grafts: Repeats<UpdateId>,
     heartbeats: Repeats<NodeId>,
 }
@@ -70,7 +75,10 @@ impl Observed {
                 let has_waited = self.grafts.check(id, step.at, step.options.regraft_after, "a graft for that entry");
                 audit.judge(Cost::Retries, has_waited.filter(|_| audit.has_exact_clocks()));
             }
+            Message::AskIds => audit.judge(Cost::Messages, self.requests_for_ids.spend(to, 1, 0, "requests for ids")),
+            Message::Ids(_) => audit.judge(Cost::Messages, self.lists_of_ids.spend(to, 1, 0, "lists of ids")),
             Message::Heartbeat(_) => {
+                audit.judge(Cost::Bytes, at_most(message.wire_len(), 13, "bytes"));
                 let has_waited = self.heartbeats.check(to, step.at, step.options.heartbeat, "a heartbeat");
                 audit.judge(Cost::Idle, has_waited.filter(|_| audit.has_exact_clocks()));
             }
@@ -96,6 +104,8 @@ impl CostModel<Node> for Model {
                 node.forwards.grant((from, *id), 1);
             }
             CostEvent::Received(from, Message::Prune) => _ = node.pruned.insert(from),
+            CostEvent::Received(from, Message::Heartbeat(_)) => node.requests_for_ids.grant(from, 1),
+            CostEvent::Received(from, Message::AskIds) => node.lists_of_ids.grant(from, 1),
             CostEvent::Fact(Fact::NeighbourDown(peer)) => _ = node.pruned.remove(peer),
             CostEvent::Sent(to, message) => node.judge_message(step, to, message, audit),
             CostEvent::Appended(Record::Entry(entry)) => {

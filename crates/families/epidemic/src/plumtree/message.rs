@@ -1,6 +1,7 @@
 //! The messages, timers, facts and metrics of Plumtree.
 
 use super::id_set::IdRange;
+use super::summary::Summary;
 use quorate::prelude::*;
 
 /// A value that a client has asked to broadcast.
@@ -10,9 +11,13 @@ pub(super) struct Entry {
     pub(super) operation: OpId,
     #[wire(value)]
     pub(super) payload: u64,
+    /// A Lamport time: above that of all entries that the sender had delivered.
+    pub(super) time: u32,
     /// The links that this copy has crossed.
     pub(super) hops: u32,
 }
+
+pub(super) const REPAIR_KINDS: &[&str] = &["ask-ids", "ids"];
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Message)]
 pub(super) enum Message {
@@ -24,7 +29,13 @@ pub(super) enum Message {
     /// Makes the link lazy.
     Prune,
     #[kind(heartbeat)]
-    Heartbeat(Vec<IdRange>),
+    Heartbeat(Summary),
+    /// Follows a heartbeat whose summary differs from the own one.
+    #[kind(recovery)]
+    AskIds,
+    /// All ids that the sender has delivered.
+    #[kind(recovery)]
+    Ids(Vec<IdRange>),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]

@@ -4,8 +4,8 @@
 //! the id came, which repairs the tree.
 //!
 //! The paper relies on TCP and on a membership service. Here, the topology gives the neighbours, and heartbeats do the rest: a
-//! silent neighbour counts as down, and each heartbeat announces all delivered ids again, which repairs any loss. As in flooding,
-//! a node delivers and forwards a message only once it is on disk.
+//! silent neighbour counts as down, and a heartbeat has a digest of the delivered messages. If that differs from its own, a node
+//! asks for the neighbour's ids, which repairs any loss. As in flooding, a node delivers and forwards a message only once it is on disk.
 //!
 //! Not implemented: the optimisation by hop counts, a tree for each sender, batches of announcements, and garbage collection.
 
@@ -16,6 +16,7 @@ mod message;
 mod node;
 pub(crate) mod options;
 mod overlay;
+mod summary;
 
 use message::Measure;
 use node::Node;
@@ -39,6 +40,7 @@ impl Declaration for Plumtree {
     // The check of `Broadcast` needs final reads. `CONVERGES` checks delivery under any workload.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
+    const ADDED_EVENTS: &'static [&'static str] = message::REPAIR_KINDS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
     const SCENARIOS: &'static [&'static str] =
         &["gossip/plumtree.toml", "gossip/plumtree-repair.toml", "gossip/plumtree-swarm.toml"];

@@ -4,6 +4,7 @@ use super::id_set::IdSet;
 use super::message::{Entry, Fact, Measure, Message, Timer};
 use super::options::{Mistake, Options};
 use super::overlay::{Mode, Overlay};
+use super::summary::Digests;
 use crate::entry_log::{EntryLog, Record};
 use quorate::costs::CostChecks;
 use quorate::deadlines::TimerQueue;
@@ -12,7 +13,7 @@ use quorate::prelude::*;
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
-/// The most missing ids that a node takes from one range of a heartbeat. Later heartbeats announce the rest.
+/// The most missing ids that a node takes from one range. It asks for the rest after later heartbeats.
 const CATCH_UP_IDS_MAX: usize = 4_096;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -21,8 +22,7 @@ pub(super) struct Node {
     /// The entries of the log, durable or not.
     received: ChunkMap<UpdateId, Received>,
     delivered: IdSet,
-    /// The sum of [`digest_of`] over the delivered entries.
-    digest: u64,
+    digests: Digests,
     own_entry_count: u32,
     /// The ids that were announced and not received. Each has a timeout in `graft_timeouts`.
     missing: ChunkMap<UpdateId, Missing>,
@@ -65,7 +65,7 @@ impl Node {
 
     fn deliver(&mut self, ctx: &mut Ctx<'_>, entry: Entry) {
         self.delivered.insert(entry.id);
-        self.digest = self.digest.wrapping_add(digest_of(&entry));
+        self.digests.add(entry.time, digest_of(&entry));
         ctx.report_accepted(entry.operation, entry.id);
     }
 
@@ -112,7 +112,7 @@ impl Node {
         }
     }
 
-    /// Asks the next announcer. After the last, the node forgets the id until a heartbeat announces it again.
+    /// Asks the next announcer. After the last, the node forgets the id until a heartbeat shows the gap again.
     fn graft(&mut self, ctx: &mut Ctx<'_>, id: UpdateId) {
         let missing = self.missing.get_mut(&id).expect("only a missing id has a timeout");
         let is_repeat = missing.tried_count > 0;
@@ -129,8 +129,9 @@ impl Node {
 
     fn send_heartbeats(&mut self, ctx: &mut Ctx<'_>) {
         self.overlay.detect_failures(ctx);
+        let summary = self.digests.next_summary();
         for peer in ctx.neighbours().iter() {
-            ctx.send(peer, Message::Heartbeat(self.delivered.ranges()));
+            ctx.send(peer, Message::Heartbeat(summary));
         }
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
     }
@@ -174,7 +175,7 @@ impl Actor for Node {
             overlay: Overlay::default(),
             received: ChunkMap::new(),
             delivered: IdSet::default(),
-            digest: 0,
+            digests: Digests::default(),
             own_entry_count: 0,
             missing: ChunkMap::new(),
             graft_timeouts: TimerQueue::new(Timer::Graft),
@@ -191,7 +192,7 @@ impl Actor for Node {
         for peer in ctx.neighbours().iter() {
             self.overlay.set(peer, Mode::Eager);
         }
-        ctx.report_digest(self.digest);
+        ctx.report_digest(self.digests.total());
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat);
     }
 
@@ -201,7 +202,8 @@ impl Actor for Node {
             Request::Broadcast(payload) => {
                 self.own_entry_count = self.own_entry_count.saturating_add(1);
                 let id = UpdateId { origin: ctx.node(), number: self.own_entry_count };
-                self.store(ctx, Entry { id, operation, payload, hops: 0 }, None);
+                let time = self.digests.highest_time().saturating_add(1);
+                self.store(ctx, Entry { id, operation, payload, time, hops: 0 }, None);
             }
             Request::Read => {
                 // A client's retry creates a second entry with the same payload.
@@ -224,7 +226,10 @@ impl Actor for Node {
             }
             Message::Prune if ctx.options().mistake == Some(Mistake::IgnoresPrune) => {}
             Message::Prune => self.overlay.set(from, Mode::Lazy),
-            Message::Heartbeat(ranges) => {
+            Message::Heartbeat(summary) if self.digests.matches(summary) => {}
+            Message::Heartbeat(_) => ctx.send(from, Message::AskIds),
+            Message::AskIds => ctx.send(from, Message::Ids(self.delivered.ranges())),
+            Message::Ids(ranges) => {
                 let lacking = ranges.into_iter().flat_map(|range| self.delivered.lacking(range).take(CATCH_UP_IDS_MAX));
                 for id in Vec::from_iter(lacking) {
                     self.handle_announcement(ctx, from, id);
@@ -247,7 +252,7 @@ impl Actor for Node {
         for logged in self.log.synced(ctx, upto) {
             let Received { entry, parent } = self.received[&logged.id];
             self.deliver(ctx, entry);
-            ctx.report_digest(self.digest);
+            ctx.report_digest(self.digests.total());
             self.forward(ctx, entry, parent);
             match parent {
                 None => ctx.reply(entry.operation, Response::Accepted),

@@ -12,7 +12,7 @@ pub(super) struct Options {
     /// How long a node waits for the answer to a graft, before it asks the next neighbour that has announced the id.
     #[option(default = "200ms", range = "1us"..="24h", tunes = ResendInterval)]
     pub(super) regraft_after: Nanos,
-    /// Time between the heartbeats of a node, which tell its neighbours all ids that it has delivered.
+    /// Time between the heartbeats of a node, from which its neighbours learn whether they have missed a message.
     #[option(default = "500ms", range = "1us"..="24h")]
     pub(super) heartbeat: Nanos,
     /// Number of missed heartbeats after which a neighbour counts as down, and gets only heartbeats.

@@ -34,7 +34,7 @@ mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
-use quorate::internal::{GROUP_COMMIT, declare_group_commit};
+use quorate::internal::{GROUP_COMMIT, declare_group_commit, fast_protocol};
 use quorate::objects::register::Register;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
@@ -42,7 +42,7 @@ use quorate::run::DIGESTS_MATCH_STATES;
 
 pub const PROTOCOL: Protocol = Protocol {
     run: |job| quorate::internal::run_with_fingerprints(job, quorate::run::run::<RumorMongering>),
-    ..Protocol::of::<RumorMongering>()
+    ..fast_protocol::<RumorMongering>()
 };
 
 const NO_FABRICATION: &str = "no-invention";

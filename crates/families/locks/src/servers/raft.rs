@@ -126,7 +126,7 @@ impl RaftServer {
         }
         let expected = current.map(|(register, _)| register);
         let lease = Lease { key, id, token: expected.map_or(0, LockRegister::token) + 1 };
-        let Some(operation) = leader_state.next_operation_id() else { return ctx.send(id.holder, Message::Busy(id)) };
+        let Some(operation) = leader_state.take_operation_id(ctx) else { return ctx.send(id.holder, Message::Busy(id)) };
         leader_state.proposed_grants.insert(operation, lease);
         if ctx.options().has_mistake(Mistake::GrantBeforeCommit) {
             ctx.send(id.holder, Message::Granted(lease));
@@ -137,7 +137,7 @@ impl RaftServer {
     fn handle_release(&mut self, ctx: &mut Ctx<'_>, Lease { key, token, .. }: Lease) {
         if let Some((held, _)) = self.held_register(key, token)
             && let Some(leader_state) = &mut self.leader_state
-            && let Some(operation) = leader_state.next_operation_id()
+            && let Some(operation) = leader_state.take_operation_id(ctx)
         {
             leader_state.released_tokens.insert(key, token);
             let expected = if leader_state.proposed_renewals.contains_key(&key) { held.renewed() } else { held };
@@ -152,7 +152,7 @@ impl RaftServer {
             && let Some(leader_state) = &mut self.leader_state
             && !leader_state.proposed_renewals.contains_key(&key)
             && !has_lease_expired(ctx, applied_at)
-            && let Some(operation) = leader_state.next_operation_id()
+            && let Some(operation) = leader_state.take_operation_id(ctx)
         {
             leader_state.proposed_renewals.insert(key, (operation, renewal));
             self.propose(ctx, operation, key, Some(held), held.renewed());
@@ -244,6 +244,14 @@ impl RaftServer {
 }
 
 impl LeaderState {
+    fn take_operation_id(&mut self, ctx: &mut Ctx<'_>) -> Option<OpId> {
+        let id = self.next_operation_id();
+        if id.is_none() {
+            quorate_engine::internal::exhaust(ctx, "ids for proposals");
+        }
+        id
+    }
+
     /// Returns a new Raft operation id, made of the term and a counter. A term has only one leader, so the id is unique. Returns
     /// `None` if either part overflows: after 4,095 terms, or after about a million proposals in one term.
     fn next_operation_id(&mut self) -> Option<OpId> {

@@ -41,12 +41,13 @@ use crate::resending;
 use limits::Waste;
 use node::Process;
 use options::{Guarantee, Mistake, Options};
-use quorate::internal::ADAPTIVE_RESEND;
+use quorate::internal::{DeliveryOrder, declare_promised_order};
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::options::{Field, OptionError};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::DIGESTS_MATCH_STATES;
 use report::{METRICS, VALIDITY_CHECK};
 
@@ -224,6 +225,12 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         resending::declare(rules, "resend");
+        match Self::INFO.guarantee {
+            Guarantee::Fifo => declare_promised_order(rules, DeliveryOrder::Fifo),
+            Guarantee::Causal => declare_promised_order(rules, DeliveryOrder::Causal),
+            Guarantee::Total => declare_promised_order(rules, DeliveryOrder::Total),
+            Guarantee::BestEffort | Guarantee::Reliable | Guarantee::Uniform => {}
+        }
         let liveness: &[&str] = if Self::CONVERGES { &["agreement", "converges"] } else { &["validity"] };
         rules.promise(liveness, promises::messages_arrive());
         match Self::INFO.guarantee {

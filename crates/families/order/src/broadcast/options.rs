@@ -1,10 +1,10 @@
 //! Options of the broadcast protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
-use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {

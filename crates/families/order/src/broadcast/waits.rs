@@ -5,7 +5,7 @@ use super::node::{Ctx, Process};
 use super::options::Guarantee;
 use crate::MessageId;
 use crate::resending::is_adaptive;
-use quorate::internal::Resends;
+use quorate::retransmission::Resends;
 use quorate_engine::NodeId;
 
 /// An origin hears from the others after a round trip. The others hear from each other after half of one, because they all get

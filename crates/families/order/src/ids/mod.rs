@@ -41,9 +41,9 @@ use monitor::ISSUED_ONCE;
 use node::Node;
 use options::Options;
 use quorate::history;
-use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::unsupported_message;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<UniqueIds>();

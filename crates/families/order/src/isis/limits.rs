@@ -4,7 +4,7 @@ use super::message::{Message, Record, Resend};
 use super::node::Process;
 use super::options::Options;
 use crate::MessageId;
-use crate::limits::{BYTES, Judge, Limits, PerNode, starts_step};
+use crate::limits::{BYTES, Judge, Limits, PerNode, RETRIES, WAITS, starts_step};
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 
@@ -12,8 +12,8 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<IsisLimi
     (Cost::Messages, "a message or proposal is repeated only until it is answered, and each copy gets one answer"),
     BYTES,
     (Cost::Syncs, "a process logs one proposal and one agreed number for each message, with group commit"),
-    (Cost::Retries, "a repeat waits for `resend`"),
-    (Cost::Waits, "the timer of repeats fires once in each `resend`"),
+    RETRIES,
+    WAITS,
 ]);
 
 const COPIES: &str = "copies of that message";

@@ -18,12 +18,14 @@ mod queue;
 
 use crate::checks::{self, AGREEMENT, BroadcastActor, NO_CREATION, NO_DUPLICATION, ORDERED};
 use crate::costs::{self, MessageTimelines};
-use crate::promises;
 use crate::request::ChannelBroadcast;
+use crate::{promises, resending};
 use node::Process;
 use options::Options;
-use quorate::options::OptionRules;
+use quorate::internal::{DeliveryOrder, declare_promised_order};
+use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::CONVERGES;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Isis>();
@@ -46,10 +48,16 @@ impl Declaration for Isis {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["delivered"]), &[NO_CREATION, NO_DUPLICATION, ORDERED]), (Cases::Facts(&["broadcast"]), &[AGREEMENT])];
     const METRICS: &'static [MetricInfo] = costs::METRICS;
-    const SCENARIOS: &'static [&'static str] = &["order/isis.toml", "order/isis-cost.toml", "order/isis-swarm.toml"];
+    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
+    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
+    const SCENARIOS: &'static [&'static str] =
+        &["order/isis.toml", "order/isis-cost.toml", "order/isis-swarm.toml", "order/isis-far-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
+        declare_promised_order(rules, DeliveryOrder::Total);
         rules.include::<Options>();
+        resending::declare(rules, "resend");
+        rules.never_draw(&[ADAPTIVE_RESEND.name]);
         rules.promise(&LIVENESS, promises::all_survive());
     }
 

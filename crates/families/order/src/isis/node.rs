@@ -10,7 +10,7 @@ use crate::request::{Request, Response};
 use crate::state::{DELIVERED, WAITING};
 use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::ResendTimer;
+use quorate::retransmission::{ResendTimer, Resends};
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
@@ -28,6 +28,10 @@ pub(super) struct Process {
     digest: u64,
     log: Log<Deferred>,
     timer: ResendTimer,
+    /// The own messages, which await proposals.
+    copies: Resends<MessageId>,
+    /// The proposals, which await agreed numbers. Those wait for the slowest process, so they have their own estimates.
+    proposals: Resends<MessageId>,
     has_lost_disk: bool,
 }
 
@@ -57,15 +61,23 @@ impl Open {
         Open { envelope, highest: proposal, proposers: ChunkSet::new(), is_due: false }
     }
 
-    /// The sender asks for the missing proposals, and a receiver for the agreed number.
-    fn ask(&self, ctx: &mut Ctx<'_>) {
-        let id = self.envelope.id;
-        if id.origin != ctx.node() {
-            return ctx.send(id.origin, Message::Propose { id, number: self.highest.number });
+    /// The sender awaits the missing proposals, and a receiver the agreed number.
+    fn awaited(&self, ctx: &Ctx<'_>) -> Vec<NodeId> {
+        let origin = self.envelope.id.origin;
+        if origin != ctx.node() {
+            return vec![origin];
         }
         let asks_all = ctx.options().mistake == Some(Mistake::ResendsToAll);
-        let silent = ctx.others().iter().filter(|peer| asks_all || !self.proposers.contains(peer));
-        ctx.multicast(silent, Message::Data(self.envelope));
+        ctx.others().iter().filter(|peer| asks_all || !self.proposers.contains(peer)).collect()
+    }
+
+    fn ask(&self, ctx: &mut Ctx<'_>, peers: Vec<NodeId>) {
+        let id = self.envelope.id;
+        if id.origin == ctx.node() {
+            ctx.multicast(peers, Message::Data(self.envelope));
+        } else if !peers.is_empty() {
+            ctx.send(id.origin, Message::Propose { id, number: self.highest.number });
+        }
     }
 }
 
@@ -76,6 +88,26 @@ fn extend_digest(digest: u64, envelope: &Envelope) -> u64 {
 impl Process {
     pub(super) fn delivered_ids(&self) -> Vec<MessageId> {
         self.delivered.iter().map(|envelope| envelope.id).collect()
+    }
+
+    fn resends(&mut self, ctx: &Ctx<'_>, id: MessageId) -> &mut Resends<MessageId> {
+        if id.origin == ctx.node() { &mut self.copies } else { &mut self.proposals }
+    }
+
+    /// Sends the request of an open message to all that owe an answer.
+    fn ask(&mut self, ctx: &mut Ctx<'_>, id: MessageId, is_repeat: bool) {
+        let peers = self.open[&id].awaited(ctx);
+        let note = if is_repeat { Resends::repeated } else { Resends::sent };
+        for peer in &peers {
+            note(self.resends(ctx, id), ctx, *peer, id, ctx.options().resend_interval);
+        }
+        ctx.repeating_if(is_repeat, |ctx| self.open[&id].ask(ctx, peers));
+    }
+
+    fn repeat_if_overdue(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
+        let mut peers = self.open[&id].awaited(ctx);
+        peers.retain(|peer| self.resends(ctx, id).try_resend(ctx, *peer, id, ctx.options().resend_interval));
+        ctx.repeating(|ctx| self.open[&id].ask(ctx, peers));
     }
 
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
@@ -98,16 +130,16 @@ impl Process {
     }
 
     fn start(&mut self, ctx: &mut Ctx<'_>, envelope: Envelope, proposal: Priority) {
-        let open = Open::new(envelope, proposal);
         if envelope.id.origin == ctx.node() {
             ctx.fact(Fact::Broadcast(envelope.id));
         }
-        open.ask(ctx);
-        self.open.insert(envelope.id, open);
+        self.open.insert(envelope.id, Open::new(envelope, proposal));
+        self.ask(ctx, envelope.id, false);
         self.agree_if_all_proposed(ctx, envelope.id);
     }
 
     fn handle_proposal(&mut self, ctx: &mut Ctx<'_>, id: MessageId, proposal: Priority) {
+        self.copies.answered(ctx, proposal.by, id);
         if let Some(open) = self.open.get_mut(&id) {
             open.highest = open.highest.max(proposal);
             open.proposers.insert(proposal.by);
@@ -128,6 +160,7 @@ impl Process {
         if self.open.remove(&id).is_none() {
             return;
         }
+        self.proposals.answered(ctx, id.origin, id);
         self.log.append(ctx, Record::Agreed { id, priority });
         if id.origin == ctx.node() {
             self.log.defer_until_durable(Deferred::Announce(id, priority));
@@ -238,7 +271,7 @@ impl Actor for Process {
         records.iter().for_each(|record| self.replay(ctx, *record));
         ctx.report_digest(self.digest);
         for id in Vec::from_iter(self.open.keys().copied()) {
-            ctx.repeating(|ctx| self.open[&id].ask(ctx));
+            self.ask(ctx, id, true);
             // A process without peers has nobody to wait for.
             self.agree_if_all_proposed(ctx, id);
         }
@@ -263,11 +296,8 @@ impl Actor for Process {
             // Only a byzantine process sends the message of another.
             Message::Data(envelope) if envelope.id.origin != from => {}
             Message::Data(envelope) if self.queue.status(envelope.id).is_none() => self.propose(ctx, envelope),
-            Message::Data(envelope) => {
-                if let Some(open) = self.open.get(&envelope.id) {
-                    ctx.repeating(|ctx| open.ask(ctx));
-                }
-            }
+            Message::Data(envelope) if self.open.contains_key(&envelope.id) => self.ask(ctx, envelope.id, true),
+            Message::Data(_) => {}
             Message::Propose { id, number } => self.handle_proposal(ctx, id, Priority { number, by: from }),
             Message::Agreed { id, priority } => self.agree(ctx, id, priority),
         }
@@ -276,14 +306,14 @@ impl Actor for Process {
 
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         self.timer.fired();
+        let mut due = Vec::new();
         for origin in (0..ctx.nodes()).map(NodeId) {
             let ids = MessageId { origin, number: 0 }..=MessageId { origin, number: u32::MAX };
-            for (_, open) in self.open.range_mut(ids).take(REPEATS_MAX) {
-                if std::mem::replace(&mut open.is_due, true) {
-                    ctx.repeating(|ctx| open.ask(ctx));
-                }
+            for (id, open) in self.open.range_mut(ids).take(REPEATS_MAX) {
+                due.extend(std::mem::replace(&mut open.is_due, true).then_some(*id));
             }
         }
+        due.into_iter().for_each(|id| self.repeat_if_overdue(ctx, id));
         self.make_progress(ctx);
     }
 

@@ -8,7 +8,7 @@ use quorate::prelude::*;
 pub(super) struct Options {
     /// Time between the repeats of an unanswered message or proposal. All share one timer, so the first repeat comes after one
     /// to two intervals.
-    #[option(name = "resend", default = "200ms", range = "1us"..="24h", tunes = ResendInterval)]
+    #[option(name = "resend", default = "200ms", range = "1us"..="24h")]
     pub(super) resend_interval: Nanos,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,

@@ -31,10 +31,10 @@ use crate::request::ChannelBroadcast;
 use crate::resending;
 use node::Node;
 use options::Options;
-use quorate::internal::ADAPTIVE_RESEND;
 use quorate::options::conditions::custom;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
 

@@ -10,9 +10,9 @@ use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
 use quorate::costs::CostChecks;
-use quorate::internal::{Resends, is_planted};
+use quorate::internal::{Serial, is_planted};
 use quorate::prelude::*;
-use quorate::retransmission::ResendTimer;
+use quorate::retransmission::{ResendTimer, Resends};
 use quorate_engine::state::{Datum, State, StateVariable};
 
 type Ctx<'a> = Context<'a, Node>;
@@ -31,7 +31,7 @@ pub struct Node {
     /// The payloads that this node has delivered, oldest first.
     delivered_values: Vec<u64>,
     /// Number of messages sent with fire and forget since the last start.
-    fire_and_forget_count: u32,
+    fire_and_forget_numbers: Serial<20>,
     resend_timer: ResendTimer,
     resends: Resends<u32>,
 }
@@ -91,9 +91,7 @@ impl Node {
     fn handle_send_request(&mut self, ctx: &mut Ctx<'_>, operation: OpId, to: NodeId, value: u64) {
         let me = ctx.node();
         if !ctx.options().uses_acks() {
-            self.fire_and_forget_count += 1;
-            // `fire_and_forget_count` resets on restart, so put the restart count in the upper bits to keep the id unique.
-            let id = MessageId { origin: me, number: ctx.restarts() << 20 | self.fire_and_forget_count };
+            let id = MessageId { origin: me, number: self.fire_and_forget_numbers.next(ctx, "message ids") };
             ctx.fact(Fact::Sent { id, to });
             ctx.send(to, Message::Data(Envelope { id, number: 0, value }));
             return ctx.reply(operation, Response::Done);

@@ -7,8 +7,8 @@ use super::node::{AfterSync, Ctx, Process};
 use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
 use crate::MessageId;
+use crate::epoch::{Epoch, OnGap};
 use crate::request::Response;
-use crate::sequencer::epoch::{Epoch, OnGap};
 use quorate_engine::Wire;
 
 impl Process {

@@ -3,7 +3,7 @@
 use super::message::{Entry, Message, Record, SequencedMessage, Token, TokenPosition};
 use super::node::Process;
 use super::options::Options;
-use crate::sequencer::epoch::Epoch;
+use crate::epoch::Epoch;
 use crate::stored_by_majority::{self, Logged, Sequencing};
 use quorate::invariants::{Input, NeverFalls, Step, Support};
 use quorate::prelude::*;

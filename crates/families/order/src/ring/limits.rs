@@ -5,8 +5,8 @@ use super::monitor::Fact;
 use super::node::Process;
 use super::options::Options;
 use super::options::SequencingMode;
+use crate::epoch::Epoch;
 use crate::limits::{self, Judge, Limits, PerNode};
-use crate::sequencer::epoch::Epoch;
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
 

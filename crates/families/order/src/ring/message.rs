@@ -3,7 +3,7 @@
 //! is *stable* once a majority has accepted it. A string in `#[kind]` is the message's name in reports.
 
 use crate::MessageId;
-use crate::sequencer::epoch::{self, Epoch};
+use crate::epoch::{self, Epoch};
 use quorate::prelude::*;
 use std::rc::Rc;
 

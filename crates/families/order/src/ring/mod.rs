@@ -52,12 +52,13 @@ use crate::stored_by_majority::STORED_BY_MAJORITY;
 use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Options, SequencingMode};
-use quorate::internal::ADAPTIVE_RESEND;
+use quorate::internal::{DeliveryOrder, declare_promised_order};
 use quorate::options::OptionError;
 use quorate::options::conditions::{custom, is};
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{Job, concat_arrays};
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::on_shared_engine::<MovingSequencer>();
@@ -95,6 +96,7 @@ impl Declaration for TokenRing {
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
+        declare_promised_order(rules, DeliveryOrder::Total);
         rules.include::<Options>();
         resending::declare(rules, "ack-timeout");
         rules.tunes("token-timeout", Tuning::Timeout);
@@ -148,6 +150,7 @@ impl Declaration for MovingSequencer {
     }
 
     fn declare_rules(rules: &mut OptionRules) {
+        declare_promised_order(rules, DeliveryOrder::Total);
         TokenRing::declare_rules(rules);
     }
 

@@ -5,7 +5,7 @@ use super::node::Process;
 use super::options::Options;
 use crate::MessageId;
 use crate::checks::{BroadcastActor, BroadcastEvent, DeliveryMonitor, NO_CREATION, NO_DUPLICATION, ORDERED};
-use crate::sequencer::epoch::Epoch;
+use crate::epoch::Epoch;
 use quorate::prelude::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Fact)]

@@ -10,13 +10,13 @@ use super::regeneration::Regeneration;
 use super::token::{HeldToken, PassedToken};
 use super::total_order::{Stability, TotalOrder};
 use crate::MessageId;
+use crate::epoch::Epoch;
 use crate::log::{Log, is_disk_lost};
 use crate::request::{Request, Response};
-use crate::sequencer::epoch::Epoch;
 use crate::state;
 use quorate::costs::CostChecks;
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 

@@ -6,7 +6,7 @@ use super::monitor::Fact;
 use super::node::Process;
 use super::options::SequencingMode;
 use crate::MessageId;
-use crate::sequencer::epoch::Epoch;
+use crate::epoch::Epoch;
 use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
 use quorate::internal::without_repairs;

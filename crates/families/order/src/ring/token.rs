@@ -9,7 +9,7 @@ use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
-use crate::sequencer::epoch::Epoch;
+use crate::epoch::Epoch;
 use quorate::internal::is_planted;
 use quorate_engine::NodeId;
 

@@ -7,7 +7,7 @@
 
 use super::message::{Entry, Envelope};
 use crate::MessageId;
-use crate::sequencer::epoch::{Epoch, OnGap, recover_order};
+use crate::epoch::{Epoch, OnGap, recover_order};
 use quorate::prelude::*;
 use std::ops::RangeInclusive;
 

@@ -26,7 +26,11 @@
 
 mod actions;
 mod channel;
-pub mod epoch;
+pub mod epoch {
+    //! Epochs, and the recovery of the order when a new one starts.
+
+    pub use crate::epoch::*;
+}
 pub mod fact;
 mod following;
 mod limits;
@@ -48,12 +52,15 @@ use crate::stored_by_majority::STORED_BY_MAJORITY;
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
-use quorate::internal::{ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING, declare_candidate_backoff, enable_in_schema_2};
+use quorate::internal::{
+    CANDIDATE_BACKOFF, DeliveryOrder, TOLERATE_REORDERING, declare_candidate_backoff, declare_promised_order, enable_in_schema_2,
+};
 use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use std::rc::Rc;
 
 pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();
@@ -112,6 +119,7 @@ impl Declaration for FixedSequencer {
     ];
 
     fn declare_rules(rules: &mut OptionRules) {
+        declare_promised_order(rules, DeliveryOrder::Total);
         rules.include::<Options>();
         declare_waits(rules);
         promise_progress(rules, promises::majority_survives());
@@ -160,6 +168,7 @@ impl Declaration for SequencerPerChannel {
     }
 
     fn declare_rules(rules: &mut OptionRules) {
+        declare_promised_order(rules, DeliveryOrder::Total);
         rules.include::<PerChannelOptions>();
         declare_waits(rules);
         // A sequencer's capacity decides where further channels go, and which node takes over.

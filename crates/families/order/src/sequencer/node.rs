@@ -14,8 +14,8 @@ use crate::log::Log;
 use crate::request::{Request, Response};
 use crate::state;
 use quorate::costs::CostChecks;
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 use quorate_engine::state::{Datum, State, StateVariable};
 use std::rc::Rc;
 

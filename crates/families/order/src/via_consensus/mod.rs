@@ -24,6 +24,7 @@ use crate::costs::{self, MessageTimelines};
 use crate::promises;
 use crate::request::{self, ChannelBroadcast};
 use node::Process;
+use quorate::internal::{DeliveryOrder, declare_promised_order};
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
@@ -67,6 +68,7 @@ impl Declaration for Process {
     }
 
     fn declare_rules(rules: &mut OptionRules) {
+        declare_promised_order(rules, DeliveryOrder::Total);
         rules.include::<options::Options>();
         rules.promise(&["agreement", "converges"], promises::majority_survives());
         let keeps_leader = custom("election-min above heartbeat plus a round trip", |scope| {

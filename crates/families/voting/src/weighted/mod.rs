@@ -17,8 +17,8 @@ use crate::clients::{Request, Response};
 use crate::resend::{RESENT_COUNT_MAX, Resend};
 pub(crate) use options::Mistake;
 use options::Settings;
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 use std::{fmt, mem};
 
 type Ctx<'a> = Context<'a, Voter>;

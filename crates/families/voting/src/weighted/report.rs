@@ -6,13 +6,14 @@ use super::weights::{TOTAL, Weights, format_percent, to_share};
 use super::{Fact, Motion, Voter};
 use crate::clients::{Decisions, Request, Response};
 use crate::verdicts::{NO_LEADER, holds_for, is_planned_liar};
-use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
+use quorate::internal::enable_in_schema_2;
 use quorate::judge::{lost_disk, overdue};
 use quorate::liveness::{TOLERATED_LOSS, lossy_links};
 use quorate::measurements::mean_of;
 use quorate::options::conditions::{Scope, custom};
 use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 const AGREEMENT: CheckInfo = CheckInfo::new("agreement", "no two honest nodes pass different values in one motion");
 const VALIDITY: CheckInfo = CheckInfo::new("validity", "a motion of an honest node passes only with its client's value");

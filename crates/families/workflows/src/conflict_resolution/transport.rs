@@ -5,8 +5,8 @@ use super::message::{Case, Message, Timer};
 use super::object::Response;
 use crate::backoff::Backoff;
 use quorate::deadlines::TimerQueue;
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 
 /// A newer message replaces an unanswered one with the same topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

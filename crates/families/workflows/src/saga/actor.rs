@@ -9,8 +9,8 @@ use super::steps::{Completed, Steps};
 use super::store::Store;
 use crate::backoff::Backoff;
 use crate::service::{Deadline, Disks, Runtime};
-use quorate::internal::Resends;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 use std::collections::VecDeque;
 
 type Ctx<'a> = Context<'a, SagaNode>;

@@ -21,10 +21,11 @@ use crate::assumptions::intact_disks;
 use actor::SagaNode;
 pub(crate) use options::Mistake;
 use options::{Content, Settings};
-use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
+use quorate::internal::enable_in_schema_2;
 use quorate::options::conditions::is_on;
 use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use steps::{Sagas, Steps};
 
 /// The protocol's entry in the registry.

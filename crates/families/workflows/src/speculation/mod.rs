@@ -23,9 +23,10 @@ mod worker;
 use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
-use quorate::internal::{ADAPTIVE_RESEND, enable_in_schema_2};
+use quorate::internal::enable_in_schema_2;
 use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 pub(crate) const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
 

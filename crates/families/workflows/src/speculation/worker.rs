@@ -6,9 +6,9 @@ use super::predictor::Predictor;
 use super::{Ctx, STORE};
 use crate::backoff::Backoff;
 use quorate::deadlines::TimerQueue;
-use quorate::internal::Resends;
 use quorate::machine::Response;
 use quorate::prelude::*;
+use quorate::retransmission::Resends;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Worker {

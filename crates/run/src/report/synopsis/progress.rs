@@ -22,8 +22,8 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
     if let Some(check) = ending.violated {
         return (Statement::new(Grade::NotJudged, format!("the violation of {check} ended the run"), Some(ending.at)), false);
     }
-    if ending.is_storm {
-        return (Statement::new(Grade::NotJudged, crate::expect::checks::ENDED_BY_STORM.to_string(), Some(ending.at)), false);
+    if ending.cut_short.is_some() {
+        return (Statement::new(Grade::NotJudged, crate::expect::checks::CUT_SHORT.to_string(), Some(ending.at)), false);
     }
     if down_nodes(outcome.faults()).len() == u64::from(outcome.faults().node_count()) {
         let last_crash = outcome.faults().lasting(Impairment::DOWN).map(|episode| episode.period.from).max();

@@ -2,6 +2,7 @@
 
 use crate::methods::*;
 use crate::plan::Plan;
+use crate::text::other_protocol::counts_values;
 use crate::text::spanned_value::SpannedValue;
 use quorate_engine::setup::{KindService, Population};
 use quorate_engine::time::format_duration;
@@ -55,9 +56,4 @@ fn uses_service_times(plan: &Plan) -> bool {
     let mut queueing_hosts = plan.hosts.iter().filter(|hosts| hosts.service.is_some());
     queueing_hosts.any(|hosts| exceptions.iter().filter(bypasses).all(|exception| exception.nodes != hosts.nodes))
         || plan.entry().declared.uses_recorded_service_times
-}
-
-fn counts_values(plan: &Plan) -> bool {
-    let (Some(counts_values), setup) = (plan.entry().declared.counts_values, plan.setup(plan.seed)) else { return false };
-    (0..plan.option_combinations()).any(|combination| counts_values(&plan.job(&setup, &plan.options_of_combination(combination))))
 }

@@ -1,5 +1,6 @@
 //! `quorate new --from`: an editable copy of a built-in protocol, with a scenario that compares the two.
 
+use super::modules::only_protocol;
 use super::new_crate::{PROFILE, check_name, pinned_source, warn_of_origin};
 use crate::built_in::bundle;
 use crate::built_in::starters::{BASELINES, SCENARIO_FILE};
@@ -13,11 +14,10 @@ use std::fs;
 use std::path::Path;
 
 /// Each is a path and its content.
-type Files = Vec<(String, String)>;
+pub(super) type Files = Vec<(String, String)>;
 
 const MAIN: &str = include_str!("../../../template/copy/main.rs.in");
 const MANIFEST: &str = include_str!("../../../template/copy/Cargo.toml.in");
-const FAMILY_FILE: &str = "src/family.rs";
 
 pub(super) fn new_copy(
     registry: &Registry,
@@ -89,31 +89,19 @@ fn find_original(original: &str) -> Result<(&'static Family, usize), CliError> {
     })
 }
 
-/// The protocols of a family share their modules, so the package has them all. Only the copy is compiled to code.
 fn package(registry: &Registry, name: &str, original: &str) -> Result<Files, CliError> {
     let (family, index) = find_original(original)?;
     let protocol = &family.protocols[index];
     let examples: Vec<&[u8]> = protocol.scenarios.iter().filter_map(|file| bundle::get().file(file)).collect();
     let scenario = comparison_with_original(&Template { registry, name, protocol, schema: None }, &examples);
     let scenario = scenario.ok_or_else(|| CliError::Input(format!("no scenario can be called {name}; choose a shorter name")))?;
-    let mut files = sources(family);
-    let (_, list) = files.iter_mut().find(|(path, _)| path == FAMILY_FILE).expect("each family has this file");
-    *list = offer_only_copy(list, name, original, index);
+    let mut files = only_protocol(sources(family), name, original, index);
     let fill = |text: &str| text.replace("%NAME%", name).replace("%ORIGINAL%", original).replace("%FAMILY%", family.name);
     files.push(("src/main.rs".to_string(), fill(MAIN)));
     let manifest = fill(MANIFEST).replace("%SDK%", &pinned_source("sdk")).replace("%CRATES%", &dependencies(&files));
     files.push(("Cargo.toml".to_string(), manifest + PROFILE + &format!("package.quorate-{}.opt-level = 1\n", family.name)));
     files.push((SCENARIO_FILE.to_string(), scenario));
     Ok(files)
-}
-
-/// Rewrites [`FAMILY_FILE`]. The planted runs name scenarios of the original.
-fn offer_only_copy(text: &str, name: &str, original: &str, index: usize) -> String {
-    let lines = text.split_inclusive('\n').filter(|line| !line.contains(".with_planted_runs("));
-    let text = lines.collect::<String>().replace(&format!("{original:?}"), &format!("{name:?}"));
-    let (before, after) = text.split_once(", PROTOCOLS)").expect("each family lists its protocols");
-    let copy = format!("const COPY: Protocol = Protocol {{ name: {name:?}, scenarios: &[], ..PROTOCOLS[{index}] }};");
-    format!("{before}, &[COPY]){after}\n/// The copy of `{original}`, which is all that this crate offers.\n{copy}\n")
 }
 
 fn dependencies(files: &Files) -> String {

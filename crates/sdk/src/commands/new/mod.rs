@@ -1,6 +1,7 @@
 //! `quorate new`: writes a commented scenario, a node to test, a test of a server, or an example protocol in Rust or Python.
 
 mod copy;
+mod modules;
 mod new_crate;
 mod new_program;
 mod new_python;

@@ -32,13 +32,13 @@ use crate::assumptions::{elections_can_finish, unlimited_queues};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
 use crate::paxos::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
-use crate::tuning::LogOptions;
+use crate::tuning::{self, NETWORK_AND_DISKS};
 use crate::{PROGRESS, reads};
 use election::POSTPONE_ONCE;
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
 use quorate::history::HistoryAdapter;
-use quorate::internal::enable_in_schema_2;
+use quorate::internal::{enable_in_schema_2, fast_protocol};
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
@@ -51,7 +51,7 @@ use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 use server::MultiPaxos;
 
-pub const PROTOCOL: Protocol = Protocol::of::<MultiPaxos>();
+pub const PROTOCOL: Protocol = fast_protocol::<MultiPaxos>();
 
 impl Declaration for MultiPaxos {
     type Actor = MultiPaxos;
@@ -89,7 +89,7 @@ impl Declaration for MultiPaxos {
     ];
     const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 9 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
     const ADDED_OPTIONS: &'static [Field] =
-        &join_fields::<9>(&[&[SNAPSHOT_TAIL, QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM], LogOptions::ALL.added, &[POSTPONE_ONCE]]);
+        &join_fields::<9>(&[&[SNAPSHOT_TAIL, QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM], NETWORK_AND_DISKS, &[POSTPONE_ONCE]]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -116,7 +116,7 @@ impl Declaration for MultiPaxos {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, above("snapshot-every", 0));
-        LogOptions::ALL.declare_rules(rules);
+        tuning::declare_rules(NETWORK_AND_DISKS, rules);
         enable_in_schema_2(rules, &POSTPONE_ONCE);
         rules.require("reclaim-space", above("snapshot-every", 0));
         rules.tunes("group-commit", Tuning::GroupCommit);

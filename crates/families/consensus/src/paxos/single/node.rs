@@ -10,10 +10,11 @@ use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, P
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
 use quorate::costs::CostChecks;
-use quorate::internal::{CandidateBackoff, Resends};
+use quorate::internal::CandidateBackoff;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
 use quorate::machine::{Command, Machine, Request, Response, UPDATE_ORIGIN};
+use quorate::retransmission::Resends;
 use quorate_derive::Fact;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::state::{InitialError, State, StateVariable};

@@ -161,6 +161,7 @@ impl RunSummary<'_> {
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
         facts.extend(self.draws_fact());
         facts.extend(crate::report::workload::describe_workload(self.plan).map(|line| ("Workload", line)));
+        facts.extend(super::order_fact(self.plan, &self.check_results()));
         if self.caveats.only(CaveatKind::StepWithoutEffect).is_empty() {
             facts.extend(crate::report::steps::describe_steps_of_seed(self.plan, self.first_seed).map(|line| ("Steps", line)));
         }

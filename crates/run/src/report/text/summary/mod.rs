@@ -8,7 +8,7 @@ mod updates;
 
 use super::key_metrics::KeyMetric;
 use super::layout::{Style, WIDTH, paragraph};
-use super::{hosted, qualified_headline};
+use super::{CheckResult, hosted, qualified_headline};
 use crate::escape::{escape_hidden, one_line};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use crate::measure::Estimate;
@@ -21,6 +21,7 @@ use crate::run::{Caveat, Unanswered};
 use numbers::count_with_noun;
 use quorate_engine::id::NodeId;
 use quorate_engine::internal::abridge;
+use quorate_harness::internal::{DeliveryOrder, promised_order};
 use quorate_harness::judge::{self};
 
 /// Character limits for the evidence of the first failure and of each further failure.
@@ -55,6 +56,17 @@ impl Cause {
         let info = plan.entry().all_checks().find(|check| check.name == name);
         Cause { rule: info.filter(|_| has_rule).map(|check| check.summary), ..Cause::new(Some(name), problem, evidence) }
     }
+}
+
+/// Names the orders of delivery that held: the one that the protocol promises, and those that the scenario expects.
+fn order_fact(plan: &Plan, checks: &[CheckResult<'_>]) -> Option<(&'static str, String)> {
+    let has_held = |name| checks.iter().any(|check| check.name == name && check.is_judged && check.status == VerdictStatus::Held);
+    let promised = promised_order(plan.entry().rules()).filter(|_| has_held("ordered"));
+    let held = DeliveryOrder::ALL.into_iter().filter(|order| promised == Some(*order) || has_held(order.check()));
+    let names = Vec::from_iter(held.map(DeliveryOrder::adjective));
+    let (last, others) = names.split_last()?;
+    let others = if others.is_empty() { String::new() } else { others.join(", ") + " and " };
+    Some(("Order", format!("{others}{last} order held")))
 }
 
 /// The content of the short report, for front ends that lay it out themselves.

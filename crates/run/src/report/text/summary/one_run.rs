@@ -94,6 +94,7 @@ impl RunReport<'_> {
         let mut facts = vec![("Protocol", describe_protocol(self.plan) + &self.describe_first_leader())];
         facts.extend(draws::fact(self.plan));
         facts.extend(crate::report::workload::describe_workload(self.plan).map(|line| ("Workload", line)));
+        facts.extend(super::order_fact(self.plan, &self.check_results()));
         facts.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| ("Steps", line)));
         facts.extend(self.outcome.additions().state_difference.clone().map(|line| ("Difference", line)));
         facts.extend(crate::report::data_files::facts(self.plan));
@@ -147,7 +148,7 @@ impl RunReport<'_> {
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         let has_raised = PYTHON_CONDUCT.iter().any(|conduct| findings.iter().any(|finding| finding.check == Some(conduct.name)));
-        let has_ended_early = has_raised || self.ending().is_storm;
+        let has_ended_early = has_raised || self.ending().cut_short.is_some();
         if (counts.ok == 0 || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_ended_early {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
@@ -160,7 +161,7 @@ impl RunReport<'_> {
         facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
         // The lines on faults and steps, and the evidence of a violation, have the other caveats.
         for kind in [
-            CaveatKind::Storm,
+            CaveatKind::CutShort,
             CaveatKind::SharedMemory,
             CaveatKind::StoppedAtConvergence,
             CaveatKind::ProbeTraffic,

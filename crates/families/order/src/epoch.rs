@@ -1,4 +1,4 @@
-//! Epochs, and recovery of the message order when a new epoch starts. Shared with [`crate::ring`]. A message is *stable*
+//! Epochs, and recovery of the message order when a new epoch starts. A message is *stable*
 //! once a majority has accepted it under its sequence number.
 
 use crate::MessageId;

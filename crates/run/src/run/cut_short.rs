@@ -1,0 +1,44 @@
+//! Judges a run that the simulator could not finish. It is undecided, unless a violation came first that no later event could undo.
+
+use super::reruns::is_final_violation;
+use crate::expect::checks::{CUT_SHORT, NO_OVERFLOW, NO_STORM};
+use crate::numbers::{format_count, format_seconds};
+use quorate_engine::internal::{CutShort, Exhaustion, HasAdditions};
+use quorate_harness::judge::Finding;
+use quorate_harness::registry::Report;
+
+pub(super) fn judge(report: &mut Report) {
+    let Some(cause) = &report.outcome.additions().cut_short else { return };
+    let (check, remedy) = match cause {
+        CutShort::Storm(storm) if storm.has_copies => {
+            (NO_STORM, ", and they still multiply. They are copies of earlier ones: let a node relay a message only if it is new")
+        }
+        CutShort::Storm(_) => (
+            NO_STORM,
+            ", and they still multiply. Let a node relay a message only if it is new, to fewer nodes, or for fewer hops",
+        ),
+        CutShort::Exhaustion(_) => (NO_OVERFLOW, ". Shorten the run, or inject fewer faults"),
+    };
+    let reason = format!("at {}, {}{remedy}", format_seconds(report.outcome.ended.seconds()), describe(cause));
+    let checks: Vec<&str> = report.checks.iter().map(|check| check.name).collect();
+    for check in checks {
+        if !is_final_violation(report, check) {
+            report.judge(check, Finding::nothing_seen(CUT_SHORT));
+        }
+    }
+    report.judge_first([(check, Finding::undecided(reason))]);
+}
+
+pub(super) fn describe(cause: &CutShort) -> String {
+    match cause {
+        CutShort::Storm(storm) => format!("{} messages of the kind {} are in flight", format_count(storm.count), storm.kind),
+        CutShort::Exhaustion(Exhaustion { node, counter }) => format!("{node} has used up its {counter}"),
+    }
+}
+
+pub(super) fn name(cause: &CutShort) -> &'static str {
+    match cause {
+        CutShort::Storm(_) => "storm of messages",
+        CutShort::Exhaustion(_) => "counter used up",
+    }
+}
