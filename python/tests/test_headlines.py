@@ -142,12 +142,36 @@ class RepeatsOnTimer(Repeats):
     is_eager = False
 
 
-class RepeatsWithRounds(Repeats):
-    quiescent_protocol = False
+class Flood(Actor):
+    """Applies an update, and sends it once to every other node. All greet each other at the start."""
+
+    offers = "register"
+    guarantees = ()
+
+    def on_start(self, ctx: Context) -> None:
+        self.values: dict[int, int] = {}
+        ctx.broadcast(None)
+
+    def on_request(self, ctx: Context, request: Write) -> None:
+        self.values[request.id] = request.key
+        ctx.broadcast((request.id, request.key))
+        ctx.reply(request, None)
+
+    def on_message(self, ctx: Context, sender: int, message: tuple[int, int] | None) -> None:
+        self.values.update([message] if message else [])
+
+    def replicated_state(self) -> Any:
+        return set(self.values)
 
 
-class QuiescentRepeats(Repeats):
-    quiescent_protocol = True
+class FloodOfLatest(Flood):
+    def replicated_state(self) -> dict[int, int]:
+        return {key: number for number, key in sorted(self.values.items())}
+
+
+class FloodOfCount(Flood):
+    def replicated_state(self) -> int:
+        return len(self.values)
 
 
 class AppliesLast(Actor):
@@ -212,16 +236,25 @@ class Headlines(unittest.TestCase):
         self.assertEqual((metrics["cost.messages"], metrics["idle.messages"]), (12, 0))
         self.assertAlmostEqual(metrics["propagation.max"], 0.13)
 
-    def test_late_retries_count_or_get_a_caveat(self) -> None:
+    def test_late_retries_count(self) -> None:
         updates = {"at": "1010ms", "from": 0, "count": 30, "every": "500ms"}
-        lossless = scenario(nodes=2, workload={"updates": updates})
-        lossy = lossless | {"network": {"latency": "10ms", "loss": 0.4}}
-        for protocol in (Repeats, RepeatsOnTimer, RepeatsWithRounds):
-            self.assertEqual(quorate.run(lossy, protocol=protocol)["qualifiers"]["cost.messages"], {"is": "idle-retries"})
-            self.assertNotIn("cost.messages", quorate.run(lossless, protocol=protocol)["qualifiers"])
-        report = quorate.run(lossy, protocol=QuiescentRepeats)
-        self.assertNotIn("cost.messages", report["qualifiers"])
-        self.assertAlmostEqual(report["metrics"]["cost.messages"], report["metrics"]["messages.total"] / 30)
+        lossy = scenario(nodes=2, workload={"updates": updates}, network={"latency": "10ms", "loss": 0.4})
+        for protocol in (Repeats, RepeatsOnTimer):
+            report = quorate.run(lossy, protocol=protocol)
+            self.assertNotIn("cost.messages", report["qualifiers"])
+            self.assertAlmostEqual(report["metrics"]["cost.messages"], report["metrics"]["messages.total"] / 30)
+
+    def test_propagation_follows_updates_or_has_no_value(self) -> None:
+        clients = {"count": 5, "until": "1s", "rate": "100/s", "keys": 20, "mix": {"updates": 1}}
+        busy = scenario(duration="2s", workload={"clients": [clients]}, network={"latency": "100ms"})
+        for protocol in (Flood, FloodOfLatest):
+            metrics = quorate.run(busy, protocol=protocol)["metrics"]
+            self.assertEqual([metrics[name] for name in ("propagation.p50", "propagation.max", "idle.messages")], [0.1, 0.1, 0])
+        report = quorate.run(busy, protocol=FloodOfCount)
+        self.assertIsNone(report["metrics"]["propagation.p50"])
+        self.assertEqual(report["value_caveats"]["propagation.p50"], [{"is": "unseen-updates"}])
+        sparse = busy | {"workload": {"updates": {"at": "200ms", "from": 0, "count": 5, "every": "200ms"}}}
+        self.assertEqual(quorate.run(sparse, protocol=FloodOfCount)["metrics"]["propagation.max"], 0.1)
 
     def test_propagation_has_no_value_if_updates_are_applied_unseen(self) -> None:
         test = scenario(nodes=2, workload={"updates": {"at": "1s", "from": 0}}, measures={"spread": "spread(since = request)"})

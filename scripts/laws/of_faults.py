@@ -12,11 +12,10 @@ REFUSED_COUNT = 200
 
 #: The remarks that explain why a value looks better than the run was.
 ABOUT_LEFT_OUT = {
-    *("partial", "lower-bound", "abandoned-work", "never", "omits-unanswered"),
-    *("undone-work", "includes-refusals", "includes-idle", "idle-rounds", "omits-repairs", "omits-cut-off"),
-    *("last-fault-only", "no-success", "reads-differ", "new-chains", "later-work", "state-moves-on"),
+    *("partial", "lower-bound", "never", "omits-unanswered", "undone-work", "includes-refusals", "includes-idle", "omits-repairs"),
+    *("last-fault-only", "no-success", "reads-differ", "new-chains", "state-moves-on"),
 }
-ABOUT_NOTHING = ABOUT_LEFT_OUT - {"includes-idle", "idle-rounds", "new-chains"} | {"no-update"}
+ABOUT_NOTHING = ABOUT_LEFT_OUT - {"includes-idle", "new-chains"}
 
 
 def nothing_happened(protocol: Protocol) -> Iterator[Trial]:
@@ -132,6 +131,6 @@ def harmless(protocol: Protocol) -> Iterator[Trial]:
                 a, b = before["metrics"][metric.name], after["metrics"][metric.name]
                 # A time from a fault or a repair has a value as soon as there is one, and may have none if it comes late.
                 is_hit = not is_close(a, b) and not (None in (a, b) and change == "idle-degrade" and metric.says("fault|heal|repair"))
-                kinds = {"last-fault-only", "no-later-request", "ended-quiet", "never"} if change.startswith("idle") else set()
-                kinds |= {"idle-rounds"} if kinds and metric.name == "messages.vs_formula" else set()
+                kinds = {"last-fault-only", "ended-quiet", "never"} if change.startswith("idle") else set()
+                kinds |= {"includes-idle"} if kinds and metric.name == "messages.vs_formula" else set()
                 yield protocol.trial(metric, [base_name, f"{base_name}+{change}"], is_hit, shown(a, b), kinds)

@@ -25,10 +25,9 @@ def idle_tail(protocol: Protocol) -> Iterator[Trial]:
             is_hit = not is_close(a / 2, b, 0.02)
             yield protocol.trial(metric, worlds, is_hit, f"must halve: {shown(a, b)}", {"ended-quiet"})
         elif metric.name.startswith("idle."):
-            # A first election is spread over the run.
             yield protocol.trial(metric, worlds, abs(a - b) > max(0.1 * a, IDLE_NOISE[metric.name]), shown(a, b), {"rarely-idle"})
         elif metric.is_time or metric.is_unit_cost or metric.unit == "ratio" or metric.name == "messages.own":
-            kinds = {"includes-idle", "idle-rounds", "reads-differ", "state-moves-on", "lower-bound", "abandoned-work", "partial", "never"}
+            kinds = {"includes-idle", "reads-differ", "state-moves-on", "lower-bound", "partial", "never"}
             yield protocol.trial(metric, worlds, not is_close(a, b, 0.05), shown(a, b), kinds)
 
 
@@ -41,7 +40,7 @@ def time_scale(protocol: Protocol) -> Iterator[Trial]:
         if a and b and has_mean(a, b) and (a["mean"] or b["mean"]):
             factor = 4 if metric.is_time else 0.25 if metric.is_rate else 1
             detail = f"must be times {factor}: {shown(a['mean'], b['mean'])}"
-            yield protocol.trial(metric, ["slow"], is_apart(a, b, factor), detail, {"ended-quiet", "no-interval", "no-update"}, SEEDS)
+            yield protocol.trial(metric, ["slow"], is_apart(a, b, factor), detail, {"ended-quiet", "no-interval", "no-success"}, SEEDS)
 
 
 def cut_and_whole(protocol: Protocol) -> Iterator[tuple[Metric, float | None, float | None]]:

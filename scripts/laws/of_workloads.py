@@ -28,7 +28,7 @@ def same_question(protocol: Protocol) -> Iterator[Trial]:
         measured = edited(single, {"network.latency": "10ms", "measures": {"m": f"messages(during = ..{duration(at)})"}})
         early = protocol.run("one-update+measure", measured).get("metrics", {}).get("m", 0)
         is_hit, detail = early > metrics["messages.to_convergence"] / 2, f"{early} precede the update"
-        yield protocol.trial(by_name["messages.to_convergence"], ["one-update"], is_hit, detail, {"idle-rounds"})
+        yield protocol.trial(by_name["messages.to_convergence"], ["one-update"], is_hit, detail, {"includes-idle"})
     is_hit, detail = not is_close(metrics["ops.throughput"], 0.5 / at, 0.02), shown(metrics["ops.throughput"], 0.5 / at)
     yield protocol.trial(by_name["ops.throughput"], ["one-update"], is_hit, detail, {"ended-quiet"})
 

@@ -66,7 +66,8 @@ class Protocol:
             step = ["run", "s.json", "--threads", "1", "--seeds", str(seeds), "--out", "o"]
             stored = self.command.call(step, scenario=self.worlds[world], read=("o/runs.jsonl",))
             runs = [json.loads(line) for line in stored.files["o/runs.jsonl"].splitlines()]
-        return {run["qualifiers"][metric]["is"] for run in runs if metric in run.get("qualifiers", {})}
+        firsts = {run["qualifiers"][metric]["is"] for run in runs if metric in run.get("qualifiers", {})}
+        return firsts | {caveat["is"] for run in runs for caveat in run.get("value_caveats", {}).get(metric, [])}
 
     def latency_remarks(self, world: str, metric: str, seeds: int) -> set[str]:
         """What a table says about the operations behind a latency. No run stores that, since it follows from their counts."""

@@ -114,6 +114,9 @@ def compare_headlines(
     report: Json, evaluator: Evaluator, traffic: Traffic, outcome: Outcome
 ) -> None:
     for metric, value in headline_measures(evaluator, traffic).items():
+        # A commit protocol times its transactions from facts, whose fields the tables lack.
+        if outcome.family == "commit" and metric.startswith(("propagation.", "catchup.")):
+            continue
         never = report["qualifiers"].get(metric, {}).get("is") == "never"
         outcome.compare(metric, metric, NEVER if never else report["metrics"][metric], value)
     for purpose, amounts in traffic.purposes().items():

@@ -69,13 +69,23 @@ class Connectivity:
         network = Network(tables)
         self.seqs = [MISSING]
         self.groups = [network.connected()]
+        self.running_counts = [len(network.running)]
+        self.times = [MISSING]
         for fault in tables.faults:
             network.apply(fault)
             self.seqs.append(fault.seq)
             self.groups.append(network.connected())
+            self.running_counts.append(len(network.running))
+            self.times.append(fault.at_ns)
 
     def before(self, seq: int) -> set[int]:
         return self.groups[bisect_left(self.seqs, seq) - 1]
+
+    def running_before(self, seq: int) -> int:
+        return self.running_counts[bisect_left(self.seqs, seq) - 1]
+
+    def after_instant(self, at_ns: int) -> set[int]:
+        return self.groups[bisect_left(self.times, at_ns + 1) - 1]
 
     def after(self, seq: int) -> set[int]:
         return self.before(seq + 1)

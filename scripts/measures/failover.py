@@ -3,46 +3,75 @@
 from dataclasses import dataclass
 
 from .connectivity import Connectivity, Network
-from .tables import REPAIRS, Fact, Fault, Operation, Tables
+from .tables import MISSING, REPAIRS, Fact, Fault, Operation, Tables
 from .values import NEVER
 
 ENDS = ("usual-speed", "usual-disk-speed", "room-on-disk", "usual-drift", "honest")
 
 
-def counted_operations(tables: Tables) -> list[Operation]:
-    connectivity = Connectivity(tables)
-
-    def counts(o: Operation) -> bool:
-        at_end = connectivity.at_end() if o.status == "open" else connectivity.before(o.end_seq)
-        return o.node in connectivity.before(o.seq) or o.last_node in at_end
-
-    updates = [o for o in tables.operations if o.is_update]
-    return [o for o in updates or tables.operations if counts(o)]
+def fault_times(tables: Tables) -> list[int]:
+    return [f.at_ns for f in tables.faults if f.kind not in (*REPAIRS, "join", *ENDS)]
 
 
-def interruption(operations: list[Operation], fault_ns: int) -> float | None:
-    """`operations` are in the order of their requests."""
-    if later := [o for o in operations if o.ok and o.at_ns >= fault_ns]:
-        first = min(later, key=lambda o: o.end_ns)
-        earlier = [o for o in operations if o.at_ns < first.at_ns]
-        since = max([fault_ns, *(o.at_ns for o in earlier if not o.ok)])
-        pause, covered_until = 0, since
-        for operation in [*earlier, first]:
-            pause += max(0, operation.at_ns - covered_until)
-            end_ns = operation.at_ns if operation.status == "open" else operation.end_ns
-            covered_until = max(covered_until, end_ns)
-        return first.end_ns - fault_ns - pause
-    last_success = max((o.at_ns for o in operations if o.ok), default=0)
-    last = [o for o in operations if o.at_ns >= last_success]
-    if any(o.status == "open" or (not o.ok and o.end_ns >= fault_ns) for o in last):
-        return NEVER
-    return max((o.end_ns - fault_ns for o in last if o.end_ns > fault_ns), default=None)
+class Service:
+    """What the clients saw from the first fault on. The run must have a fault."""
+
+    def __init__(self, tables: Tables) -> None:
+        self.faults = fault_times(tables)
+        self.repairs = [f.at_ns for f in tables.faults if f.kind in REPAIRS]
+        self.connectivity, self.end = Connectivity(tables), tables.run.length
+        updates = [o for o in tables.operations if o.is_update] or tables.operations
+        self.updates = [o for o in updates if o.ok or self.end_of(o) >= self.faults[0]]
+        self.successes = sorted((o for o in self.updates if o.ok), key=self.end_of)
+
+    def end_of(self, o: Operation) -> float:
+        return NEVER if o.status == "open" else o.end_ns
+
+    def is_connected(self, o: Operation) -> bool:
+        groups = self.connectivity
+        at_end = groups.at_end() if o.status == "open" else groups.before(o.end_seq)
+        return o.node in groups.before(o.seq) or o.last_node in at_end
+
+    def outage_before(self, index: int) -> int:
+        success, earlier = self.successes[index], self.successes[:index]
+        served = max((o.at_ns for o in earlier), default=MISSING)
+        start = max([self.faults[0], *(o.end_ns for o in earlier[-1:])])
+        unserved = [o for o in self.updates if served < o.at_ns < success.at_ns]
+        changes = (self.faults, self.repairs)
+        spans_both = all(any(start <= at <= success.end_ns for at in times) for times in changes)
+        is_local = success.delays == 0 and success.attempts == 1
+        if is_local and not spans_both and not any(map(self.is_connected, unserved)):
+            unserved = []
+        return success.end_ns - max(start, min(o.at_ns for o in [success, *unserved]))
+
+    def has_ended_unserved(self) -> bool:
+        served = max((o.at_ns for o in self.successes), default=MISSING)
+        slowest = max((o.latency for o in self.successes), default=0)
+        fault = next((at for at in self.faults if at > served), None)
+        row = longest_row = lost = 0
+        for o in sorted(self.updates, key=lambda o: (o.at_ns, o.operation)):
+            if o.at_ns <= served:
+                row = 0 if o.ok else row + 1
+                longest_row = max(longest_row, row)
+                continue
+            if self.successes and self.end_of(o) < self.successes[-1].end_ns:
+                continue
+            hangs = o.status == "open" and self.end - o.at_ns > slowest
+            follows_fault = fault is not None and self.end_of(o) >= fault
+            if self.is_connected(o) and (hangs or follows_fault):
+                return True
+            lost += hangs or o.status != "open"
+        return lost >= 20 or (lost >= 3 and lost > longest_row)
 
 
 def interruptions(tables: Tables) -> list[float]:
-    operations = counted_operations(tables)
-    instants = {f.at_ns for f in tables.faults if f.kind not in (*REPAIRS, "join", *ENDS)}
-    return [time for at_ns in instants if (time := interruption(operations, at_ns)) is not None]
+    if not fault_times(tables):
+        return []
+    service = Service(tables)
+    if service.has_ended_unserved():
+        return [NEVER]
+    later = [index for index, o in enumerate(service.successes) if o.end_ns >= service.faults[0]]
+    return [service.outage_before(index) for index in later]
 
 
 @dataclass
@@ -90,11 +119,12 @@ def times_without_leader(tables: Tables) -> list[float]:
     leadership = Leadership(tables)
     rows: list[Fact | Fault] = [*(f for f in tables.facts if f.leadership), *tables.faults]
     times: list[float] = []
-    lost_ns, had_leader = None, False
+    lost_ns, had_leader, has_fault = None, False, False
     for row in sorted(rows, key=lambda row: row.seq):
         leadership.apply(row)
         has_leader = leadership.has_leader()
-        if had_leader and not has_leader and isinstance(row, Fault):
+        has_fault |= isinstance(row, Fault) and row.kind not in (*REPAIRS, "join", *ENDS)
+        if had_leader and not has_leader and has_fault:
             lost_ns = row.at_ns
         elif has_leader and lost_ns is not None:
             times.append(row.at_ns - lost_ns)

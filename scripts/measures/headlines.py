@@ -1,12 +1,16 @@
 """The ten measures of docs/headlines.md. Unlike a general metric, each tells `NEVER` from no value."""
 
+from collections import Counter
+from itertools import pairwise
+
+from .connectivity import Connectivity
 from .events import Evaluator, Measure, summarise
 from .failover import interruptions, times_without_leader
-from .tables import SECOND, Tables
-from .traffic import READS, UNITS, UNREQUESTED, UPDATES, Purpose, Traffic
+from .tables import REPAIRS, SECOND, Tables
+from .traffic import IDLE, READS, UNITS, UNREQUESTED, UPDATES, Purpose, Traffic, amount, kind_of
 from .values import NEVER, Value, Values, ratio, seconds_or_never
 
-# With less idle time than this part of the run, `idle.*` is an upper bound.
+# With less idle time than this part of the run, its traffic says nothing.
 LEAST_IDLE_PARTS = 20
 
 
@@ -25,11 +29,41 @@ def idle_rate(traffic: Traffic, unit: str) -> Value:
     time, idle_time = traffic.node_times()
     if not time:
         return None
-    other = traffic.total(unit, Purpose.OTHER_IDLE)
-    rate = (other + traffic.total(unit, *UNREQUESTED)) / time
+    rounds, length = traffic.whole_rounds()
+    at_rest = sum(amount(m)[unit] for m in rounds) / max(length * traffic.phases[-1].running, 1)
+    unobserved = traffic.periodic - set(map(kind_of, rounds))
+
+    sums = Counter[Purpose]()
+    for row in (row for row in traffic.rows if kind_of(row) in unobserved):
+        if not traffic.is_declared_silent(row):
+            sums[traffic.first_purposes[row.seq]] += amount(row)[unit]
+        elif traffic.final_purpose(row) in IDLE:
+            sums[Purpose.HEARTBEAT] += amount(row)[unit]
+    rate = sum(sums[purpose] for purpose in (Purpose.OTHER_IDLE, *UNREQUESTED)) / time
     if LEAST_IDLE_PARTS * idle_time >= time:
-        rate = min(other / idle_time, rate)
-    return (traffic.total(unit, Purpose.HEARTBEAT) / time + rate) * SECOND
+        rate = min(sums[Purpose.OTHER_IDLE] / idle_time, rate)
+    return (at_rest + sums[Purpose.HEARTBEAT] / time + rate) * SECOND
+
+
+def catch_up_times(evaluator: Evaluator) -> list[float]:
+    tables, connectivity = evaluator.tables, Connectivity(evaluator.tables)
+    instants = {instant.at_ns: instant.held for instant in evaluator.instants}
+    times = sorted({*instants, *(fault.at_ns for fault in tables.faults)})
+    for earlier, at_ns in pairwise(times):
+        instants.setdefault(at_ns, instants[earlier])
+
+    def has_caught_up(at_ns: int, due: set[int]) -> bool:
+        held, connected = instants[at_ns], connectivity.after_instant(at_ns)
+        near = [updates for node, updates in held.items() if node in connected]
+        out_of_reach = set().union(*held.values()).difference(*near)
+        return bool(held) and all(due - out_of_reach <= updates for updates in near)
+
+    def wait(start: int, seq: int) -> float:
+        due = {a.update for a in evaluator.acknowledged if a.seq < seq}
+        return next((at - start for at in times if at >= start and has_caught_up(at, due)), NEVER)
+
+    repairs = {fault.at_ns: fault.seq for fault in tables.faults if fault.kind in REPAIRS}
+    return [wait(start, seq) for start, seq in repairs.items()]
 
 
 def propagation(evaluator: Evaluator) -> Values:
@@ -58,5 +92,5 @@ def headline_measures(evaluator: Evaluator, traffic: Traffic) -> Values:
         **propagation(evaluator),
         "failover.time": longest(interruptions(tables)),
         "failover.leader": longest(times_without_leader(tables)),
-        "catchup.time": longest(evaluator.times(Measure("catch_up")) if tables.updates else []),
+        "catchup.time": longest(catch_up_times(evaluator) if tables.updates else []),
     }

@@ -32,7 +32,8 @@ class Phase(Row):
     """What holds from an event until the next phase."""
 
     outstanding: Subject | None
-    connected: set[int]
+    owes_read: bool
+    running: int
 
 
 def steps(tables: Tables) -> Iterator[Step]:
@@ -129,7 +130,7 @@ def phases(tables: Tables) -> list[Phase]:
         *acknowledgements(tables),
         *steps(tables),
     ]
-    found = [Phase(MISSING, 0, None, connectivity.before(0))]
+    found = [Phase(MISSING, 0, None, False, connectivity.running_before(0))]
     for seq, group in groupby(sorted(rows, key=lambda row: row.seq), lambda row: row.seq):
         connected = connectivity.after(seq)
         for row in group:
@@ -138,7 +139,8 @@ def phases(tables: Tables) -> list[Phase]:
             else:
                 lag.apply(row)
         debts.keep_only(connected)
-        found.append(
-            Phase(seq, row.at_ns, "updates" if lag.exists(connected) else debts.owed(), connected)
-        )
+        outstanding = "updates" if lag.exists(connected) else debts.owed()
+        owes_read = not debts.updates.issuperset(debts.debtors)
+        running = connectivity.running_before(seq + 1)
+        found.append(Phase(seq, row.at_ns, outstanding, owes_read, running))
     return found

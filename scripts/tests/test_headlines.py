@@ -61,32 +61,26 @@ class Headlines(unittest.TestCase):
                 Update(*at(1, 1), 0, "gain", 0),
                 Update(*at(5), 1, "gain", 0),
             ],
-            messages=[Message(*at(3), 0, 1, 10), Message(*at(6), 0, 1, 20)],
+            messages=[Message(*at(3), 0, 1, 10), Message(*at(16), 0, 1, 20)],
         )
         self.check(tables, {"cost.bytes": 10, "propagation.max": 4})
         tables.run.keeps = "surviving"
         self.check(tables, {"cost.bytes": 0})
 
-    def test_the_time_before_a_late_first_report_is_not_idle(self) -> None:
+    def test_a_kind_is_work_unless_it_goes_on_at_rest(self) -> None:
         tables = cluster(
             2,
             operations=[Operation(*at(1), *at(2))],
-            states=[State(*at(0), 0, "a")],
-            updates=[Update(*at(5), 0, "begin", 0), Update(*at(5), 0, "gain", 0)],
-            messages=[
-                Message(*at(3), 0, 1, 10),
-                Message(*at(4), 0, 1, 20, kind="beat", role="retry"),
-                Message(*at(6), 0, 1, 40),
-            ],
+            messages=[Message(*at(3), 0, 1, 10), Message(*at(4), 0, 1, 20, kind="beat")],
         )
-        self.check(tables, {"cost.bytes": 10, "propagation.p50": NEVER})
-        tables.states.clear()
-        self.check(tables, {"cost.bytes": 0})
+        self.check(tables, {"cost.bytes": 10, "idle.bytes": 0})
+        tables.messages += [Message(*at(second), 0, 1, 40) for second in (12, 16)]
+        self.check(tables, {"cost.bytes": 0, "idle.bytes": 5})
 
-    def test_a_pause_of_the_clients_is_no_part_of_a_failover(self) -> None:
+    def test_a_failed_update_is_unserved_until_the_next_success(self) -> None:
         operations = [Operation(*at(1), *at(4), "unknown"), Operation(*at(7), *at(8))]
         tables = cluster(3, operations=operations, faults=[Fault(*at(2), "crash", 2)])
-        self.check(tables, {"failover.time": 3, "failover.leader": None})
+        self.check(tables, {"failover.time": 6, "failover.leader": None})
         operations.pop()
         self.check(tables, {"failover.time": NEVER})
 

@@ -1,6 +1,6 @@
 //! Tests that a comparison of protocols measures the protocols, and not the timers or counters of their implementations.
 
-use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, run, sample, words};
+use crate::common::{TestFolder, assert_contains, assert_says, check, collapse_whitespace, effort, run, sample, words};
 use serde_json::Value;
 
 fn scenario(keys: &str) -> TestFolder {
@@ -69,16 +69,16 @@ fn plumtree_has_heartbeats_of_one_size() {
         "nodes = 12\nduration = '4s'\nprotocol = 'plumtree'\nnetwork.topology = { random-regular.degree = 3 }\n\
          network.latency = { uniform = ['10ms', '50ms'] }\n\
          workload.clients = [{ count = 12, until = '3s', rate = '10/s', ask = 'any', mix = { updates = 1 } }]\n\
-         [expect]\nsize = 'bytes(kind = heartbeat) / messages(kind = heartbeat) == 13'\nrare = 'messages(kind = ids) <= 5'",
+         [expect]\nsize = 'bytes(kind = heartbeat) / messages(kind = heartbeat) == 13B'\nrare = 'messages(kind = ids) <= 5'",
     );
-    check(&folder.run(&words("run s.toml")), 0, &["2 expectations"]);
+    assert_says(&folder.run(&words("run s.toml")), 0, &["2 expectations"]);
 }
 
 #[test]
 fn a_generation_is_never_used_twice() {
     // Node 0 loses its disk at the restarts 1, 256 and 257, and is the origin of an update in each generation.
     let crash = |index: u32| format!("{{ at = '{}ms', crash = 0, for = '1ms' }}", 3_000 + 2 * index);
-    let wipe = |seconds| format!("{{ at = '{seconds}s', wipe = 0, for = '1ms' }}");
+    let wipe = |seconds| format!("{{ at = '{seconds}s', wipe = 0 }}, {{ at = '{seconds}s', crash = 0, for = '1ms' }}");
     let faults = Vec::from_iter([1, 5, 7].map(wipe).into_iter().chain((2..256).map(crash))).join(", ");
     let folder = scenario(&format!(
         "nodes = 3\nduration = '30s'\nprotocol = 'g-counter'\nfaults = [{faults}]\n\
@@ -87,14 +87,14 @@ fn a_generation_is_never_used_twice() {
     for protocol in sample(2, ["g-counter", "riak-counter", "or-set", "hybrid-counter"]) {
         assert_eq!(report(&folder, &format!("--set protocol={protocol}"))["verdict"], "held", "{protocol}");
     }
-    check(&folder.run(&words("run s.toml --set protocol=bounded-counter")), 3, &["n0 has used up its rising generations"]);
+    assert_says(&folder.run(&words("run s.toml --set protocol=bounded-counter")), 3, &["n0 has used up its rising generations"]);
 }
 
 #[test]
 fn a_run_without_a_further_generation_is_undecided() {
     let folder = scenario(
         "nodes = 2\nduration = '10s'\nprotocol = 'g-counter'\nworkload.updates = { at = '1ms', from = 0 }\n\
-         nemesis = { spare = 'none', wipe = { every = '5ms', lasts = '1ms' } }\nexpect.cheap = 'messages.total < 1000000'",
+         nemesis = { spare = 'none', quiet = '1s', wipe.every = '1ms', crash = { every = '5ms', lasts = '1ms' } }\nexpect.cheap = 'messages.total < 1000000'",
     );
     let run = report(&folder, "");
     assert_eq!((&run["verdict"], &run["ended"]["because"]), (&"undecided".into(), &"counter used up".into()));
@@ -163,7 +163,7 @@ fn any_broadcast_can_be_held_to_each_order() {
         let expect = "expect = { a = 'fifo-order', b = 'causal-order', c = 'total-order' }";
         let folder = scenario(&format!("nodes = 3\nduration = '3s'\nprotocol = '{protocol}'\n{workload}\n{expect}"));
         let run = report(&folder, "");
-        assert_eq!([0, 1, 2].map(|index| run["expectations"][index]["standing"] == "held"), held, "{protocol}: {run}");
+        assert_eq!([0, 1, 2].map(|index| run["expectations"][index]["verdict"] == "held"), held, "{protocol}: {run}");
     }
     let folder = scenario(&format!("nodes = 3\nduration = '1s'\nprotocol = 'causal-broadcast'\n{concurrent}"));
     assert_contains(&collapse_whitespace(&folder.run(&words("run s.toml")).success()), &["Order causal order held"]);
@@ -179,4 +179,16 @@ fn a_varied_protocol_ignores_the_settings_that_it_lacks() {
     check(&output, 0, &notes);
     check(&folder.run(&words("run s.toml --set protocol=epaxos --set election-mx=2s")), 2, &["unknown key"]);
     check(&run(&words("run epaxos/conflict --set first-leader=0")), 2, &["epaxos has no leader"]);
+}
+
+#[test]
+fn a_coordinator_that_learns_of_the_abort_from_a_peer_retries() {
+    // The request for a vote is lost, so n1 answers the inquiry of n0 with an abort.
+    let folder = scenario(
+        "nodes = 2\nduration = '60s'\nnetwork.latency = '5ms'\n\
+         protocol.two-phase-commit = { prepare-timeout = '10s', commit-timeout = '1s' }\n\
+         workload.transactions = { at = '100ms', from = 0, updates = 2 }\n\
+         faults = [{ at = '50ms', partition.isolate = 1, for = '200ms' }]",
+    );
+    assert_eq!(metric(&report(&folder, ""), "ops.ok"), 1.0);
 }

@@ -19,7 +19,7 @@ fn a_copy_has_the_real_source_a_pinned_version_and_a_comparison() {
 #[test]
 fn a_copy_lacks_the_other_protocols_of_its_family() {
     let folder = TestFolder::new();
-    folder.run(&words("new mine --from epaxos --crate")).success();
+    check(&folder.run(&words("new mine --from epaxos --crate")), 0, &["wrote mine/"]);
     let source = root().join("crates/families/consensus/src/epaxos/rounds.rs");
     assert_eq!(folder.read("mine/src/epaxos/rounds.rs"), std::fs::read_to_string(source).unwrap());
     let library = folder.read("mine/src/lib.rs");

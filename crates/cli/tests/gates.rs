@@ -1,6 +1,6 @@
 //! Tests `check --against` with and without `ci.gate = "headlines"`.
 
-use crate::common::{Output, TestFolder, assert_contains, check, collapse_whitespace, items, words};
+use crate::common::{Output, TestFolder, assert_contains, assert_says, check, items, words};
 use serde_json::Value;
 
 const GATE: &str = "--set ci.gate=headlines";
@@ -15,12 +15,6 @@ workload.clients = [{ count = 1, at = '900ms', until = '2500ms', think = '50ms',
 
 fn against(scenario: &str, flags: &str) -> Output {
     TestFolder::with("s.toml", scenario).run(&words(&format!("check s.toml --against s.toml {flags}")))
-}
-
-#[track_caller]
-fn assert_says(output: &Output, status: i32, parts: &[&str]) {
-    check(output, status, &[]);
-    assert_contains(&collapse_whitespace(&output.stdout), parts);
 }
 
 fn comparison<'d>(document: &'d Value, name: &str) -> &'d Value {
@@ -124,7 +118,7 @@ fn a_stored_base_is_compared_on_what_it_has() {
     folder.run(&words("run s.toml --seeds 20 --out before")).success();
     let gate = |flags: &str| folder.run(&words(&format!("check s.toml --against before {GATE} {flags}")));
     assert_says(&gate(""), 0, &["Every run is identical"]);
-    assert_says(&gate("--set interval=985ms"), 3, &["used 20 of at most 20 seeds", "store the base with --seeds 80"]);
+    assert_says(&gate("--set interval=1030ms"), 3, &["used 20 of at most 20 seeds", "store the base with --seeds 80"]);
     let as_released = |line: &str| {
         let mut run: Value = serde_json::from_str(line).unwrap();
         let is_headline =

@@ -1,6 +1,9 @@
 //! Tests the headline measures against values that follow from the protocols, and that reports lead with them.
 
-use crate::common::{TestFolder, assert_contains, collapse_whitespace, effort, items, listed_protocols, run, select, words};
+use crate::common::{
+    TestFolder, assert_contains, assert_says, check, collapse_whitespace, effort, items, listed_protocols, root, run, select,
+    words,
+};
 use serde_json::Value;
 
 const FIVE_NODES: &str = "schema = 2\nname = 'ten'\nprotocol = 'raft'\nnodes = 5\nduration = '40s'\nnetwork.latency = '10ms'\n";
@@ -67,12 +70,7 @@ fn the_cost_does_not_depend_on_the_duration() {
         // Reads shift the timers of PBFT, which then really sends fewer needless retries.
         let cost = metric(&plain, "cost.messages") - metric(&plain, "messages.needless") / 10.0;
         let cut = five_nodes(&format!("{TEN_UPDATES}faults = [{{ at = '8015ms', partition.isolate = [4] }}]"));
-        if protocol == "isis-broadcast" {
-            // It waits for the proposal of every node, so the work never ends.
-            assert_eq!(report(&cut, "--set protocol=isis-broadcast")["qualifiers"]["cost.messages"]["is"], "lower-bound");
-        } else {
-            check_cost(&cut, protocol);
-        }
+        check_cost(&cut, protocol);
         let with_reads =
             five_nodes(&format!("{TEN_UPDATES}workload.reads = {{ at = '3500ms', count = 9, every = '3s', from = 0 }}"));
         let with_reads = report(&with_reads, &format!("--set protocol={protocol}"));
@@ -80,40 +78,111 @@ fn the_cost_does_not_depend_on_the_duration() {
     }
 }
 
+fn scenario(keys: &str) -> TestFolder {
+    TestFolder::with("s.toml", format!("schema = 2\nname = 's'\nnetwork.latency = {{ uniform = ['4ms', '6ms'] }}\n{keys}"))
+}
+
+/// A value that has no mark.
+#[track_caller]
+fn plain(report: &Value, name: &str) -> f64 {
+    assert_eq!(report["qualifiers"].get(name), None, "{name}");
+    metric(report, name)
+}
+
 #[test]
-fn a_cost_says_what_it_leaves_out() {
+fn traffic_to_a_node_that_is_cut_off_counts() {
     let folder = five_nodes(&format!("{TEN_UPDATES}first-leader = 0\nfaults = [{{ at = '1s', partition.isolate = [4] }}]"));
-    let cut = report(&folder, "");
-    assert_eq!(metric(&cut, "cost.messages"), 6.0);
-    assert_contains(&cut["qualifiers"]["cost.messages"].to_string(), &["omits-cut-off"]);
-    assert_contains(&text(&folder, ""), &["of nodes that were down or cut off"]);
+    let run = report(&folder, "--set measures.again=messages(kind=append-again)");
+    let (cost, retries) = (plain(&run, "cost.messages"), metric(&run, "again"));
+    assert_near(cost, 7.0 + retries / 10.0, 0.05);
+    assert_eq!(plain(&report(&folder, "--set duration=80s"), "cost.messages"), cost);
     assert_contains(&text(&five_nodes(TEN_UPDATES), "--set protocol=pbft --full"), &["= 20 commit + 16 prepare + 4 pre-prepare"]);
+
+    let flood = scenario(
+        "duration = '10s'\nnodes = 8\nprotocol.flooding-broadcast = { resend = '200ms', adaptive-resend = false }\n\
+         network.topology = 'ring'\nworkload.updates = { at = '1s', from = 0, count = 20, every = '250ms' }\n\
+         faults = [{ at = '2s', for = '2s', crash = 5 }]\nci.gate = 'headlines'",
+    );
+    let run = report(&flood, "--set resend=15ms");
+    assert_eq!(plain(&run, "cost.messages"), metric(&run, "messages.total") / 20.0);
+    assert_says(&flood.run(&words("check s.toml --against s.toml --set resend=15ms")), 1, &["cost.messages"]);
 }
 
 #[test]
-fn a_cost_is_no_lower_bound_if_the_nodes_have_given_up() {
-    let folder = five_nodes("workload.updates = { at = '1s', from = 0 }");
-    let alone = report(&folder, "--set protocol=local");
-    assert_eq!(alone["qualifiers"]["cost.messages"]["is"], "abandoned-work");
-}
-
-#[test]
-fn an_idle_rate_is_marked_if_it_includes_a_silent_start() {
-    for (first_update, is_marked) in [("1s", false), ("20s", true)] {
-        let folder = five_nodes(&format!("workload.updates = {{ at = '{first_update}', from = 0 }}"));
-        let push = report(&folder, "--set protocol=gossip --set mode=push --set fanout=1 --set interval=500ms");
-        assert_eq!(push["qualifiers"]["idle.messages"]["is"] == "silent-start", is_marked, "{}", push["qualifiers"]);
-        assert_near(metric(&push, "idle.messages"), if is_marked { 1.0 } else { 2.0 }, 0.1);
-        assert_eq!(report(&folder, "")["qualifiers"].get("idle.messages"), None, "Raft has heartbeats from its start");
+fn reads_are_neither_cost_nor_idle_traffic() {
+    let folder = scenario(
+        "duration = '4s'\nnodes = 5\nprotocol = 'raft'\nworkload.clients = [\
+         { count = 3, at = '1s', until = '3s', rate = '20/s', mix.updates = 1, ask = 'sticky' },\
+         { count = 3, at = '1s', until = '3s', rate = '1000/s', mix.reads = 1, ask = 'sticky' }]",
+    );
+    for reads_until in ["3s", "4s"] {
+        let run = report(&folder, &format!("--set workload.clients.1.until={reads_until}"));
+        assert_near(plain(&run, "cost.messages"), 8.0, 0.05);
+        assert_near(plain(&run, "idle.messages"), 32.0, 0.1);
     }
 }
 
 #[test]
-fn a_cost_is_marked_if_late_retries_count_as_idle() {
-    let folder = five_nodes(&format!("{TEN_UPDATES}first-leader = 0"));
-    assert_eq!(report(&folder, "")["qualifiers"].get("cost.messages"), None);
-    let lossy = report(&folder, "--set network.loss=0.3");
-    assert_eq!(lossy["qualifiers"]["cost.messages"]["is"], "idle-retries", "{}", lossy["ledger"]);
+fn the_tail_of_the_work_is_no_idle_traffic() {
+    let deltas = scenario(
+        "duration = '10s'\nnodes = 5\nprotocol.pn-counter = { replication = 'delta', spread = 'direct', interval = '500ms' }\n\
+         workload.clients = [{ count = 5, at = '1s', until = '6s', rate = '10/s', mix.updates = 1 }]",
+    );
+    let rumor = scenario(
+        "duration = '100s'\nnodes = 20\nprotocol.rumor-mongering = { feedback = false, k = 20 }\n\
+         workload.updates = { at = '500ms', from = 0 }",
+    );
+    for run in [report(&deltas, ""), report(&rumor, "")] {
+        assert_eq!((plain(&run, "idle.messages"), plain(&run, "cost.messages")), (0.0, metric(&run, "messages.per_op")));
+    }
+    let restless = report(&deltas, "--set duration=6s");
+    assert_eq!(restless["value_caveats"]["idle.messages"][0]["is"], "rarely-idle");
+}
+
+#[test]
+fn an_idle_rate_is_that_of_the_rest() {
+    let growing = scenario(
+        "duration = '10s'\nnodes = 3\nprotocol.or-set.interval = '200ms'\nmeasures.last = 'bytes(during = 9s..10s)'\n\
+         workload.clients = [{ count = 3, at = '1s', until = '7s', rate = '10/s' }]",
+    );
+    for duration in ["10s", "20s"] {
+        let run = report(&growing, &format!("--set duration={duration}"));
+        assert_near(plain(&run, "idle.bytes"), metric(&run, "last") / 3.0, 0.01);
+    }
+    // The silence before the first update does not count, and neither does the place of the last round.
+    let folder = five_nodes("workload.updates = { at = '30s', from = 0 }");
+    for start in ["together", "spread"] {
+        let flags = format!("--set protocol=gossip --set mode=push --set fanout=1 --set interval=700ms --set start={start}");
+        assert_near(plain(&report(&folder, &flags), "idle.messages"), 1.0 / 0.7, 1e-9);
+    }
+}
+
+#[test]
+fn needless_retries_mark_only_the_traffic() {
+    let folder = five_nodes("workload.updates = { at = '1s', from = 0, count = 20, every = '370ms' }");
+    let flags = "--seeds 1 --set protocol=isis-broadcast --set adaptive-resend=false --vary network.latency=300ms --columns";
+    assert_contains(&text(&folder, &format!("{flags} cost.messages")), &["needless retries raised", "adaptive-resend=true"]);
+    assert!(!text(&folder, &format!("{flags} propagation.max")).contains('*'));
+}
+
+#[test]
+fn a_full_pipeline_marks_the_latency_of_epaxos() {
+    let folder = scenario(
+        "duration = '9s'\nnodes = 5\nprotocol.epaxos.pipeline = 128\nregions = ['ireland', 'n-california', 'singapore', 'canada', 'sao-paulo']\n\
+         network.matrix.name = 'ec2-2021-02-13'\nworkload.clients = [{ count = 5, until = '5s', rate = '200/s', mix.updates = 1 }]",
+    );
+    assert_contains(&text(&folder, "--seeds 1 --columns op.latency_p50"), &["pipeline (128) bounds the chains of dependencies"]);
+}
+
+#[test]
+fn a_commit_propagates_among_its_participants() {
+    let folder = five_nodes("workload.transactions = { at = '1s', from = 4, updates = 3 }");
+    for (protocol, time) in [("two-phase-commit", 0.03), ("three-phase-commit", 0.05)] {
+        assert_eq!(plain(&report(&folder, &format!("--set protocol={protocol}")), "propagation.max"), time);
+    }
+    // The participant misses the decision, and asks for it when it restarts.
+    let run = report(&folder, "--set protocol=two-phase-commit --set faults=[{at='1025ms',for='2s',crash=1}]");
+    assert_eq!((plain(&run, "propagation.max"), plain(&run, "catchup.time")), (0.03, 0.02));
 }
 
 #[test]
@@ -227,7 +296,8 @@ measures.elected = "first(facts(kind = elected), since = faults(kind = crash))"
         let runs: Vec<Value> = folder.read(&format!("{loss}/runs.jsonl")).lines().map(|line| line.parse().unwrap()).collect();
         let times: Vec<[f64; 2]> =
             runs.iter().filter_map(|run| Some([run["metrics"]["failover.leader"].as_f64()?, metric(run, "elected")])).collect();
-        assert!(times.iter().all(|[failover, elected]| failover == elected), "{times:?}");
+        // With loss, a later leader may be lost for longer.
+        assert!(times.iter().all(|[failover, elected]| failover == elected || loss != "0" && failover > elected), "{times:?}");
         times.iter().map(|[failover, _]| failover).sum::<f64>() / times.len() as f64
     };
     let (lossless, lossy) = (mean("0"), mean("0.2"));
@@ -244,38 +314,78 @@ fn a_pause_of_the_clients_is_no_outage() {
     let recovered = report(&sparse, "");
     assert!((0.1..1.0).contains(&metric(&recovered, "failover.leader")), "{}", recovered["metrics"]);
     assert!(metric(&recovered, "failover.time") < 0.05, "{}", recovered["metrics"]);
-    assert_contains(&text(&sparse, ""), &["clients paused, so the outage may have lasted 2.0"]);
-
-    // Other updates overtake the first one after the fault.
-    let overtaken = five_nodes(
-        "faults = [{ at = '2s', degrade = { around = 0, delay = '5ms' } }]\n\
-         workload.updates = [{ at = '5000ms', from = 0 }, { at = '5001ms', from = '1..3' }]",
-    );
-    let overtaken = report(&overtaken, "--set protocol=quorum-store --set nodes=3");
-    assert!((0.02..0.07).contains(&metric(&overtaken, "failover.time")), "{}", overtaken["metrics"]);
+    assert_contains(&text(&sparse, ""), &["the pauses of the clients decide this; raise their rate"]);
 
     let follower = report(&five_nodes(&format!("{updates}faults = [{{ at = '3s', crash = [4] }}]")), "");
     assert_eq!(follower["metrics"]["failover.leader"], Value::Null);
 }
 
 #[test]
-fn clients_that_ask_only_a_crashed_node_have_not_paused() {
-    let folder = five_nodes(
-        "faults = [{ at = '1050ms', for = '1s', crash = 0 }]\nfirst-leader = 0\n\
-         workload.updates = { at = '500ms', from = 0, count = 25, every = '100ms', timeout = '1s' }",
-    );
-    assert_eq!(report(&folder, "--set duration=4s")["qualifiers"]["failover.time"]["is"], "misdirected");
+fn an_outage_is_the_longest_gap_that_clients_saw() {
+    let clients = "duration = '8s'\nnodes = 3\nprotocol = 'raft'\nfirst-leader = 0\nhosts.service = '200us'\n\
+        workload.clients = [{ count = 5, at = '1s', until = '7s', rate = '100/s', mix.updates = 1, ask = 'sticky', timeout = '500ms', \
+        retries = { attempts = 20, patience = '200ms', elsewhere = true } }]";
+    for fault in ["crash = 'leader'", "slow = { nodes = 0, factor = 50 }", "degrade = { within = 'all', loss = 0.9 }"] {
+        let run = report(&scenario(&format!("{clients}\nfaults = [{{ at = '2s', for = '2s', {fault} }}]")), "");
+        assert_near(plain(&run, "failover.time"), metric(&run, "writes.longest_gap"), 0.1);
+        if fault.starts_with("degrade") {
+            assert_near(plain(&run, "failover.leader"), metric(&run, "leader.longest_gap"), 0.01);
+        }
+    }
+    let flapping = run(&words("run raft/flapping-link-without-pre-vote --format json")).json();
+    assert_near(metric(&flapping, "failover.time"), metric(&flapping, "writes.longest_gap"), 0.1);
+    assert!(metric(&flapping, "failover.leader") > 0.0);
 }
 
 #[test]
-fn a_failover_says_if_some_operations_went_on_failing() {
-    let folder = five_nodes(
-        "faults = [{ at = '1s', crash = [3, 4] }]\nworkload.contacts = [0, 1, 2]\n\
-         workload.clients = [{ count = 3, every = '20ms', keys = 50, until = '3s', timeout = '300ms' }]",
+fn an_outage_does_not_depend_on_the_node_that_clients_ask() {
+    let folder = scenario(
+        "duration = '12s'\nnodes = 4\nprotocol = 'two-phase-commit'\nfaults = [{ at = '3s', for = '3s', crash = 0 }]\n\
+         workload.transactions = [{ at = '1s', from = 0, count = 40, every = '200ms', updates = 4, timeout = '2s' }]",
     );
-    let flags = "--set protocol=quorum-store --set duration=4s";
-    assert_eq!(report(&folder, flags)["qualifiers"]["failover.time"]["is"], "partly-served");
-    assert_contains(&text(&folder, flags), &["some still failed or hung after that"]);
+    assert_near(plain(&report(&folder, ""), "failover.time"), 3.0, 0.01);
+    let lasting = report(&folder, "--set faults=[{at='3s',crash=0}]");
+    assert_eq!(lasting["qualifiers"]["failover.time"]["is"], "never");
+}
+
+#[test]
+fn a_protocol_that_makes_no_client_wait_has_no_outage() {
+    let folder = scenario(
+        "duration = '8s'\nnodes = 3\nprotocol = 'g-counter'\nfaults = [{ at = '2s', crash = 0 }]\n\
+         workload.clients = [{ count = 3, until = '6s', every = '20ms', ask = 'any', mix.updates = 1 }]",
+    );
+    assert_eq!(plain(&report(&folder, ""), "failover.time"), 0.0);
+}
+
+#[test]
+fn a_catch_up_does_not_wait_for_a_replica_that_is_still_cut_off() {
+    let folder = scenario(
+        "duration = '6s'\nnodes = 5\nprotocol = 'raft'\nfirst-leader = 0\n\
+         workload.clients = [{ count = 3, at = '500ms', until = '5s', think = '20ms', mix.updates = 1, ask = 'sticky' }]\n\
+         faults = [{ at = '1s', for = '1s', partition.isolate = 4 }, { at = '1500ms', for = '3s', partition.isolate = 3 }]",
+    );
+    assert!((0.01..0.15).contains(&plain(&report(&folder, ""), "catchup.time")));
+}
+
+/// The files were written by 4400607a.
+#[test]
+fn nothing_compares_the_earlier_definitions_with_these() {
+    let folder = TestFolder::new();
+    for name in ["s.toml", "base/runs.jsonl", "certificate.json"] {
+        let path = root().join("crates/cli/tests/released-headlines").join(name);
+        folder.write(name, std::fs::read_to_string(path).unwrap());
+    }
+    let gate = folder.run(&words("check s.toml --against base"));
+    assert_says(&gate, 3, &["not compared: the headline measures", "messages.total", "measured the base in another way"]);
+    folder.run(&words("run s.toml --seeds 2 --out new")).success();
+    assert_says(&folder.run(&words("diff base new")), 0, &["not compared: cost.messages"]);
+    check(&folder.run(&words("diff base new --metric cost.messages")), 2, &["cannot compare cost.messages"]);
+    assert_says(&folder.run(&words("diff base base --metric cost.messages")), 0, &["run it again"]);
+    assert_says(
+        &folder.run(&words("verify certificate.json")),
+        0,
+        &["VERIFIED", "Corrected since", "cost.messages: 6 in the certificate"],
+    );
 }
 
 #[test]
@@ -296,4 +406,26 @@ fn lists_and_descriptions_lead_to_the_headlines() {
     assert_contains(&collapse_whitespace(&run(&words("describe messages.per_op")).success()), &["cost.messages"]);
     let listed = run(&words("list metrics --format json")).json();
     assert!(items(&listed).iter().any(|metric| metric["name"] == "catchup.time"), "{listed:.200}");
+}
+
+const COMMIT_WITH_A_CRASH: &str = "schema = 2\nname = 's'\nprotocol = 'two-phase-commit'\nnodes = 3\nduration = '20s'\n\
+    network.latency = '5ms'\nfaults = [{ at = '1s', crash = 2, for = '2s' }]\n";
+
+#[test]
+fn updates_that_failed_before_the_last_success_make_no_outage_final() {
+    // The first client gets its answer after the restart, long after n2 has left the second without one.
+    let workload = "workload.transactions = [{ at = '1100ms', from = 0, updates = 3 }, { at = '1200ms', from = 2, updates = 1, \
+        count = 4, every = '10ms' }]\n";
+    let folder = TestFolder::with("s.toml", format!("{COMMIT_WITH_A_CRASH}{workload}"));
+    let report = report(&folder, "");
+    assert!(metric(&report, "ops.refused") >= 3.0);
+    assert_near(metric(&report, "failover.time"), metric(&report, "op.latency_max"), 0.01);
+}
+
+#[test]
+fn an_outage_in_which_updates_were_declined_is_marked() {
+    let workload = "workload.transactions = { at = '5s', from = 0, updates = 2, count = 10, every = '1s' }\n";
+    let folder = TestFolder::with("s.toml", format!("{COMMIT_WITH_A_CRASH}{workload}"));
+    assert_contains(&text(&folder, "--set vote-no.nodes=1"), &["overdrafts and no votes count as unserved"]);
+    assert!(!text(&folder, "").contains("overdrafts"));
 }

@@ -42,9 +42,9 @@ fn a_time_says_how_many_waits_it_leaves_out() {
         faults = [{ at = '2500ms', partition.isolate = 0 }]\nworkload.updates = { at = '1s', from = 0, count = 10, every = '1s' }
         expect.fast = 'outbox.lag_p99 <= 100ms'";
     for flags in ["", "--full"] {
-        assert_contains(&text(stuck, flags), &["ms*", "outbox.lag_p99: 8 of 10 waits outlasted the run, after up to 17s"]);
+        assert_contains(&text(stuck, flags), &["ms*", "outbox.lag_p99: 8 of 10 waits had not ended, after up to 17s"]);
     }
-    assert_contains(&text(stuck, "--seeds 2 --columns outbox.lag"), &["16 of 20 waits outlasted their runs, after up to 17s"]);
+    assert_contains(&text(stuck, "--seeds 2 --columns outbox.lag"), &["16 of 20 waits had not ended, after up to 17s"]);
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_run_without_events_lasts_its_duration() {
     let table = text(one_update, "--seeds 1 --vary protocol=raft,flooding-broadcast --columns ops.throughput");
     assert_contains(
         &table,
-        &["raft 0.0333/s held", "ops.throughput at protocol=flooding-broadcast:", "only until the last event"],
+        &["raft 0.0333/s held", "ops.throughput at protocol=flooding-broadcast:", "the last event came before the end"],
     );
 }
 

@@ -73,7 +73,11 @@ fn a_sweep_over_protocols_keeps_their_options() {
         assert_ne!(messages(""), messages(settings), "the settings must matter to {protocol}");
     }
     folder.run(&words("plot two.toml --vary protocol=raft,pbft --seeds 2 -o f.svg")).success();
-    check(&sweep("--vary protocol=raft,hotstuff", "other"), 0, &["hotstuff does not use these options (election-min)"]);
+    check(
+        &sweep("--vary protocol=raft,hotstuff", "other"),
+        0,
+        &["protocol.raft, protocol.pbft: hotstuff does not use these options"],
+    );
     let bounds = sweep("--set protocol=raft --vary parameters.limit=1,2,3", "bounds");
     assert_eq!(
         bounds.stderr,

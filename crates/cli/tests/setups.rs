@@ -79,13 +79,15 @@ fn built_in_matrices_equal_their_files() {
 }
 
 #[test]
-fn every_protocol_places_its_first_leader_or_refuses() {
+fn every_protocol_places_its_first_leader_or_says_why_not() {
     let folder = folder();
     let mut placing = Vec::new();
     for protocol in protocols() {
         let output = run(&folder, &format!("lan.toml --set protocol={protocol} --set first-leader=1"));
         if output.status == 2 {
             check(&output, 2, &["first-leader: ", "remove this key"]);
+        } else if !output.stderr.is_empty() {
+            check(&output, 0, &[&format!("first-leader: {protocol} ignores this key")]);
         } else {
             assert_contains(&collapse_whitespace(&output.success()), &["; first leader n1 "]);
             placing.push(protocol);
@@ -138,7 +140,7 @@ fn copies(folder: &TestFolder, arguments: &str, metrics: [&str; 2]) -> [f64; 2] 
 }
 
 #[test]
-fn every_protocol_counts_the_size_of_values_or_refuses() {
+fn every_protocol_counts_the_size_of_values_or_says_why_not() {
     let folder = folder();
     let exact =
         [("raft", [4.0, 5.0]), ("multi-paxos", [4.0, 5.0]), ("hotstuff", [4.0, 5.0]), ("flooding-broadcast", [16.0, 5.0])];
@@ -146,8 +148,8 @@ fn every_protocol_counts_the_size_of_values_or_refuses() {
     for protocol in protocols() {
         let arguments = format!("lan.toml --set protocol={protocol} --set duration=6s");
         let output = run(&folder, &format!("{arguments} --set workload.value-size=1KB"));
-        if output.status == 2 {
-            check(&output, 2, &["workload.value-size: ", "remove this key"]);
+        if output.stderr.contains("workload.value-size: ") {
+            check(&output, 0, &[&format!("{protocol} ignores this key")]);
             continue;
         }
         let [sent, stored] = copies(&folder, &arguments, ["bytes.total", "disk.bytes"]);

@@ -81,6 +81,8 @@ pub struct OutcomeAdditions {
     pub retried_delays: ChunkMap<OpId, u16>,
     /// What the protocol says about the values of metrics, by their names.
     pub omissions: Vec<(&'static str, Omission)>,
+    /// An option that has bounded the latency although few requests waited for it, and the words for how.
+    pub bounding_option: Option<(&'static str, &'static str)>,
     /// Whether the recorded script passed [its limit](crate::internal::limit_recorded_script), and was discarded.
     pub is_script_too_long: bool,
     pub cut_short: Option<CutShort>,

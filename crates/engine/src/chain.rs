@@ -24,8 +24,10 @@ impl Work {
     /// The chain began without a request, and went on while an update, or only a read, was outstanding.
     pub(crate) const PENDING_UPDATE: Work = Work(3);
     pub(crate) const PENDING_READ: Work = Work(4);
+    /// Nothing was outstanding, but an update had succeeded. The end of the run shows whether this was its tail, or idle.
+    pub(crate) const LATE: Work = Work(5);
 
-    /// An array of this length needs no check of an [index](Work::index). No work has the last one.
+    /// An array of this length needs no check of an [index](Work::index).
     pub(crate) const SLOTS: usize = 8;
 
     #[inline(always)]
@@ -34,8 +36,14 @@ impl Work {
     }
 
     #[inline(always)]
-    pub(crate) fn from_index(index: u8) -> Work {
-        Work(index)
+    pub(crate) fn is_requested(self) -> bool {
+        matches!(self, Work::UPDATE_REQUEST | Work::READ_REQUEST)
+    }
+
+    /// Whether the rest of the chain is the same work.
+    #[inline(always)]
+    pub(crate) fn is_passed_on(self) -> bool {
+        matches!(self, Work::UPDATE_REQUEST | Work::READ_REQUEST | Work::PENDING_UPDATE | Work::PENDING_READ)
     }
 }
 

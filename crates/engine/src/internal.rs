@@ -7,6 +7,8 @@ pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
 pub use crate::compat::stand_aside::stand_aside;
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};
+pub use crate::convergence::arrivals::HeadlineWaits;
+pub use crate::convergence::blur::Unseen;
 pub use crate::counters::{Exhaustion, claim_unused, exhaust};
 pub use crate::cuts::as_cut;
 pub use crate::deliveries::{Deliveries, DeliveryEvent, expected_orders, set_expected_orders};
@@ -23,7 +25,7 @@ pub use crate::events::{
     EventQueries, EventSource, EventStatus, EventValues, MeasuredWait, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query,
     Selection, WaitEnd, event_queries, set_event_queries,
 };
-pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, OutsideView, TrafficSplit};
+pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, OutsideView, TrafficSplit, Unobserved};
 pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
 pub use crate::network::inbound::InboundQueue;
 pub use crate::omissions::{Limit, Omission, Share, ShareKind};
@@ -57,6 +59,15 @@ pub fn planted_mistake_name<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Opt
 
 pub fn stalls(outcome: &crate::outcome::Outcome) -> &Stalls {
     &outcome.additions().observations.stalls
+}
+
+/// Notes that the service has worked, and that its rules demand a refusal, as for an overdraft.
+pub fn note_declined_update<A: crate::Actor>(ctx: &mut crate::Context<'_, A>) {
+    ctx.observations.declined_updates.push(ctx.now);
+}
+
+pub fn declined_updates(outcome: &crate::outcome::Outcome) -> &[crate::Time] {
+    &outcome.additions().observations.declined_updates
 }
 
 /// Adds to [`Stalls::stretched`].
@@ -109,6 +120,12 @@ pub fn message_value(trace: &crate::trace::Trace, event: &crate::trace::TraceEve
 /// The node's state in `[initial]`, until its first crash.
 pub fn initial_state<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Option<crate::state::State> {
     Initial::of(&ctx.run.settings).filter(|_| ctx.restarts() == 0).map(|initial| initial.state(ctx.node()))
+}
+
+/// Tells the measures of propagation that the digest which this handler reports includes the update of `operation`.
+pub fn report_sighting<A: crate::Actor>(ctx: &mut crate::Context<'_, A>, operation: crate::OpId, replaces: Option<crate::OpId>) {
+    let node = ctx.node();
+    ctx.observations.sightings.push(crate::convergence::blur::Sighting { node, operation, replaces });
 }
 
 /// Makes a recorded run discard its script as soon as the text of that script is certain to exceed `bytes_max`.

@@ -131,6 +131,10 @@ pub struct Observations {
     marks: Vec<(&'static str, u64)>,
 
     pub(crate) stalls: Stalls,
+    /// The times of [`crate::internal::note_declined_update`].
+    pub(crate) declined_updates: Vec<Time>,
+    /// Those of the running handler, until it publishes its digest.
+    pub(crate) sightings: Vec<crate::convergence::blur::Sighting>,
     pub(crate) counters: crate::counters::Counters,
     pub(crate) coverage: Option<Box<Coverage>>,
     pub(crate) queues: Option<Box<ProtocolQueues>>,

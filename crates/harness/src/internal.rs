@@ -22,7 +22,7 @@ pub use crate::links::inspection::early_arrivals;
 pub use crate::measurements::limits::{
     after_last_fault, chain_length, loss, per_answer, since_last_fault, traffic_per_answer, until_last_event,
 };
-pub use crate::measurements::measured::{note_omission, omission_of, omitting};
+pub use crate::measurements::measured::{note_omission, omissions_of, omitting};
 pub use crate::measurements::units::without_repairs;
 pub use crate::options::reach::{declare_narrower_updates, fewer_copies, narrower_updates};
 pub use crate::options::schemas::{Schema, enable_in_schema_2, improve_default, mark_added, mark_added_choice};

@@ -3,7 +3,7 @@
 use crate::judge::ServesObject;
 use crate::machine::Request;
 use crate::measurements::limits::after_last_fault;
-use crate::measurements::measured::{note_omission, omission_of};
+use crate::measurements::measured::{note_omission, omissions_of};
 use crate::registry::{MetricInfo, Report};
 use crate::run::RunView;
 use quorate_engine::fault::Fault;
@@ -29,7 +29,7 @@ pub fn unanswered_metric<A: ServesObject>(view: &RunView<'_, A>, report: &Report
 pub(crate) fn qualify_unanswered(report: &mut Report) {
     let name = UNANSWERED_OPERATIONS.name;
     let count = report.metrics.iter().find(|(metric, _)| *metric == name).map(|(_, count)| *count);
-    note_omission(report, name, omission_of(after_last_fault(count, &report.outcome)));
+    note_omission(report, name, omissions_of(after_last_fault(count, &report.outcome)));
 }
 
 /// Counts the operations that satisfy `is_counted`, started after the last fault, and never got a response.

@@ -24,7 +24,7 @@ pub use crate::measure::notes::RunNotes;
 pub use crate::measure::row::RunRow;
 pub use crate::measure::stored::may_be_derived;
 use crate::methods::*;
-pub use crate::metrics::headlines::{HEADLINES, Twin, is_headline, twin_of};
+pub use crate::metrics::headlines::{HEADLINES, Twin, has_earlier_definitions, is_headline, twin_of};
 pub use crate::numbers::count_with_noun;
 pub use crate::outcomes::moments::{MomentQuestion, Occurrence, RunValues};
 pub use crate::outcomes::start::describe_assumed_start;
@@ -110,10 +110,10 @@ pub fn row_of(report: &RunReport<'_>) -> RunRow {
 pub fn caveats_of_runs<'r>(runs: impl Iterator<Item = &'r RunNotes>, text: &str) -> Vec<String> {
     let mut caveats = Caveats::default();
     runs.for_each(|notes| caveats.add_run(0, &notes.caveats));
-    caveats.concerning(crate::expect::mentions_duration(text)).short_lines()
+    caveats.concerning(crate::measure::Concern::any(crate::expect::mentions_duration(text))).short_lines()
 }
 
-/// The notes of a run without its qualifiers, which cost more to find.
+/// The notes of a run without those on single values, which cost more to find.
 pub fn caveats_of_run(report: &RunReport<'_>) -> RunNotes {
     RunNotes { caveats: report.run_caveats(), ..RunNotes::default() }
 }
@@ -293,4 +293,10 @@ pub fn recorded_inputs(plan: &Plan) -> &[(String, String)] {
 /// The schedule of `run --record`. Fails early if it would be too long for a file.
 pub fn recording(plan: &Plan, seed: u64) -> Result<Plan, crate::run::RunFailure> {
     crate::schedule::write_out_for_file(plan, seed)
+}
+
+/// Whether a metric of the plan is a headline measure, or is derived from one.
+pub fn rests_on_headline(plan: &crate::plan::Plan, name: &str) -> bool {
+    let derived = plan.slices.iter().filter(|slice| *slice.name == *name).flat_map(crate::expect::MetricRef::inputs);
+    is_headline(name) || derived.into_iter().any(|input| is_headline(&input.name))
 }

@@ -4,7 +4,9 @@
 pub use released::*;
 
 use quorate_run::internal::{event_tables, measure};
-use quorate_scenario::internal::{document, escape, events, launch, monitoring, numbers, reading, resolved, scenario, suggest};
+use quorate_scenario::internal::{
+    document, escape, events, launch, monitoring, numbers, omissions, reading, resolved, scenario, suggest,
+};
 
 // Imports point down, and form no circle; scripts/check-layers tests that.
 

@@ -31,7 +31,7 @@ pub(crate) fn run(scenario: &Scenario<'_>, first_seed: u64, count: u64, emit: &m
     }
     let mut summary = RunSummary::of(plan, &results, StoppingRule::FixedSample);
     let mut overview = summary.overview();
-    overview.facts.extend(diagnoses.notable_facts(count));
+    overview.facts.extend(diagnoses.notable_facts(count, &summary.caveats));
     summary.diagnoses = diagnoses;
     let distribution = |metric: &KeyMetric| {
         let values: Vec<(u64, f64)> = results.iter().filter_map(|run| Some((run.seed, run.metric(&metric.name)?))).collect();

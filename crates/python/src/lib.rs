@@ -13,6 +13,7 @@ mod compat;
 mod debugger;
 mod description;
 mod effects;
+mod elements;
 mod embedded;
 mod facts;
 mod history;

@@ -4,6 +4,7 @@ use crate::abort::Abort;
 use crate::description::Change;
 use crate::effects::WaitStep;
 use crate::effects::{Effect, Outgoing, Question};
+use crate::elements::{Elements, Sighting};
 use crate::facts::{Invariants, NodeFact};
 use crate::log::Log;
 use crate::message::{Content, NodeMessage};
@@ -13,7 +14,7 @@ use crate::timers::Payload;
 use crate::timers::{SLOTS, Slot, Timers};
 use crate::value::{Collection, Value};
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::internal::initial_state;
+use quorate_engine::internal::{initial_state, report_sighting};
 use quorate_engine::state::{Datum, State};
 use quorate_engine::time::SECOND;
 use quorate_engine::trace::{list_briefly, list_entries_briefly};
@@ -208,8 +209,15 @@ impl Node {
                     WaitStep::Cancel => ctx.cancel_wait(metric, key),
                 }
             }
-            Effect::State(Some(state)) => self.publish(ctx, session.agreement.borrow_mut().replace(ctx.node(), state)),
-            Effect::Changed(gained, lost) => self.publish(ctx, session.agreement.borrow_mut().change(ctx.node(), &gained, &lost)),
+            Effect::State(Some(state)) => {
+                let node = ctx.node();
+                follow_elements(ctx, |elements| elements.replace(node, &state.value));
+                self.publish(ctx, session.agreement.borrow_mut().replace(node, state));
+            }
+            Effect::Changed(gained, lost) => {
+                follow_elements(ctx, |elements| elements.add(&gained.value));
+                self.publish(ctx, session.agreement.borrow_mut().change(ctx.node(), &gained, &lost));
+            }
             Effect::LeftOut(gap) => session.supervisor.iter().for_each(|supervisor| supervisor.0.leave_out(&gap)),
             Effect::State(None) => {
                 self.digest = None;
@@ -229,6 +237,14 @@ impl Node {
             }
             Effect::Chose(_) | Effect::Ask(_) | Effect::Refused(_) | Effect::Answer(_) | Effect::Eventually(_) => {}
         }
+    }
+}
+
+fn follow_elements(ctx: &mut Ctx<'_>, change: impl FnOnce(&mut Elements) -> Vec<Sighting>) {
+    let session = ctx.options();
+    if !session.class.description.tracks_updates && !session.is_search() {
+        let sightings = change(&mut session.elements.borrow_mut());
+        sightings.into_iter().for_each(|(operation, replaced)| report_sighting(ctx, operation, replaced));
     }
 }
 
@@ -282,6 +298,7 @@ impl Actor for Node {
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Content]) {
         (self.instance, self.log) = (Some(Instance::new(ctx.options())), Log::recovered(records.len() as u64));
         self.timers = Timers::default();
+        ctx.options().elements.borrow_mut().forget(ctx.node());
         let records = Value::Items(Collection::List, records.iter().map(|record| record.value().clone()).collect());
         let handler =
             if ctx.restarts() > 0 && ctx.options().class.description.has_log { "on_start or on_recover" } else { "on_start" };
@@ -316,7 +333,9 @@ impl Actor for Node {
             report_update(ctx, operation);
         }
         let previous_digest = self.digest;
+        session.elements.borrow_mut().request = is_assumed.then_some(operation);
         self.handle(ctx, Command::Request, "on_request", &Value::Bool(is_update), Body::Tree(&request.to_python(operation)));
+        session.elements.borrow_mut().request = None;
         if is_assumed {
             session.updates.borrow_mut().note_assumed(operation, self.digest != previous_digest);
         }

@@ -11,7 +11,7 @@ use crate::session::{Channel, Mode, Shared};
 use crate::worker::Access;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
-use quorate_engine::internal::{HasAdditions, end_storms};
+use quorate_engine::internal::{HasAdditions, HeadlineWaits, Unseen, end_storms};
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
@@ -107,13 +107,8 @@ impl Declaration for Python {
 /// Marks the headline measures that depend on what the class has not declared.
 fn limit_headlines(session: &Shared, report: &mut Report) {
     let Some(headlines) = &mut report.outcome.additions_mut().headlines else { return };
-    if session.class.description.is_quiescent.is_none() {
-        headlines.traffic.possible_retries = headlines.traffic.idle - headlines.traffic.heartbeats;
-    }
     if headlines.operations.successful_updates > 0 && session.updates.borrow().are_unseen() {
-        headlines.has_unseen_updates = true;
-        headlines.propagation = None;
-        headlines.catch_up = None;
+        headlines.waits = Some(HeadlineWaits { unseen: Unseen::ALL, ..HeadlineWaits::default() });
     }
 }
 

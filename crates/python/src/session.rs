@@ -5,6 +5,7 @@ use crate::agreement::Agreement;
 use crate::class::{Class, LoadError, lock};
 use crate::debugger;
 use crate::effects::{self, Effect, Question};
+use crate::elements::Elements;
 use crate::own::Operations;
 use crate::packed::Packed;
 use crate::scenario_checks::ScenarioChecks;
@@ -104,6 +105,7 @@ pub(crate) struct Session {
     /// The latest event, for error messages.
     pub(crate) event: Cell<(Time, NodeId, &'static str)>,
     pub(crate) agreement: RefCell<Agreement>,
+    pub(crate) elements: RefCell<Elements>,
     pub(crate) timers: RefCell<TimerNames>,
     pub(crate) operations: Operations,
     pub(crate) checks: ScenarioChecks,
@@ -208,6 +210,7 @@ impl Options for Shared {
             mode: Cell::default(),
             event: Cell::new((Time::ZERO, NodeId(0), "on_start")),
             agreement: RefCell::default(),
+            elements: RefCell::default(),
             timers: RefCell::default(),
             checks: ScenarioChecks::of_job(job, class, &operations)?,
             operations,

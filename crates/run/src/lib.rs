@@ -1,7 +1,7 @@
 //! Runs plans, and reports on the runs. `quorate-lab` offers the released items of this crate, and all others may change.
 
 use quorate_scenario::internal::{
-    arithmetic, draw, escape, events, expect, launch, metrics, monitoring, numbers, plan, reading, resolved, scenario,
+    arithmetic, draw, escape, events, expect, launch, metrics, monitoring, numbers, omissions, plan, reading, resolved, scenario,
     statistics, text, units,
 };
 

@@ -11,5 +11,5 @@ macro_rules! share {
     )*};
 }
 
-share!(arithmetic, escape, metrics, numbers, reading, statistics, suggest, units);
+share!(arithmetic, escape, metrics, numbers, omissions, reading, statistics, suggest, units);
 share!(document, draw, events, expect, launch, methods, monitoring, plan, resolved, scenario, text);

@@ -9,6 +9,7 @@ mod arithmetic;
 mod escape;
 mod metrics;
 mod numbers;
+mod omissions;
 mod reading;
 mod statistics;
 mod suggest;

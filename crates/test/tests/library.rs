@@ -41,6 +41,51 @@ impl Library for Largest {
     }
 }
 
+/// Sends each value once to all other nodes.
+struct Flood<const LISTS_UPDATES: bool>(std::collections::BTreeSet<u64>);
+
+impl<const LISTS_UPDATES: bool> Library for Flood<LISTS_UPDATES> {
+    const NAME: &'static str = "largest";
+    const OPTIONS: &'static [Field] = Largest::OPTIONS;
+    type Timer = ();
+
+    fn start(_: &mut Io<'_, '_, Self>) -> Self {
+        Flood([].into())
+    }
+
+    fn receive(&mut self, _: &mut Io<'_, '_, Self>, _: NodeId, bytes: &[u8]) {
+        self.0.insert(u64::from_le_bytes(bytes.try_into().unwrap()));
+    }
+
+    fn timer(&mut self, _: &mut Io<'_, '_, Self>, (): ()) {}
+
+    fn update(&mut self, io: &mut Io<'_, '_, Self>, _: u32, value: u64) -> bool {
+        let own = io.node();
+        (0..io.nodes()).map(NodeId).filter(|node| *node != own).for_each(|node| io.send(node, &value.to_le_bytes()));
+        self.0.insert(value)
+    }
+
+    fn state(&self) -> impl std::fmt::Debug {
+        &self.0
+    }
+
+    fn held_updates(&self) -> impl IntoIterator<Item = u64> {
+        self.0.iter().copied().filter(|_| LISTS_UPDATES)
+    }
+}
+
+#[test]
+fn overlapping_updates_are_timed_only_if_the_library_lists_them() {
+    const LISTING: Protocol = Protocol::of_library::<Flood<true>>();
+    const SILENT: Protocol = Protocol::of_library::<Flood<false>>();
+    let busy = |protocol| {
+        let test = quorate::scenario("tests/largest.toml").with(protocol).seeds(1);
+        test.set("workload.updates={ at = '1s', from = 0, count = 50, every = '3ms' }")
+    };
+    assert_eq!(busy(&LISTING).run().metric("propagation.max"), 0.01);
+    busy(&SILENT).assert_finds("soon");
+}
+
 const LARGEST: Protocol = Protocol::of_library::<Largest>();
 
 fn scenario() -> quorate::ScenarioTest {

@@ -299,5 +299,5 @@ fn safety_has_its_reason_and_its_moment() {
 fn one_sentence_says_what_steering_has_changed() {
     let run = &ask("raft/by-hand", json!({ "steer": [r#"{"at":"1s","crash":0}"#] }))[1];
     let expected = format!("now a leader is missing for {}", run["values"]["failover.leader"].as_str().unwrap());
-    assert_eq!(run["changes"]["sentence"], expected);
+    assert_eq!(run["changes"]["sentence"], expected + ", and an update costs 11 messages instead of 4 messages");
 }

@@ -50,7 +50,6 @@ class Gossip(Actor):
     """Replicas exchange a last-writer-wins store with random peers."""
 
     offers = "register"
-    quiescent_protocol = False  # Rounds go on without work, as idle traffic.
     guarantees = ()  # Reads may be stale, so the registers are not linearizable.
 
     mode = option("push-pull", "The direction of an exchange.", choices=("push", "pull", "push-pull"))

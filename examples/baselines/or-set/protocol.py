@@ -76,7 +76,6 @@ class OrSet(Actor):
     """A set in which an insertion wins over a concurrent removal."""
 
     offers = "set"
-    quiescent_protocol = False  # Rounds go on without work, as idle traffic.
     guarantees = ()  # Reads may be stale, so the set is not linearizable.
     invariants = (insertion_wins,)
 

@@ -55,6 +55,13 @@ pub(crate) fn check(output: &Output, status: i32, messages: &[&str]) {
     assert!(!output.stderr.contains("panicked"), "{}", output.stderr);
 }
 
+/// Like [`check`], but for the standard output, in which any white space counts as one space.
+#[track_caller]
+pub(crate) fn assert_says(output: &Output, status: i32, parts: &[&str]) {
+    check(output, status, &[]);
+    assert_contains(&collapse_whitespace(&output.stdout), parts);
+}
+
 #[track_caller]
 pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
     for part in parts {

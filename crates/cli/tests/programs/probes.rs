@@ -147,7 +147,7 @@ fn probes_give_the_headline_measures() {
     let report = pushed(&parted, &format!("{PROBED} --format json")).json();
     assert_within(&report, "catchup.time", 0.16..0.183);
     assert_within(&report, "propagation.max", 0.86..0.883);
-    assert_says(&pushed(&parted, PROBED), 0, &["probed every 20ms (catchup.time)"]);
+    assert_says(&pushed(&parted, PROBED), 0, &["(catchup.time) * up to 20ms too high"]);
     assert_says(&pushed(&PUSH.replace("'broadcast'", "'echo'"), PROBED), 2, &["no request of the workload echo returns"]);
 }
 
@@ -167,11 +167,7 @@ fn against(change: (&str, &str), flags: &str) -> Output {
 }
 
 fn a_late_read_is_only_a_bound() {
-    assert_says(
-        &pushed(PUSH, "--columns convergence.time --seeds 1"),
-        0,
-        &["2.35s*", "only an upper bound", "up to 2.35s too high"],
-    );
+    assert_says(&pushed(PUSH, "--columns convergence.time --seeds 1"), 0, &["2.35s*", "up to 2.35s too high"]);
     assert_says(&against(("'200'", "'800'"), "--set ci.gate=headlines"), 3, &["one late read cannot measure", "probe = true"]);
 }
 

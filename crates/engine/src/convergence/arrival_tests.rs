@@ -42,7 +42,7 @@ impl Oracle {
             Input::Published(node, digest) => self.replicas[node.index()].digest = Some(digest),
             Input::Joined(node) => self.replicas[node.index()].is_down = false,
             Input::Left(node) => self.replicas[node.index()] = Replica { is_down: true, ..Replica::default() },
-            Input::CatchUp(_) => {
+            Input::CatchUp(_) | Input::Connected(..) => {
                 self.catch_ups.retain(|(at, _)| *at != now);
                 self.catch_ups.push((now, self.acknowledged.len()));
             }

@@ -1,7 +1,8 @@
 //! Answers [`Query::Spread`] and [`Query::CatchUp`]. Both look at the replicas only at the end of an instant, so the order of
 //! simultaneous events does not matter: if all nodes crash at once, the last of them was never the only live replica.
 
-use super::holdings::{HolderCounts, Holdings};
+use super::blur::{Blur, Bounds, Unseen, first_after, is_blurred};
+use super::holdings::{CutOff, HolderCounts, Holdings};
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::events::{EventValues, Query, WaitEnd};
 use crate::id::{NodeId, NodeSet, OpId};
@@ -30,8 +31,17 @@ pub(super) enum Input {
     Published(NodeId, u64),
     Joined(NodeId),
     Left(NodeId),
+    Connected(NodeId, bool),
     /// An event has started a catch-up for the query with this index.
     CatchUp(usize),
+}
+
+/// The times from the request of each update to its last replica, and from each repair until the replicas had caught up.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct HeadlineWaits {
+    pub propagation: EventValues,
+    pub catch_up: EventValues,
+    pub unseen: Unseen,
 }
 
 /// The number of operations that were acknowledged before that of an update, and the update.
@@ -52,6 +62,8 @@ pub(super) struct Arrivals {
     watchers: Vec<Watcher>,
     steps_max: u64,
     pub(super) keeps_headline_waits: bool,
+    /// `None` if the replicas report the updates that they get.
+    pub(super) blur: Option<Blur>,
 }
 
 /// The state of one query.
@@ -116,6 +128,7 @@ impl Arrivals {
             watchers,
             steps_max,
             keeps_headline_waits: false,
+            blur: compares_states.then(Blur::default),
         })
     }
 
@@ -136,6 +149,7 @@ impl Arrivals {
             Input::Published(node, digest) => self.holdings.set_digest(node, Some(digest)),
             Input::Joined(node) => self.holdings.join(node),
             Input::Left(node) => self.holdings.leave(node),
+            Input::Connected(node, is_connected) => self.holdings.set_connected(node, is_connected),
             Input::CatchUp(query_index) => self.start_catch_up(query_index),
         }
         self.count_changes();
@@ -170,18 +184,47 @@ impl Arrivals {
         }
     }
 
-    /// The times of propagation, and those of catching up.
-    pub(super) fn finish_headlines(&mut self, operations: &[OperationOutcome]) -> [EventValues; 2] {
+    pub(super) fn finish_headlines(&mut self, operations: &[OperationOutcome], end: Time) -> HeadlineWaits {
         self.advance(Time::NEVER);
-        [HEADLINE_SPREAD, HEADLINE_CATCH_UP].map(|index| {
-            let watcher = self.watchers.iter().find(|watcher| watcher.query_index == index);
+        let watchers = self.watchers.last_chunk::<2>().expect("the run measures the headlines");
+        let [propagation, catch_up] = watchers.each_ref().map(|watcher| {
             let mut answer = EventValues::default();
-            if self.keeps_headline_waits {
-                answer.waits = Some(Vec::new());
+            answer.waits = self.keeps_headline_waits.then(Vec::new);
+            if !self.starts.is_empty() {
+                self.answer(watcher, &mut answer, operations);
             }
-            self.answer(watcher.expect("the run measures the headlines"), &mut answer, operations);
             answer
-        })
+        });
+        let unseen = match (&self.blur, watchers.each_ref().map(|watcher| &watcher.goal)) {
+            (Some(blur), [Goal::Spread(spread), Goal::CatchUp(catch_up)]) => self.find_unseen(blur, spread, catch_up, end),
+            _ => Unseen::default(),
+        };
+        HeadlineWaits { propagation, catch_up, unseen }
+    }
+
+    /// Until the next update begins, equal states tell the truth. Nor can an update arrive before any transfer, or a repair.
+    fn find_unseen(&self, blur: &Blur, spread: &Spread, catch_up: &CatchUp, end: Time) -> Unseen {
+        let repairs = Vec::from_iter(catch_up.starts.iter().map(|(at, _)| *at));
+        let bounds = |start: Time, until: Time, earliest: Time| [until.since(start), earliest.min(until).since(start)];
+        let of_update = |(_, update): &Acknowledgement| {
+            let (start, until) = (self.starts[*update as usize], spread.ends[*update as usize]);
+            let is_compared = until.map_or(!blur.has_sighting, |until| blur.compared.contains(&(*update, until)));
+            let until = until.unwrap_or(end);
+            let next_update = self.starts.get(*update as usize + 1).copied().filter(|_| is_compared).unwrap_or(until);
+            let repair = repairs[..repairs.partition_point(|at| *at <= until)].last().copied().unwrap_or(start);
+            bounds(start, until, next_update.max(repair).max(first_after(&blur.transfers, start)))
+        };
+        let of_repair = |(index, start): (usize, &Time)| {
+            let until = catch_up.ends.get(index).copied().unwrap_or(end);
+            bounds(*start, until, first_after(&self.starts, *start).max(first_after(&blur.transfers, *start)))
+        };
+        let spreads: Vec<Bounds> = self.acknowledged.iter().map(of_update).collect();
+        let catch_ups: Vec<Bounds> = repairs.iter().enumerate().map(of_repair).collect();
+        Unseen {
+            median: is_blurred(&spreads, |count| count.div_ceil(2)),
+            longest: is_blurred(&spreads, |count| count),
+            catch_up: !blur.has_sighting && is_blurred(&catch_ups, |count| count),
+        }
     }
 
     fn answer(&self, watcher: &Watcher, answer: &mut EventValues, operations: &[OperationOutcome]) {
@@ -250,14 +293,20 @@ impl Arrivals {
     }
 
     fn end_instant(&mut self) {
-        self.holdings.settle();
+        match &mut self.blur {
+            Some(blur) => blur.settle(self.now, self.starts.last() == Some(&self.now), &mut self.holdings),
+            None => self.holdings.settle(),
+        }
         self.count_changes();
-        for Watcher { own, goal, .. } in &mut self.watchers {
+        for Watcher { own, goal, query_index } in &mut self.watchers {
             let counts = own.as_ref().map_or(&self.holdings.counts, |own| &own.counts);
             match goal {
                 _ if counts.live_count == 0 => {}
                 Goal::Spread(spread) => spread.end_instant(self.now, counts),
-                Goal::CatchUp(catch_up) => catch_up.end_instant(self.now, counts, &self.acknowledged),
+                Goal::CatchUp(catch_up) => {
+                    let cut_off = (*query_index == HEADLINE_CATCH_UP).then_some(&self.holdings.cut_off);
+                    catch_up.end_instant(self.now, counts, cut_off, &self.acknowledged);
+                }
             }
             own.iter_mut().for_each(|own| own.counts.end_instant());
         }
@@ -315,14 +364,26 @@ impl Spread {
 }
 
 impl CatchUp {
+    /// The catch-up waits neither for the replicas of `cut_off`, nor for the updates that only they hold.
     #[inline]
-    fn end_instant(&mut self, now: Time, counts: &HolderCounts, acknowledged: &ChunkSet<Acknowledgement>) {
+    fn end_instant(
+        &mut self,
+        now: Time,
+        counts: &HolderCounts,
+        cut_off: Option<&CutOff>,
+        acknowledged: &ChunkSet<Acknowledgement>,
+    ) {
+        let is_lacking = |(_, update): &&Acknowledgement| {
+            let (live_apart, apart) = cut_off.map_or((0, 0), |cut_off| (cut_off.live_count, cut_off.by_update[*update as usize]));
+            let holders = counts.by_update[*update as usize] - apart;
+            holders < counts.live_count - live_apart && (holders > 0 || apart == 0)
+        };
         if counts.has_grown {
             self.verified_until = (0, 0);
         }
         while let Some(&(_, needed)) = self.starts.get(self.ends.len()) {
             let mut unverified = acknowledged.range(self.verified_until..).take_while(|(position, _)| *position < needed);
-            if let Some(lacking) = unverified.find(|(_, update)| counts.by_update[*update as usize] < counts.live_count) {
+            if let Some(lacking) = unverified.find(is_lacking) {
                 self.verified_until = *lacking;
                 return;
             }

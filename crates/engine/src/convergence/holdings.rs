@@ -58,6 +58,26 @@ impl HolderCounts {
     }
 }
 
+/// The part of the [`HolderCounts`] that falls on replicas which are not [connected](crate::headlines).
+#[derive(Clone, Debug, Default)]
+pub(super) struct CutOff {
+    is_cut_off: Vec<bool>,
+    pub(super) live_count: u32,
+    pub(super) by_update: Vec<u32>,
+}
+
+impl CutOff {
+    #[inline(never)]
+    fn count(&mut self, change: Change) {
+        match change {
+            Change::Gained(update) => self.by_update[update as usize] += 1,
+            Change::Lost(update) => self.by_update[update as usize] -= 1,
+            Change::Joined => self.live_count += 1,
+            Change::Left => self.live_count -= 1,
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct Holdings {
     is_live: Vec<bool>,
@@ -71,6 +91,7 @@ pub(super) struct Holdings {
     states: Option<States>,
     /// The counts among all replicas.
     pub(super) counts: HolderCounts,
+    pub(super) cut_off: CutOff,
     /// In order of time, if anybody keeps other counts. The caller drains the list.
     pub(super) changes: Option<Vec<(NodeId, Change)>>,
     /// A measure of the time spent so far.
@@ -95,6 +116,7 @@ impl Holdings {
             is_live: vec![true; nodes],
             states: compares_states.then(states),
             counts: HolderCounts::new(nodes as u32, true),
+            cut_off: CutOff { is_cut_off: vec![false; nodes], ..CutOff::default() },
             changes: logs_changes.then(Vec::new),
             ..Holdings::default()
         }
@@ -108,6 +130,22 @@ impl Holdings {
         }
         self.replaced.push(Vec::new());
         self.counts.by_update.push(0);
+        self.cut_off.by_update.push(0);
+    }
+
+    pub(super) fn set_connected(&mut self, node: NodeId, is_connected: bool) {
+        self.cut_off.is_cut_off[node.index()] = !is_connected;
+        self.counts.has_grown |= is_connected;
+        if !self.is_live[node.index()] {
+            return;
+        }
+        self.cut_off.count(if is_connected { Change::Left } else { Change::Joined });
+        for row in 0..self.row_count() {
+            for update in updates_in(row, self.word(node, row)) {
+                let count = &mut self.cut_off.by_update[update as usize];
+                *count = if is_connected { *count - 1 } else { *count + 1 };
+            }
+        }
     }
 
     #[inline]
@@ -163,9 +201,14 @@ impl Holdings {
     /// updates and its digest one after the other.
     #[inline]
     pub(super) fn settle(&mut self) {
-        if self.states.as_ref().is_some_and(|states| !states.changed.is_empty()) {
+        if self.is_unsettled() {
             self.settle_changed();
         }
+    }
+
+    #[inline]
+    pub(super) fn is_unsettled(&self) -> bool {
+        self.states.as_ref().is_some_and(|states| !states.changed.is_empty())
     }
 
     fn settle_changed(&mut self) {
@@ -236,6 +279,9 @@ impl Holdings {
     #[inline(always)]
     fn note(&mut self, node: NodeId, change: Change) {
         self.counts.count(change);
+        if self.cut_off.is_cut_off[node.index()] {
+            self.cut_off.count(change);
+        }
         if let Some(changes) = &mut self.changes {
             changes.push((node, change));
         }

@@ -2,8 +2,10 @@
 //! does not count.
 
 use super::agreement::Agreement;
+use super::arrivals::Input;
 use super::{Convergence, Participation, UpdateGuarantee};
-use crate::id::{NodeId, OpId};
+use crate::id::NodeId;
+use crate::time::Time;
 
 /// One bit for each node, in words as those of the holders of an update.
 #[derive(Clone, Debug)]
@@ -50,13 +52,14 @@ impl Connected {
 }
 
 impl Convergence {
-    pub(crate) fn set_connected(&mut self, node: NodeId, is_connected: bool) {
+    pub(crate) fn set_connected(&mut self, now: Time, node: NodeId, is_connected: bool) {
         assert_eq!(self.connected.is_cut_off(node), is_connected, "the connection of {node} has not changed");
         let digest = self.published_digest(node);
         let (old, new) = if is_connected { (digest, None) } else { (None, digest) };
         self.connected.cut_off_digests.replace(old, new);
         set_bit(&mut self.connected.cut_off, node, !is_connected);
         self.count_if_connected(node);
+        self.tell_arrivals(now, || Input::Connected(node, is_connected));
     }
 
     pub(super) fn count_if_connected(&mut self, node: NodeId) {
@@ -80,9 +83,5 @@ impl Convergence {
     #[inline]
     pub(crate) fn is_replicated(&self) -> bool {
         !self.published_digests.is_empty()
-    }
-
-    pub(crate) fn has_update(&self, operation: OpId) -> bool {
-        self.updates.has_update(operation)
     }
 }

@@ -7,7 +7,8 @@
 mod agreement;
 #[cfg(test)]
 mod arrival_tests;
-mod arrivals;
+pub(crate) mod arrivals;
+pub(crate) mod blur;
 mod curves;
 mod holdings;
 mod lag;
@@ -23,7 +24,10 @@ use crate::outcome::OperationOutcome;
 use crate::time::{Nanos, Time};
 use crate::waiting::Lag;
 use agreement::Agreement;
+pub(crate) use arrivals::HeadlineWaits;
 use arrivals::{Arrivals, Input};
+
+use blur::Sighting;
 pub use curves::CURVES_KEPT;
 use lag::Connected;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
@@ -61,6 +65,8 @@ pub(crate) struct Convergence {
     /// When the replicas last became converged; `None` while they are not converged.
     converged_since: Option<Time>,
     last_heal: Option<Time>,
+    /// When a replica last published another digest.
+    pub(crate) changed_at: Time,
     /// `None` unless a query asks when updates arrive.
     arrivals: Option<Box<Arrivals>>,
     connected: Connected,
@@ -87,6 +93,7 @@ impl Convergence {
             held_while_absent: ChunkMap::new(),
             converged_since: None,
             last_heal: None,
+            changed_at: Time::ZERO,
             arrivals: None,
             connected: Connected::new(nodes),
         }
@@ -118,9 +125,18 @@ impl Convergence {
         self.tell_arrivals(now, || Input::CatchUp(arrivals::HEADLINE_CATCH_UP));
     }
 
-    /// The times of propagation and of catching up; `None` if following them became too expensive.
-    pub(crate) fn finish_headline_arrivals(&mut self, operations: &[OperationOutcome]) -> Option<[EventValues; 2]> {
-        self.arrivals.take().map(|mut arrivals| arrivals.finish_headlines(operations))
+    /// `None` if following the updates became too expensive.
+    pub(crate) fn finish_headline_arrivals(&mut self, operations: &[OperationOutcome], end: Time) -> Option<HeadlineWaits> {
+        self.arrivals.take().map(|mut arrivals| arrivals.finish_headlines(operations, end))
+    }
+
+    /// A sighting times an update, but counts for no check, and so changes no run.
+    pub(crate) fn note_sighting(&mut self, now: Time, Sighting { node, operation, replaces }: Sighting) {
+        let Some(new) = self.updates.last_update_of(operation) else { return };
+        if let Some(old) = replaces.and_then(|operation| self.updates.last_update_of(operation)) {
+            self.tell_arrivals(now, || Input::Replaced { old, new });
+        }
+        self.tell_arrivals(now, || Input::Applied(node, new));
     }
 
     #[inline(always)]
@@ -146,6 +162,7 @@ impl Convergence {
         if previous == Some(digest) {
             return;
         }
+        self.changed_at = now;
         self.agreement.replace(previous, Some(digest));
         self.connected.replace_digest(node, previous, Some(digest));
         self.update_convergence(now);
@@ -181,6 +198,7 @@ impl Convergence {
 
     /// Records that a replica holds the updates `first..=last` of an origin.
     pub(crate) fn record_held_updates(&mut self, now: Time, node: NodeId, origin: NodeId, first: u32, last: u32) {
+        self.arrivals.iter_mut().for_each(|arrivals| arrivals.blur = None);
         for number in first..=last {
             if let Some(index) = self.updates.index_of(UpdateId { origin, number }) {
                 self.record_holder(now, node, index);
@@ -190,6 +208,7 @@ impl Convergence {
 
     /// Records that `new` replaced `old` in a replica's state. `old` counts as lost if it was written after seeing `new`.
     pub(crate) fn supersede(&mut self, now: Time, node: NodeId, old: UpdateId, new: UpdateId) {
+        self.arrivals.iter_mut().for_each(|arrivals| arrivals.blur = None);
         if let (Some(old), Some(new)) = (self.updates.index_of(old), self.updates.index_of(new)) {
             if self.updates.supersede(now, node, old, new) {
                 self.tell_arrivals(now, || Input::Replaced { old, new });

@@ -152,8 +152,8 @@ impl UpdateTracker {
         updates.filter(|index| self.updates[*index as usize].acknowledged)
     }
 
-    pub(super) fn has_update(&self, operation: OpId) -> bool {
-        self.last_update_of_operation.get(operation.index()).is_some_and(Option::is_some)
+    pub(super) fn last_update_of(&self, operation: OpId) -> Option<u32> {
+        self.last_update_of_operation.get(operation.index()).copied().flatten()
     }
 
     /// Whether some of these replicas, but not all, hold a required update that has no successor.

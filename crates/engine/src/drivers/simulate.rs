@@ -471,10 +471,11 @@ impl<A: Actor> Simulation<A, Ledger> {
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),
             event_answers,
-            headlines: world.finish_headlines(end_of_run),
+            headlines: world.finish_headlines(end_of_run, end == Time::NEVER),
             end: end_of_run,
             retried_delays: std::mem::take(&mut world.operations.retried_delays),
             omissions: Vec::new(),
+            bounding_option: None,
             cut_short: self.storm.take().map(CutShort::Storm).or(world
                 .observations
                 .counters

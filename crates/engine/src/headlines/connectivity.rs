@@ -58,6 +58,10 @@ impl Connectivity {
         }
     }
 
+    pub(super) fn running_count(&self) -> u32 {
+        self.running_counts.iter().sum()
+    }
+
     /// The smallest majority of the members.
     pub(super) fn majority(&self) -> u32 {
         (self.nodes().end - self.absent_count) / 2 + 1

@@ -1,4 +1,4 @@
-//! Times how long faults leave the connected nodes without a leader.
+//! Times how long the connected nodes are without a leader, from the first fault on.
 
 use super::connectivity::Connectivity;
 use crate::actor::Leadership;
@@ -25,6 +25,7 @@ struct Claim {
 pub(super) struct LeaderWatch {
     claims: Vec<Claim>,
     has_leader: bool,
+    pub(super) has_fault: bool,
     pub(super) losses: Vec<LeaderLoss>,
 }
 
@@ -45,20 +46,15 @@ impl LeaderWatch {
         self.update(now, connectivity);
     }
 
-    pub(super) fn update_after_fault(&mut self, now: Time, connectivity: &Connectivity) {
-        let had_leader = self.has_leader;
-        self.update(now, connectivity);
-        if had_leader && !self.has_leader {
-            self.losses.push(LeaderLoss { from: now, until: None });
-        }
-    }
-
-    fn update(&mut self, now: Time, connectivity: &Connectivity) {
+    pub(super) fn update(&mut self, now: Time, connectivity: &Connectivity) {
         let leads = |claim: &Claim| {
             let needed = claim.supporter_count.min(connectivity.majority());
             connectivity.is_connected(claim.node) && connectivity.reached_by(claim.node) >= needed
         };
-        self.has_leader = self.claims.iter().any(leads);
+        let had_leader = std::mem::replace(&mut self.has_leader, self.claims.iter().any(leads));
+        if self.has_fault && had_leader && !self.has_leader {
+            self.losses.push(LeaderLoss { from: now, until: None });
+        }
         if let Some(loss) = self.losses.last_mut().filter(|_| self.has_leader) {
             loss.until.get_or_insert(now);
         }

@@ -2,59 +2,72 @@
 //! change a run.
 //!
 //! The *connected* nodes are the largest group of running nodes that no partition divides. Work is *outstanding* while one of them
-//! owes a client an answer, or lags behind another. That decides which traffic is the cost of operations, and which is idle.
+//! owes a client an answer, or lags behind another. That decides which periodic traffic is the cost of operations, and which is idle.
 
 mod connectivity;
 mod debts;
-mod late_updates;
 mod leader;
 mod observed;
 mod outages;
+mod rest;
 mod traffic;
 
 use crate::activations::EndedActivations;
 use crate::actor::{Leadership, MessageKind};
 use crate::chain::Work;
-use crate::convergence::Convergence;
+use crate::collections::ChunkMap;
+use crate::convergence::{Convergence, HeadlineWaits};
 use crate::cuts::{as_cut, dead_links};
 use crate::description::RunDescription;
-use crate::events::EventValues;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
 use crate::outcome::{OperationOutcome, OperationStatus};
 use crate::time::{Nanos, Time};
 use connectivity::Connectivity;
 use debts::{Debt, Debts};
-use late_updates::{IdleTotals, LateUpdates};
 pub use leader::LeaderLoss;
 use leader::LeaderWatch;
 use observed::ObservedStates;
+use outages::Attempts;
 pub use outages::Outage;
+use traffic::Ending;
 pub(crate) use traffic::TrafficMeter;
-pub use traffic::{Amount, TrafficSplit};
+pub use traffic::{Amount, TrafficSplit, Unobserved};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Headlines {
     pub traffic: TrafficSplit,
-    /// The time of the run, and the part in which nothing was outstanding, each summed over the connected nodes, in ns.
+    /// The time of the run, and the part in which nothing was outstanding, each summed over the running nodes, in ns.
     pub node_time: u128,
     pub idle_node_time: u128,
-    /// The part of the idle time before the first request, if no replica had sent anything by then.
-    pub silent_node_time: u128,
     /// The time in which something was outstanding.
     pub busy_time: Nanos,
+    /// Whether the nodes were still sending for outstanding work when the run ended.
     pub is_busy_at_end: bool,
     pub operations: OperationTally,
-    /// They count only the updates, unless the run has none.
-    pub outages: Vec<Outage>,
+    /// The longest one. It counts only the updates, unless the run has none.
+    pub outage: Option<Outage>,
     pub leader_losses: Vec<LeaderLoss>,
-    /// Both are `None` if following the updates became too expensive, or if some are unseen.
-    pub propagation: Option<EventValues>,
-    pub catch_up: Option<EventValues>,
-    /// Whether an update was reported before any state had it, so that nothing tells when it reached a replica.
-    pub has_unseen_updates: bool,
+    /// `None` if following the updates became too expensive.
+    pub waits: Option<HeadlineWaits>,
+    /// The distinct times of heals and restarts.
+    pub repairs: Vec<Time>,
+    /// When each node ceased to be connected, and was connected again, in turn. Kept only if no replica reports its state.
+    connections: ChunkMap<NodeId, Vec<Time>>,
     /// `None` if the replicas report their own states.
     pub outside_view: Option<OutsideView>,
+}
+
+impl Headlines {
+    /// The times at which the node ceased to be connected, for a protocol that times its own updates.
+    pub fn disconnections(&self, node: NodeId) -> impl Iterator<Item = Time> {
+        self.connections.get(&node).into_iter().flatten().step_by(2).copied()
+    }
+
+    /// Likewise, whether the node was connected at the end of an instant.
+    pub fn is_connected(&self, node: NodeId, at: Time) -> bool {
+        self.connections.get(&node).is_none_or(|changes| changes.partition_point(|change| *change <= at).is_multiple_of(2))
+    }
 }
 
 /// How closely a run has watched nodes that report nothing themselves.
@@ -91,8 +104,11 @@ struct OperationNote {
 pub(crate) struct HeadlineMeter {
     pub(crate) traffic: TrafficMeter,
     connectivity: Connectivity,
+    /// What the other fields know of the connectivity.
+    is_connected: Vec<bool>,
+    running_count: u32,
+    connections: ChunkMap<NodeId, Vec<Time>>,
     leader: LeaderWatch,
-    late_updates: LateUpdates,
     debts: Debts,
     has_lagging_replica: bool,
     observed: ObservedStates,
@@ -102,12 +118,12 @@ pub(crate) struct HeadlineMeter {
     tally: OperationTally,
     /// The distinct times of the faults that may interrupt the service.
     fault_times: Vec<Time>,
+    repair_times: Vec<Time>,
     /// The three times are complete up to this one.
     counted_until: Time,
     node_time: u128,
     idle_node_time: u128,
     busy_time: Nanos,
-    silent_node_time: u128,
 }
 
 impl HeadlineMeter {
@@ -119,10 +135,12 @@ impl HeadlineMeter {
     ) -> Box<HeadlineMeter> {
         let nodes = run.nodes;
         let mut meter = Box::new(HeadlineMeter {
-            traffic: TrafficMeter::new(nodes, kinds, run.is_quiescent),
+            traffic: TrafficMeter::new(nodes, kinds, run.is_quiescent, run.duration),
             connectivity: Connectivity::new(nodes, absent.len() as u32),
+            is_connected: vec![true; nodes as usize],
+            running_count: nodes,
+            connections: ChunkMap::new(),
             leader: LeaderWatch::default(),
-            late_updates: LateUpdates::default(),
             debts: Debts::default(),
             has_lagging_replica: false,
             observed: ObservedStates::default(),
@@ -130,11 +148,11 @@ impl HeadlineMeter {
             notes: Vec::new(),
             tally: OperationTally::default(),
             fault_times: Vec::new(),
+            repair_times: Vec::new(),
             counted_until: Time::ZERO,
             node_time: 0,
             idle_node_time: 0,
             busy_time: 0,
-            silent_node_time: 0,
         });
         absent.iter().for_each(|node| meter.set_running(Time::ZERO, node, false, convergence));
         for cut in dead_links(&run.network, nodes) {
@@ -147,6 +165,9 @@ impl HeadlineMeter {
     /// Call this whenever the replicas may have changed.
     #[inline]
     pub(crate) fn update_lag(&mut self, now: Time, convergence: &mut Convergence) {
+        if convergence.changed_at == now {
+            self.traffic.rest.note_activity(now);
+        }
         let has_lagging_replica = convergence.has_lagging_replica();
         if has_lagging_replica != self.has_lagging_replica {
             self.has_lagging_replica = has_lagging_replica;
@@ -156,7 +177,7 @@ impl HeadlineMeter {
 
     #[inline(never)]
     pub(crate) fn receive_request(&mut self, now: Time, node: NodeId, operation: OpId) {
-        if self.traffic.is_connected(node) {
+        if self.is_connected[node.index()] {
             let note = &mut self.notes[operation.index()];
             let replaced = note.debt.replace(self.debts.add(node, note.is_read));
             replaced.into_iter().for_each(|debt| self.debts.remove(debt, note.is_read));
@@ -178,10 +199,9 @@ impl HeadlineMeter {
             self.notes.resize(operation.index() + 1, OperationNote::default());
         }
         self.notes[operation.index()] =
-            OperationNote { is_read, is_at_connected_node: self.traffic.is_connected(replica), debt: None };
-        if self.tally.last_request.is_none() && self.traffic.is_silent() {
-            self.count_time(now);
-            self.silent_node_time = self.idle_node_time;
+            OperationNote { is_read, is_at_connected_node: self.is_connected[replica.index()], debt: None };
+        if !is_read {
+            self.traffic.rest.note_activity(now);
         }
         self.tally.has_updates |= !is_read;
         self.tally.last_request = Some(now);
@@ -201,8 +221,11 @@ impl HeadlineMeter {
         outcome: &OperationOutcome,
         convergence: &mut Convergence,
     ) {
-        self.notes[operation.index()].is_at_connected_node |= self.traffic.is_connected(outcome.to);
+        self.notes[operation.index()].is_at_connected_node |= self.is_connected[outcome.to.index()];
         self.settle(now, operation);
+        if !self.is_read(operation) {
+            self.traffic.rest.note_activity(now);
+        }
         if outcome.status != OperationStatus::Ok {
             return;
         }
@@ -212,34 +235,21 @@ impl HeadlineMeter {
             return;
         }
         self.tally.successful_updates += 1;
-        if !self.observed.is_empty() {
-            self.observed.acknowledge_update(outcome.to);
-            self.update_observed_lag(now);
-        }
-        if convergence.is_replicated() && !convergence.has_update(operation) {
-            let totals = self.idle_totals(now);
-            self.late_updates.acknowledge(operation, totals);
-        }
+        self.observed.acknowledge_update(outcome.to);
+        self.update_observed_lag(now);
     }
 
     #[inline(never)]
     pub(crate) fn observe_state(&mut self, now: Time, node: NodeId, part: usize, value: usize) {
-        self.observed.observe(node, part, value);
+        if self.observed.observe(node, part, value) {
+            self.traffic.rest.note_activity(now);
+        }
         self.update_observed_lag(now);
     }
 
     fn update_observed_lag(&mut self, now: Time) {
-        self.has_observed_lag = self.observed.has_lag(|node| self.traffic.is_connected(node));
+        self.has_observed_lag = self.observed.has_lag(|node| self.is_connected[node.index()]);
         self.update_outstanding(now);
-    }
-
-    /// Notes that a replica has reported an update of this operation.
-    #[inline(never)]
-    pub(crate) fn report_update(&mut self, now: Time, operation: OpId) {
-        if self.late_updates.awaits(operation) {
-            let totals = self.idle_totals(now);
-            self.late_updates.report(operation, totals);
-        }
     }
 
     #[inline(never)]
@@ -259,9 +269,13 @@ impl HeadlineMeter {
     }
 
     fn note_fault(&mut self, now: Time) {
-        if self.fault_times.last() != Some(&now) {
-            self.fault_times.push(now);
-        }
+        self.leader.has_fault = true;
+        add_instant(&mut self.fault_times, now);
+    }
+
+    pub(crate) fn note_repair(&mut self, now: Time, convergence: &mut Convergence) {
+        convergence.start_headline_catch_up(now);
+        add_instant(&mut self.repair_times, now);
     }
 
     #[inline(never)]
@@ -289,17 +303,22 @@ impl HeadlineMeter {
 
     fn apply_connections(&mut self, now: Time, changed: std::ops::Range<u32>, convergence: &mut Convergence) {
         self.count_time(now);
+        self.running_count = self.connectivity.running_count();
+        self.traffic.rest.note_activity(now);
         for node in changed.map(NodeId) {
             let is_connected = self.connectivity.is_connected(node);
-            if is_connected != self.traffic.is_connected(node) {
-                self.debts.cancel_all(node);
-                self.traffic.set_connected(node, is_connected);
-                convergence.set_connected(node, is_connected);
+            if std::mem::replace(&mut self.is_connected[node.index()], is_connected) == is_connected {
+                continue;
+            }
+            self.debts.cancel_all(node);
+            convergence.set_connected(now, node, is_connected);
+            if !convergence.is_replicated() {
+                self.connections.entry(node).or_default().push(now);
             }
         }
         self.has_lagging_replica = convergence.has_lagging_replica();
         self.update_observed_lag(now);
-        self.leader.update_after_fault(now, &self.connectivity);
+        self.leader.update(now, &self.connectivity);
     }
 
     fn settle(&mut self, now: Time, operation: OpId) {
@@ -311,62 +330,80 @@ impl HeadlineMeter {
     }
 
     fn update_outstanding(&mut self, now: Time) {
-        let outstanding = if self.has_lagging_replica || self.has_observed_lag || self.debts.has_update() {
+        let unrequested = if self.has_lagging_replica || self.has_observed_lag || self.debts.has_update() {
             Work::PENDING_UPDATE
         } else if self.debts.has_read() {
             Work::PENDING_READ
+        } else if self.tally.successful_updates > 0 {
+            Work::LATE
         } else {
             Work::IDLE
         };
-        if outstanding != self.traffic.outstanding() {
+        if unrequested.is_passed_on() != self.traffic.is_busy() {
             self.count_time(now);
-            self.traffic.set_outstanding(outstanding);
         }
+        self.traffic.set_outstanding(unrequested, self.debts.has_read());
     }
 
     fn count_time(&mut self, now: Time) {
         let elapsed = now.since(self.counted_until);
-        let node_time = u128::from(elapsed) * u128::from(self.traffic.connected_count());
+        let node_time = u128::from(elapsed) * u128::from(self.running_count);
         self.counted_until = now;
         self.node_time += node_time;
-        if self.traffic.outstanding() == Work::IDLE {
-            self.idle_node_time += node_time;
-        } else {
+        if self.traffic.is_busy() {
             self.busy_time += elapsed;
+        } else {
+            self.idle_node_time += node_time;
         }
     }
 
-    fn idle_totals(&mut self, now: Time) -> IdleTotals {
-        self.count_time(now);
-        IdleTotals { amount: self.traffic.idle_without_heartbeats(), node_time: self.idle_node_time }
+    fn longest_outage(&self, end: Time, operations: &[OperationOutcome]) -> Option<Outage> {
+        let considered = operations.iter().zip(&self.notes).filter(|(_, note)| note.is_read != self.tally.has_updates);
+        let with_connections = considered.map(|(outcome, note)| {
+            (outcome, note.is_at_connected_node || outcome.ended().is_none() && self.is_connected[outcome.to.index()])
+        });
+        let attempts = Attempts::new(with_connections, *self.fault_times.first()?);
+        let outage = attempts.longest_outage(&self.fault_times, &self.repair_times, end)?;
+        let is_missed = |loss: &LeaderLoss| {
+            loss.until.is_some_and(|until| until.since(loss.from) > outage.length && !attempts.has_request(loss.from, until))
+        };
+        Some(Outage { is_coarse: outage.is_coarse || !outage.is_final && self.leader.losses.iter().any(is_missed), ..outage })
     }
 
-    pub(crate) fn finish(mut self, end: Time, operations: &[OperationOutcome], convergence: &mut Convergence) -> Headlines {
+    /// `is_quiet` says whether the run has ended because no event was pending.
+    pub(crate) fn finish(
+        mut self,
+        end: Time,
+        is_quiet: bool,
+        has_lost_messages: bool,
+        operations: &[OperationOutcome],
+        convergence: &mut Convergence,
+    ) -> Headlines {
         self.count_time(end);
-        let counts = |(outcome, note): &(&OperationOutcome, &OperationNote)| {
-            let waits_at_connected_node = outcome.ended().is_none() && self.traffic.is_connected(outcome.to);
-            note.is_at_connected_node || waits_at_connected_node
-        };
-        let considered = || operations.iter().zip(&self.notes).filter(|(_, note)| note.is_read != self.tally.has_updates);
-        let mut outages = outages::find(&self.fault_times, considered().filter(counts).map(|(outcome, _)| outcome), end);
-        outages::note_misdirected(&mut outages, considered().filter(|pair| !counts(pair)).map(|(outcome, _)| outcome));
         self.leader.losses.retain(|loss| loss.until != Some(loss.from));
-        let for_late_updates = self.late_updates.total();
-        let (propagation, catch_up) = convergence.finish_headline_arrivals(operations).map(Into::into).unzip();
+        let (is_busy, has_disconnected_node) = (self.traffic.is_busy(), self.is_connected.contains(&false));
+        let ending =
+            Ending { at: end, running_count: self.running_count, is_quiet, is_busy, has_disconnected_node, has_lost_messages };
+        let (traffic, is_busy_at_end) = self.traffic.split(ending);
         Headlines {
-            traffic: self.traffic.split(for_late_updates.amount),
+            traffic,
             node_time: self.node_time,
-            idle_node_time: self.idle_node_time - for_late_updates.node_time,
-            silent_node_time: self.silent_node_time,
+            idle_node_time: self.idle_node_time,
             busy_time: self.busy_time,
-            is_busy_at_end: self.traffic.outstanding() != Work::IDLE,
+            is_busy_at_end,
             operations: self.tally,
-            outages,
+            outage: self.longest_outage(end, operations),
             leader_losses: self.leader.losses,
-            propagation,
-            catch_up,
-            has_unseen_updates: false,
+            waits: convergence.finish_headline_arrivals(operations, end),
+            repairs: self.repair_times,
+            connections: self.connections,
             outside_view: None,
         }
+    }
+}
+
+fn add_instant(times: &mut Vec<Time>, now: Time) {
+    if times.last() != Some(&now) {
+        times.push(now);
     }
 }

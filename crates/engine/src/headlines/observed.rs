@@ -17,7 +17,8 @@ pub(super) struct ObservedStates {
 }
 
 impl ObservedStates {
-    pub(super) fn observe(&mut self, node: NodeId, part: usize, value: usize) {
+    /// Returns whether the value is new.
+    pub(super) fn observe(&mut self, node: NodeId, part: usize, value: usize) -> bool {
         if self.views.len() <= node.index() {
             self.views.resize(node.index() + 1, View::default());
         }
@@ -25,12 +26,8 @@ impl ObservedStates {
         if view.parts.len() <= part {
             view.parts.resize(part + 1, None);
         }
-        view.parts[part] = Some(value);
         view.is_outdated = false;
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.views.is_empty()
+        view.parts[part].replace(value) != Some(value)
     }
 
     pub(super) fn acknowledge_update(&mut self, node: NodeId) {

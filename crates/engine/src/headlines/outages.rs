@@ -1,45 +1,37 @@
-//! Times how long each fault keeps clients from being served.
+//! Finds the longest time after the first fault in which updates went unserved.
 
 use crate::collections::CompactSort;
 use crate::fault::Fault;
 use crate::outcome::{OperationOutcome, OperationStatus};
 use crate::time::{Nanos, Time};
 
-/// A service works if at most one operation in so many fails.
-const FAILURE_SHARE_DIVISOR: usize = 20;
+/// Fewer updates in a row may fail by chance. More than the second number do not, even if a longer row did before.
+const FAILURES_BY_CHANCE: std::ops::Range<usize> = 3..20;
 
-/// What clients saw after a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Outage {
-    pub fault: Time,
-    /// The response that showed that the service works; `None` if there was none.
-    pub served: Option<Time>,
-    /// The time in which no client tried, between the last failure and that operation.
-    pub pause: Nanos,
-    /// Without `served`: the last time at which an operation failed, or the end of the run if one still waits.
-    pub failed_until: Time,
-    /// Whether operations went on failing after `served`, or one hung beyond it until the end.
-    pub is_partly_served: bool,
-    /// Whether clients asked nodes that were down or cut off before `served`. That time is part of `pause`.
-    pub has_misdirected_requests: bool,
+    pub from: Time,
+    /// The longest time without service. If the outage is final, that may be the time of an earlier one.
+    pub length: Nanos,
+    /// Whether it lasted until the end of the run.
+    pub is_final: bool,
+    /// Whether the pauses of the clients decide the length, rather than the protocol.
+    pub is_coarse: bool,
 }
 
 #[derive(Clone, Copy)]
 struct Attempt {
     requested: Time,
-    ended: Option<Time>,
+    /// [`Time::NEVER`] while it is open.
+    ended: Time,
     is_ok: bool,
+    /// Whether a node served it without waiting for any message.
+    is_local: bool,
+    is_at_connected_node: bool,
 }
 
-/// What has happened before the request of an attempt.
-#[derive(Clone, Copy, Default)]
-struct Past {
-    waited_until: Time,
-    /// The total time in which no attempt waited.
-    paused: Nanos,
-    /// The index of the last attempt that did not succeed.
-    last_failure: Option<usize>,
-}
+/// The updates of a run, by their requests, without those that failed before the first fault.
+pub(super) struct Attempts(Vec<Attempt>);
 
 /// Crashes and pauses are left out, because each is also a change of a node's status.
 pub(super) fn may_interrupt(fault: &Fault) -> bool {
@@ -53,86 +45,85 @@ pub(super) fn may_interrupt(fault: &Fault) -> bool {
     }
 }
 
-/// One entry for each of the `faults` that an operation has put to the test. `end` is that of the run.
-pub(super) fn find<'o>(faults: &[Time], operations: impl Iterator<Item = &'o OperationOutcome>, end: Time) -> Vec<Outage> {
-    if faults.is_empty() {
-        return Vec::new();
-    }
-    let attempt = |outcome: &OperationOutcome| {
-        Some(Attempt { requested: outcome.invoked()?, ended: outcome.ended(), is_ok: outcome.status == OperationStatus::Ok })
-    };
-    let mut attempts: Vec<Attempt> = operations.filter_map(attempt).collect();
-    if !attempts.is_sorted_by_key(|attempt| attempt.requested) {
-        attempts.compact_sort_by_key(|attempt| attempt.requested);
-    }
-    let position = |at: Time| attempts.partition_point(|attempt| attempt.requested < at);
-    // An attempt that never ends may have been lost, and shows nothing after its request.
-    let (mut pasts, mut past) = (Vec::with_capacity(attempts.len()), Past::default());
-    for (index, attempt) in attempts.iter().enumerate() {
-        past.paused += attempt.requested.since(past.waited_until);
-        pasts.push(past);
-        past.waited_until = past.waited_until.max(attempt.ended.unwrap_or(attempt.requested));
-        past.last_failure = if attempt.is_ok { past.last_failure } else { Some(index) };
-    }
-    // For each attempt: the response and the request of the first success among it and the later ones.
-    let mut first_successes = vec![(Time::NEVER, Time::NEVER); attempts.len() + 1];
-    for (index, attempt) in attempts.iter().enumerate().rev() {
-        let response = attempt.ended.filter(|_| attempt.is_ok);
-        let later = first_successes[index + 1];
-        first_successes[index] = response.map_or(later, |response| later.min((response, attempt.requested)));
-    }
-    let last_success = attempts.iter().rfind(|attempt| attempt.is_ok);
-    let last_attempts = &attempts[last_success.map_or(0, |attempt| position(attempt.requested))..];
-    let last_end = |is_ok: bool| last_attempts.iter().filter(|it| it.is_ok == is_ok).map(|it| it.ended.unwrap_or(end)).max();
-    let (last_failure, last_response) = (last_end(false), last_end(true));
-    // An operation that has waited for no longer than others took may still succeed.
-    let latency_max = attempts.iter().filter_map(|attempt| Some(attempt.ended?.since(attempt.requested))).max().unwrap_or(0);
-    let first_open = attempts.iter().find(|attempt| attempt.ended.is_none()).map(|attempt| attempt.requested);
-    let first_open = first_open.filter(|requested| end.since(*requested) > latency_max);
-    let outage = |&fault: &Time| {
-        let (response, request) = first_successes[position(fault)];
-        let plain = Outage {
-            fault,
-            served: None,
-            pause: 0,
-            failed_until: fault,
-            is_partly_served: false,
-            has_misdirected_requests: false,
+impl Attempts {
+    /// Each operation comes with whether its node was connected.
+    pub(super) fn new<'o>(operations: impl Iterator<Item = (&'o OperationOutcome, bool)>, first_fault: Time) -> Attempts {
+        let attempt = |(outcome, is_at_connected_node): (&OperationOutcome, bool)| {
+            let (is_ok, ended) = (outcome.status == OperationStatus::Ok, outcome.ended().unwrap_or(Time::NEVER));
+            let is_local = outcome.delays == 0 && outcome.retries() == 0;
+            let attempt = Attempt { requested: outcome.invoked()?, ended, is_ok, is_local, is_at_connected_node };
+            (is_ok || ended >= first_fault).then_some(attempt)
         };
-        if response != Time::NEVER {
-            let (first, success) = (position(fault), pasts[position(request)]);
-            let pause = match success.last_failure.filter(|failure| *failure >= first) {
-                Some(failure) => success.paused - pasts[failure].paused,
-                None => {
-                    success.paused - pasts[first].paused + attempts[first].requested.since(pasts[first].waited_until.max(fault))
-                }
-            };
-            let next_fault = faults.get(faults.partition_point(|other| *other <= fault)).copied().unwrap_or(Time::NEVER);
-            let until_next = &attempts[..position(next_fault)];
-            let later = until_next.get(position(response)..).unwrap_or_default();
-            let has_failed = |attempt: &&Attempt| !attempt.is_ok && attempt.ended.is_some_and(|ended| ended < next_fault);
-            let is_failing = later.iter().filter(has_failed).count() * FAILURE_SHARE_DIVISOR > later.len();
-            let is_partly_served = is_failing || first_open.is_some_and(|requested| requested <= request);
-            return Some(Outage { served: Some(response), pause, is_partly_served, ..plain });
+        let mut attempts: Vec<Attempt> = operations.filter_map(attempt).collect();
+        if !attempts.is_sorted_by_key(|attempt| attempt.requested) {
+            attempts.compact_sort_by_key(|attempt| attempt.requested);
         }
-        match last_failure.filter(|failure| *failure >= fault) {
-            Some(failed_until) => Some(Outage { failed_until, ..plain }),
-            None => Some(Outage { served: Some(last_response.filter(|response| *response > fault)?), ..plain }),
+        Attempts(attempts)
+    }
+
+    pub(super) fn has_request(&self, from: Time, until: Time) -> bool {
+        let first = self.0.get(self.0.partition_point(|attempt| attempt.requested < from));
+        first.is_some_and(|attempt| attempt.requested < until)
+    }
+
+    /// `None` if nothing shows how the service worked after the first of the `faults`. `end` is that of the run.
+    pub(super) fn longest_outage(&self, faults: &[Time], repairs: &[Time], end: Time) -> Option<Outage> {
+        let mut successes = Vec::from_iter(self.0.iter().filter(|attempt| attempt.is_ok));
+        if !successes.is_sorted_by_key(|success| success.ended) {
+            successes.compact_sort_by_key(|success| success.ended);
         }
-    };
-    faults.iter().filter_map(outage).collect()
+        let mut longest: Option<Outage> = None;
+        // An update tells nothing about the service once a later one has succeeded.
+        let (mut unserved, mut last_success, mut last_served) = (&self.0[..], faults[0], None);
+        for success in successes {
+            if success.ended >= faults[0] {
+                let count = unserved.iter().take_while(|attempt| attempt.requested < success.requested).count();
+                let outage = outage_before(success, &unserved[..count], last_success, [faults, repairs]);
+                longest = longest.filter(|longest| longest.length >= outage.length).or(Some(outage));
+                last_success = success.ended;
+            }
+            unserved = &unserved[unserved.iter().take_while(|attempt| attempt.requested <= success.requested).count()..];
+            last_served = last_served.max(Some(success.requested));
+        }
+        let untested_fault = faults.iter().copied().find(|fault| Some(*fault) > last_served);
+        if !self.has_ended_unserved(unserved, untested_fault, [last_success, end]) {
+            return longest;
+        }
+        let from = unserved[0].requested.max(last_success);
+        let tried = unserved.iter().map(|attempt| attempt.ended.min(end).since(from));
+        let length = tried.chain(longest.map(|longest| longest.length)).max()?;
+        Some(Outage { from, length, is_final: true, is_coarse: false })
+    }
+
+    /// `unserved` are the updates after the last successful one, and `fault` is the first after its request.
+    fn has_ended_unserved(&self, unserved: &[Attempt], fault: Option<Time>, [last_success, end]: [Time; 2]) -> bool {
+        let earlier = &self.0[..self.0.len() - unserved.len()];
+        let latencies = earlier.iter().filter(|attempt| attempt.is_ok).map(|success| success.ended.since(success.requested));
+        let latency_max = latencies.max().unwrap_or(0);
+        let hangs = |attempt: &Attempt| attempt.ended == Time::NEVER && end.since(attempt.requested) > latency_max;
+        let is_telling = |attempt: &Attempt| hangs(attempt) || fault.is_some_and(|fault| attempt.ended >= fault);
+        let mut unserved = unserved.iter().filter(|attempt| attempt.ended >= last_success);
+        let lost_count = unserved.clone().filter(|attempt| attempt.ended != Time::NEVER || hangs(attempt)).count();
+        let earlier_count = earlier.split(|attempt| attempt.is_ok).map(<[Attempt]>::len).max().unwrap_or(0);
+        lost_count >= (earlier_count + 1).clamp(FAILURES_BY_CHANCE.start, FAILURES_BY_CHANCE.end)
+            || unserved.any(|attempt| attempt.is_at_connected_node && is_telling(attempt))
+    }
 }
 
-/// `operations` are those that [`find`] has not seen, because their nodes were not connected.
-pub(super) fn note_misdirected<'o>(outages: &mut [Outage], operations: impl Iterator<Item = &'o OperationOutcome>) {
-    if outages.is_empty() {
-        return;
+/// The outage that ends with `success`, and begins no earlier than `start`. `unserved` are the updates requested before it.
+fn outage_before(success: &Attempt, unserved: &[Attempt], start: Time, changes: [&[Time]; 2]) -> Outage {
+    let is_in_gap = |times: &[Time]| times.partition_point(|at| *at < start) < times.partition_point(|at| *at <= success.ended);
+    // Nodes that answer by themselves have no outage while one is down, unless the clients ask only that one.
+    let is_service_up = || {
+        success.is_local && unserved.iter().all(|attempt| !attempt.is_at_connected_node) && !changes.into_iter().all(is_in_gap)
+    };
+    let unserved = if unserved.is_empty() || is_service_up() { &[] } else { unserved };
+    let from = unserved.first().unwrap_or(success).requested.max(start);
+    let (mut waited_until, mut longest_pause) = (from, 0);
+    for attempt in unserved.iter().chain([success]) {
+        longest_pause = attempt.requested.since(waited_until).max(longest_pause);
+        waited_until = waited_until.max(attempt.ended);
     }
-    let failed = operations.filter(|outcome| outcome.status != OperationStatus::Ok);
-    let mut requests: Vec<Time> = failed.filter_map(OperationOutcome::invoked).collect();
-    requests.compact_sort();
-    for outage in outages {
-        let first = requests.get(requests.partition_point(|request| *request < outage.fault));
-        outage.has_misdirected_requests = first.zip(outage.served).is_some_and(|(request, served)| *request < served);
-    }
+    let length = success.ended.since(from);
+    Outage { from, length, is_final: false, is_coarse: longest_pause > length / 2 }
 }

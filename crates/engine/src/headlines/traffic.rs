@@ -1,14 +1,17 @@
 //! Decides what each message and each forced write is for, and counts it accordingly.
 
+use super::rest::Rest;
 use crate::actor::{MessageKind, MessagePurpose};
 use crate::chain::{Chain, Work};
 use crate::id::NodeId;
-use crate::network::Endpoints;
-use std::ops::{Add, Sub};
+use crate::time::{Nanos, Time};
+use std::ops::{Add, AddAssign, Sub};
 
 /// A chain with more messages than this for each node may never end, like that of a token. It is work only while something is
 /// outstanding.
 const DEPTH_PER_NODE_MAX: u32 = 4;
+/// That of the answer to a heartbeat from a timer.
+const BEAT_DEPTH_MAX: u16 = 2;
 
 /// Messages between replicas, their size, and forced writes.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -26,6 +29,12 @@ impl Add for Amount {
     }
 }
 
+impl AddAssign for Amount {
+    fn add_assign(&mut self, other: Amount) {
+        *self = *self + other;
+    }
+}
+
 impl Sub for Amount {
     type Output = Amount;
 
@@ -34,157 +43,173 @@ impl Sub for Amount {
     }
 }
 
-/// `updates`, `reads`, `idle` and `cut_off` add up to the totals of the ledger.
+/// `updates`, `reads` and `idle` add up to the totals of the ledger.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct TrafficSplit {
     pub updates: Amount,
     pub reads: Amount,
     pub idle: Amount,
-    /// From, to or at a node that was not connected.
-    pub cut_off: Amount,
     /// The part of `idle` with the role `heartbeat`.
     pub heartbeats: Amount,
-    /// The idle traffic that may repeat work, such as that of a kind of message that requests cause too.
-    pub possible_retries: Amount,
     /// The part of `updates` and `reads` that no request has caused.
     pub unrequested: Amount,
-    /// For each kind, the messages for updates and for reads. Omits those that only a late update has made work.
+    /// For each kind, the messages for updates and for reads.
     pub by_kind: Vec<[u64; 2]>,
+    /// The traffic of whole rounds at rest, and their time summed over the running nodes, in ns.
+    pub at_rest: Amount,
+    pub rest_node_time: u128,
+    pub unobserved: Unobserved,
 }
 
-/// The index of what is cut off, which is that of no [`Work`].
-const CUT_OFF: usize = Work::SLOTS - 1;
-
-/// What a message or a forced write is for if no work has caused it.
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Unrequested {
-    /// Whatever is outstanding, or else nothing.
-    #[default]
-    Outstanding,
-    /// Nothing, even if unrequested work has caused it.
-    Heartbeat,
-    /// Whatever is outstanding, or else an update that has been answered.
-    Work,
+/// All traffic of the periodic kinds that those rounds lack. Its idle rate can only be estimated.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Unobserved {
+    /// Heartbeats, and the idle traffic of a protocol that declares no rounds.
+    pub always_idle: Amount,
+    /// The other idle traffic before the first successful update, and after it.
+    pub early: Amount,
+    pub late: Amount,
+    pub unrequested: Amount,
 }
 
+/// The counts of one kind of message, or those of the forced writes.
 #[derive(Clone, Copy, Default)]
-struct KindCounts {
-    unrequested: Unrequested,
+struct Counts {
+    is_heartbeat: bool,
     /// No cost includes such a kind.
     is_of_clients: bool,
     is_retry: bool,
     /// The full depth of the last such message that was work.
     last_depth: u16,
-    /// Messages and bytes.
-    counts: [(u64, u64); Work::SLOTS],
+    by_work: [Amount; Work::SLOTS],
+    /// Of those that no request has caused: the time of the last, and the longest time from an activity to one.
+    last_at: Time,
+    longest_age: Nanos,
+    /// [`Counts::unrequested`] at the last activity before `last_at`.
+    at_activity: [Amount; 3],
 }
 
-impl KindCounts {
-    fn is_heartbeat(&self) -> bool {
-        self.unrequested == Unrequested::Heartbeat
+impl Counts {
+    fn total(&self) -> Amount {
+        self.by_work.into_iter().fold(Amount::default(), Amount::add)
     }
 
-    fn may_repeat_work(&self) -> bool {
-        let is_requested = [Work::UPDATE_REQUEST, Work::READ_REQUEST].iter().any(|work| self.counts[work.index()].0 > 0);
-        !self.is_heartbeat() && (self.is_retry || is_requested)
+    fn of(&self, work: Work) -> Amount {
+        self.by_work[work.index()]
     }
+
+    fn unrequested(&self) -> [Amount; 3] {
+        [self.of(Work::PENDING_UPDATE), self.of(Work::PENDING_READ), self.of(Work::LATE)]
+    }
+
+    #[inline(always)]
+    fn note(&mut self, now: Time, work: Work, rest: &mut Rest) {
+        if work.is_requested() {
+            return rest.note_activity(now);
+        }
+        if self.last_at <= rest.since() {
+            self.at_activity = self.unrequested();
+        }
+        self.last_at = now;
+        self.longest_age = self.longest_age.max(now.since(rest.since()));
+    }
+}
+
+/// The state of a run at its end.
+#[derive(Clone, Copy)]
+pub(super) struct Ending {
+    pub(super) at: Time,
+    pub(super) running_count: u32,
+    /// Whether no event was pending.
+    pub(super) is_quiet: bool,
+    pub(super) is_busy: bool,
+    pub(super) has_disconnected_node: bool,
+    pub(super) has_lost_messages: bool,
 }
 
 #[derive(Clone)]
 pub(crate) struct TrafficMeter {
-    /// For each [`Unrequested`], the work that follows from that of the parent.
-    successors: [[Work; Work::SLOTS]; 3],
-    /// A deeper chain is idle. While something is outstanding, none is.
+    /// The work of a chain that has none so far.
+    unrequested: Work,
+    owes_read: bool,
+    /// A deeper chain is no work. While something is outstanding, there is no limit.
     depth_max: u16,
     idle_depth_max: u16,
-    kinds: Vec<KindCounts>,
-    syncs: [u64; Work::SLOTS],
-    is_connected: Vec<bool>,
-    disconnected_count: u32,
+    kinds: Vec<Counts>,
+    syncs: Counts,
+    /// The protocol's declaration that it has no rounds.
+    is_quiescent: bool,
+    pub(super) rest: Rest,
     /// For each node, the full depth of its last message that was work. Empty unless retries have kinds of their own.
     last_depths: Vec<u16>,
 }
 
 impl TrafficMeter {
-    pub(super) fn new(nodes: u32, kinds: &[MessageKind], is_quiescent: bool) -> TrafficMeter {
-        let counts = |kind: &MessageKind| KindCounts {
-            unrequested: match kind.role {
-                MessagePurpose::Heartbeat => Unrequested::Heartbeat,
-                _ if is_quiescent => Unrequested::Work,
-                _ => Unrequested::Outstanding,
-            },
+    pub(super) fn new(nodes: u32, kinds: &[MessageKind], is_quiescent: bool, duration: Nanos) -> TrafficMeter {
+        let counts = |kind: &MessageKind| Counts {
+            is_heartbeat: kind.role == MessagePurpose::Heartbeat,
             is_of_clients: kind.role == MessagePurpose::Client,
             is_retry: kind.role == MessagePurpose::Retry,
-            ..KindCounts::default()
+            ..Counts::default()
         };
-        let inherited = std::array::from_fn(|index| Work::from_index(index as u8));
-        let only_requested =
-            inherited.map(|work| if matches!(work, Work::UPDATE_REQUEST | Work::READ_REQUEST) { work } else { Work::IDLE });
-        let never_idle = inherited.map(|work| if work == Work::IDLE { Work::PENDING_UPDATE } else { work });
         let depth_max = u16::try_from(nodes.saturating_mul(DEPTH_PER_NODE_MAX)).unwrap_or(u16::MAX);
-        let idle_depth_max = if is_quiescent { u16::MAX } else { depth_max };
         let has_retry_kind = kinds.iter().any(|kind| kind.role == MessagePurpose::Retry);
         TrafficMeter {
-            successors: [inherited, only_requested, never_idle],
-            depth_max: idle_depth_max,
-            idle_depth_max,
+            unrequested: Work::IDLE,
+            owes_read: false,
+            depth_max,
+            idle_depth_max: depth_max,
             kinds: kinds.iter().map(counts).collect(),
-            syncs: [0; Work::SLOTS],
-            is_connected: vec![true; nodes as usize],
-            disconnected_count: 0,
+            syncs: Counts::default(),
+            is_quiescent,
+            rest: Rest::new(duration),
             last_depths: vec![0; if has_retry_kind { nodes as usize } else { 0 }],
         }
-    }
-
-    #[inline(always)]
-    pub(super) fn is_connected(&self, node: NodeId) -> bool {
-        self.disconnected_count == 0 || self.is_connected[node.index()]
-    }
-
-    pub(super) fn set_connected(&mut self, node: NodeId, is_connected: bool) {
-        assert_ne!(self.is_connected[node.index()], is_connected, "the connection of {node} has not changed");
-        self.is_connected[node.index()] = is_connected;
-        self.disconnected_count = if is_connected { self.disconnected_count - 1 } else { self.disconnected_count + 1 };
-    }
-
-    pub(super) fn connected_count(&self) -> u32 {
-        self.is_connected.len() as u32 - self.disconnected_count
     }
 
     /// The work of the message of this kind, or with `None` of the forced write, with which `chain` ends.
     #[inline(always)]
     pub(crate) fn classify(&self, chain: Chain, kind: Option<usize>) -> Work {
-        let unrequested = kind.map_or(Unrequested::Outstanding, |kind| self.kinds[kind].unrequested);
-        if chain.depth() > self.depth_max { Work::IDLE } else { self.successors[unrequested as usize][chain.work().index()] }
-    }
-
-    /// The work of a chain that was idle so far.
-    #[inline]
-    pub(super) fn outstanding(&self) -> Work {
-        self.successors[Unrequested::Outstanding as usize][Work::IDLE.index()]
+        let inherited = Some(chain.work()).filter(|work| work.is_passed_on() && chain.depth() <= self.depth_max);
+        if !kind.is_some_and(|kind| self.kinds[kind].is_heartbeat) {
+            return inherited.unwrap_or(self.unrequested);
+        }
+        let serves_read = inherited == Some(Work::READ_REQUEST) || self.owes_read && chain.depth() > BEAT_DEPTH_MAX;
+        if serves_read { Work::READ_REQUEST } else { Work::IDLE }
     }
 
     #[inline]
-    pub(super) fn set_outstanding(&mut self, work: Work) {
-        let never_idle = if work == Work::IDLE { Work::PENDING_UPDATE } else { work };
-        self.successors[Unrequested::Outstanding as usize][Work::IDLE.index()] = work;
-        self.successors[Unrequested::Work as usize][Work::IDLE.index()] = never_idle;
-        self.depth_max = if work == Work::IDLE { self.idle_depth_max } else { u16::MAX };
+    pub(super) fn is_busy(&self) -> bool {
+        self.unrequested.is_passed_on()
+    }
+
+    #[inline]
+    pub(super) fn set_outstanding(&mut self, unrequested: Work, owes_read: bool) {
+        (self.unrequested, self.owes_read) = (unrequested, owes_read);
+        self.depth_max = if self.is_busy() { u16::MAX } else { self.idle_depth_max };
     }
 
     #[inline(always)]
-    pub(crate) fn count_message(&mut self, chain: Chain, kind: usize, (from, to): Endpoints, bytes: u64) {
+    pub(crate) fn count_message(&mut self, now: Time, chain: Chain, kind: usize, from: NodeId, bytes: u64) {
         let work = chain.work();
-        let index = if self.is_connected(from) && self.is_connected(to) { work.index() } else { CUT_OFF };
-        let counts = &mut self.kinds[kind].counts[index];
-        counts.0 += 1;
-        counts.1 += bytes;
-        if work != Work::IDLE {
-            self.kinds[kind].last_depth = chain.full_depth();
+        self.kinds[kind].note(now, work, &mut self.rest);
+        if chain.depth() == 1 && self.rest.is_in_second_half(now) && self.rest.begins_round(now, from, kind) {
+            self.start_round(now, from, kind);
+        }
+        let counts = &mut self.kinds[kind];
+        counts.by_work[work.index()].messages += 1;
+        counts.by_work[work.index()].bytes += bytes;
+        if work.is_passed_on() {
+            counts.last_depth = chain.full_depth();
             if let Some(last_depth) = self.last_depths.get_mut(from.index()) {
                 *last_depth = chain.full_depth();
             }
         }
+    }
+
+    #[inline(never)]
+    fn start_round(&mut self, now: Time, from: NodeId, kind: usize) {
+        self.rest.start_round(now, from, kind, self.kinds.iter().map(Counts::total));
     }
 
     /// The depth of the original of a retry. The engine cannot tell which message that is. It takes the last work of the same kind or,
@@ -194,46 +219,67 @@ impl TrafficMeter {
     }
 
     #[inline]
-    pub(crate) fn count_sync(&mut self, work: Work, node: NodeId) {
-        self.syncs[if self.is_connected(node) { work.index() } else { CUT_OFF }] += 1;
+    pub(crate) fn count_sync(&mut self, now: Time, work: Work) {
+        self.syncs.note(now, work, &mut self.rest);
+        self.syncs.by_work[work.index()].syncs += 1;
     }
 
-    /// The messages at this index, of the selected kinds.
-    fn messages(&self, index: usize, is_selected: fn(&KindCounts) -> bool) -> Amount {
-        let kinds = self.kinds.iter().filter(|kind| is_selected(kind) && !kind.is_of_clients);
-        let amounts = kinds.map(|kind| Amount { messages: kind.counts[index].0, bytes: kind.counts[index].1, syncs: 0 });
-        amounts.fold(Amount::default(), Amount::add)
-    }
-
-    fn amount(&self, index: usize) -> Amount {
-        Amount { syncs: self.syncs[index], ..self.messages(index, |_| true) }
-    }
-
-    /// Whether no replica has sent a message to another so far.
-    pub(super) fn is_silent(&self) -> bool {
-        (0..Work::SLOTS).all(|index| self.amount(index).messages == 0)
-    }
-
-    pub(super) fn idle_without_heartbeats(&self) -> Amount {
-        Amount { syncs: self.syncs[Work::IDLE.index()], ..self.messages(Work::IDLE.index(), |kind| !kind.is_heartbeat()) }
-    }
-
-    /// `for_late_updates` was counted as idle, but has turned out to be work.
-    pub(super) fn split(&self, for_late_updates: Amount) -> TrafficSplit {
-        let amount = |work: Work| self.amount(work.index());
-        let of_kind = |kind: &KindCounts| {
-            let count = |work: Work| kind.counts[work.index()].0;
-            [count(Work::UPDATE_REQUEST) + count(Work::PENDING_UPDATE), count(Work::READ_REQUEST) + count(Work::PENDING_READ)]
-        };
-        TrafficSplit {
-            updates: amount(Work::UPDATE_REQUEST) + amount(Work::PENDING_UPDATE) + for_late_updates,
-            reads: amount(Work::READ_REQUEST) + amount(Work::PENDING_READ),
-            idle: amount(Work::IDLE) - for_late_updates,
-            cut_off: self.amount(CUT_OFF),
-            heartbeats: self.messages(Work::IDLE.index(), KindCounts::is_heartbeat),
-            possible_retries: self.messages(Work::IDLE.index(), KindCounts::may_repeat_work),
-            unrequested: amount(Work::PENDING_UPDATE) + amount(Work::PENDING_READ) + for_late_updates,
-            by_kind: self.kinds.iter().map(of_kind).collect(),
+    /// Whether the nodes go on with this kind when they have no work. `rest` is the length of the rest, if the run has one.
+    fn is_periodic(&self, counts: &Counts, rest: Option<Nanos>, ending: Ending) -> bool {
+        let is_declared_silent = self.is_quiescent && !counts.is_heartbeat;
+        match rest {
+            None => !is_declared_silent,
+            Some(_) if ending.is_quiet => false,
+            // After a loss, a slow timer may still be repairing it.
+            Some(_) if is_declared_silent => {
+                ending.has_disconnected_node
+                    || self.rest.is_in_second_half(counts.last_at) && (ending.is_busy || !ending.has_lost_messages)
+            }
+            Some(length) => counts.longest_age >= length.div_ceil(2),
         }
+    }
+
+    /// Also returns whether the nodes were still working at the end.
+    pub(super) fn split(&self, ending: Ending) -> (TrafficSplit, bool) {
+        let rest = self.rest.length(ending);
+        let (rounds, length) = rest.and_then(|rest| self.rest.whole_rounds(rest)).unwrap_or_default();
+        let rest_node_time = u128::from(length) * u128::from(ending.running_count);
+        let mut split = TrafficSplit { rest_node_time, ..TrafficSplit::default() };
+        let mut is_sending = rest.is_none();
+        for (index, counts) in self.kinds.iter().chain([&self.syncs]).enumerate() {
+            let is_periodic = self.is_periodic(counts, rest, ending);
+            let has_rounds = is_periodic && (counts.is_heartbeat || !self.is_quiescent);
+            // Work that makes no more progress would otherwise cost the more, the longer the run.
+            let is_stuck = is_periodic && rest.is_some() && (ending.is_busy || !has_rounds);
+            let is_cut = is_stuck && counts.last_at > self.rest.since();
+            let [pending, for_reads, late] = if is_cut { counts.at_activity } else { counts.unrequested() };
+            let for_updates = if has_rounds { pending } else { pending + late };
+            let (updates, reads) = (counts.of(Work::UPDATE_REQUEST) + for_updates, counts.of(Work::READ_REQUEST) + for_reads);
+            split.by_kind.push([updates.messages, reads.messages]);
+            if counts.is_of_clients {
+                continue;
+            }
+            let idle = counts.total() - updates - reads;
+            split.updates += updates;
+            split.reads += reads;
+            split.idle += idle;
+            split.unrequested += for_updates + for_reads;
+            if counts.is_heartbeat {
+                split.heartbeats += idle;
+            }
+            is_sending |= is_periodic && !counts.is_heartbeat;
+            match rounds.get(index).filter(|amount| amount.messages > 0) {
+                _ if !is_periodic => {}
+                Some(amount) => split.at_rest += *amount,
+                None if counts.is_heartbeat || !has_rounds => split.unobserved.always_idle += idle,
+                None => {
+                    split.unobserved.early += counts.of(Work::IDLE);
+                    split.unobserved.late += counts.of(Work::LATE);
+                    split.unobserved.unrequested += counts.of(Work::PENDING_UPDATE) + counts.of(Work::PENDING_READ);
+                }
+            }
+        }
+        split.by_kind.pop();
+        (split, ending.is_busy && is_sending)
     }
 }

@@ -91,7 +91,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> FastSender<'_, A, O, S> {
         let mut chain = self.chain;
         if let Some(traffic) = &mut self.traffic {
             chain = chain.with_work(traffic.classify(chain, Some(kind)));
-            traffic.count_message(chain, kind, (self.id, to), bytes);
+            traffic.count_message(self.now, chain, kind, self.id, bytes);
         }
         // The queue comes first, because the processor can overlap its chain of loads with the observer's work.
         self.schedule.push_unblocked_message(key, to, chain, self.partition_epoch, message);

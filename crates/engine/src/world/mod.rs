@@ -408,7 +408,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         for node in (0..self.run.nodes).filter(|node| !absent.contains(NodeId(*node))) {
             let records = self.initial_records(NodeId(node));
             report_durable(&mut self.monitor, &mut self.actions, &actions::step!(self, NodeId(node)), &records);
-            self.run_handler(NodeId(node), Chain::EMPTY, |actor, ctx| actor.recover(ctx, &records));
+            let (actor, mut ctx, _) = self.handler_parts(NodeId(node));
+            actor.recover(&mut ctx, &records);
+            self.silence_if_given_as_down(NodeId(node));
+            self.finish_handler(NodeId(node), Chain::EMPTY);
         }
     }
 

@@ -2,6 +2,8 @@
 
 use super::{NodeStatus, World};
 use crate::actor::Actor;
+use crate::context::Effect;
+use crate::fault::{Fault, ScheduledFault};
 use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::schedule::Schedule;
@@ -29,6 +31,21 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some(initial) = &self.run.settings.initial else { return };
         let disks = A::initial_disks(&self.options, &initial.states(self.run.nodes)).expect("the states were validated");
         (0..).zip(disks).for_each(|(node, records)| self.set_initial_records(NodeId(node), records));
+    }
+
+    /// A node that starts from a given state, and crashes at 0s, is meant to be down already. So its start sends nothing.
+    pub(super) fn silence_if_given_as_down(&mut self, node: NodeId) {
+        let is_crash_at_start = |planned: &ScheduledFault| {
+            planned.at == Time::ZERO
+                && planned.trigger.is_none()
+                && matches!(&planned.fault, Fault::Crash(nodes, _) if nodes.contains(node))
+        };
+        if self.run.settings.initial.is_some() && self.run.faults.iter().any(is_crash_at_start) {
+            let sends = |effect: &Effect<A>| {
+                matches!(effect, Effect::Send(..) | Effect::Broadcast(_) | Effect::AddRecipient(_) | Effect::Multicast(_))
+            };
+            self.effects.retain(|effect| !sends(effect));
+        }
     }
 
     pub(crate) fn plan_probes(&mut self) {

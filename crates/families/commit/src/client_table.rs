@@ -4,6 +4,7 @@
 use crate::{AbortReason, CommitActor, Committed, Decision, Fact, Reads, RetryOptions, TimerId, TimerQueue, Transaction, TxId};
 use quorate::prelude::*;
 use quorate_engine::NodeSet;
+use quorate_engine::internal::note_declined_update;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ClientTable {
@@ -94,7 +95,10 @@ impl ClientTable {
                 let delay = backoff / 2 + backoff / 16 * ctx.choose(9);
                 timers.set(ctx, TimerId::Retry(tx.operation), delay);
             }
-            Decision::Abort(_) => {
+            Decision::Abort(reason) => {
+                if reason == Some(AbortReason::InsufficientFunds) {
+                    note_declined_update(ctx);
+                }
                 self.pending_operations.remove(&tx.operation);
                 ctx.refuse(tx.operation);
             }

@@ -26,6 +26,7 @@ mod no_votes;
 mod options;
 pub mod paxos_commit;
 mod promises;
+mod propagation;
 mod report;
 mod resource;
 mod state;

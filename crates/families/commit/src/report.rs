@@ -184,6 +184,8 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
         // A blocked participant goes on asking, even if its client has given up.
         headlines.is_busy_at_end |= !undecided.is_empty();
     }
+    let is_committed = |tx: &TxId| costs.transactions.get(tx).is_some_and(|timeline| timeline.is_committed == Some(true));
+    crate::propagation::add_waits(run, &mut report.outcome, is_committed);
     report.set_closed_form(closed_form(run, &costs));
     let mut metrics = measure(run, report, &costs, undecided.len());
     // The JSON details list the counts first.

@@ -6,8 +6,9 @@ use crate::declaration::Declaration;
 use crate::objects::ObjectWithoutHistory;
 use crate::options::{Field, OptionError, Options, Values};
 use crate::registry::{ClientOperation, Job};
-use quorate_engine::collections::ChunkMap;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
+use quorate_engine::internal::report_sighting;
 use quorate_engine::{Actor, Context, Message, MessageKind, Nanos, NodeId, OpId, SingleTimer, Sink, UpdateId, Wire};
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -84,6 +85,8 @@ pub(super) struct Adapter<L: Library> {
     node: Option<L>,
     timers: Timers<L::Timer>,
     digest: Option<u64>,
+    /// The values that [`Library::held_updates`] has listed so far.
+    held: ChunkSet<u64>,
 }
 
 impl<L: Library> Adapter<L> {
@@ -103,6 +106,9 @@ impl<L: Library> Adapter<L> {
         if digest != self.digest {
             self.digest = digest;
             digest.into_iter().for_each(|digest| ctx.report_digest(digest));
+            let values = self.node.iter().flat_map(L::held_updates).filter(|value| self.held.insert(*value));
+            let numbers = values.filter_map(|value| u32::try_from(value.checked_sub(1)?).ok());
+            numbers.for_each(|number| report_sighting(ctx, OpId(number), None));
         }
     }
 }
@@ -132,7 +138,7 @@ impl<L: Library> Hash for Adapter<L> {
 impl<L: Library> Adapter<L> {
     fn unstarted() -> Self {
         let timers = Timers { queue: TimerQueue::new(SingleTimer), pending: ChunkMap::new(), count: 0 };
-        Adapter { node: None, timers, digest: None }
+        Adapter { node: None, timers, digest: None, held: ChunkSet::new() }
     }
 }
 

@@ -72,6 +72,12 @@ pub trait Library: Sized + 'static {
     fn update(&mut self, _io: &mut Io<'_, '_, Self>, _key: u32, _value: u64) -> bool {
         false
     }
+
+    /// The values of the updates that the state includes, or has overwritten. With these, `propagation.*` follows each update.
+    /// Otherwise it has a value only if few updates overlap. This is called whenever the state has changed.
+    fn held_updates(&self) -> impl IntoIterator<Item = u64> {
+        []
+    }
 }
 
 /// A node's network, timers, clock and randomness.

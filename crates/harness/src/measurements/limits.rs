@@ -31,7 +31,7 @@ pub fn since_last_fault(time: impl MetricValue, outcome: &Outcome) -> Measured {
 pub fn after_last_fault(count: impl MetricValue, outcome: &Outcome) -> Measured {
     let last_request = || outcome.operations.iter().filter_map(|operation| operation.invoked()).max();
     let is_untried = || outcome.faults().last_fault().is_some_and(|last_fault| last_request().is_some_and(|at| at < last_fault));
-    limited(count, Limit::NoLaterRequest, |_| is_untried())
+    limited(count, Limit::LastFaultOnly, |_| is_untried())
 }
 
 /// For a value that divides by the time of the last event.
@@ -42,7 +42,7 @@ pub fn until_last_event(value: impl MetricValue, outcome: &Outcome) -> Measured 
 /// For a number of message delays. A retry continues its chain, but a protocol may also start anew, as with another leader.
 pub fn chain_length(delays: Measured, outcome: &Outcome) -> Measured {
     let has_losses = delays.value().is_some() && outcome.ledger.between_replicas().lost() > 0;
-    delays.or(has_losses.then_some(Omission::Limit(Limit::NewChains)))
+    delays.and(has_losses.then_some(Omission::Limit(Limit::NewChains)))
 }
 
 /// For a mean over the answered operations, among which refusals are cheap.
@@ -52,7 +52,7 @@ pub fn per_answer(value: impl MetricValue, outcome: &Outcome) -> Measured {
     omitting(value, Omission::of_share(ShareKind::Refusals, refused, refused + count(OperationStatus::Ok)))
 }
 
-/// Like [`per_answer`], for a `part` of all traffic, which includes the idle traffic. The share is that among connected nodes.
+/// Like [`per_answer`], for a `part` of all traffic, which includes the idle traffic.
 pub fn traffic_per_answer(value: impl MetricValue, outcome: &Outcome, part: fn(Amount) -> u64) -> Measured {
     let idle_share = outcome.additions().headlines.as_ref().and_then(|headlines| {
         let traffic = &headlines.traffic;
@@ -60,5 +60,5 @@ pub fn traffic_per_answer(value: impl MetricValue, outcome: &Outcome, part: fn(A
         Omission::of_share(ShareKind::IdleTraffic, part(traffic.idle), part(total))
     });
     let measured = per_answer(value, outcome);
-    measured.or(idle_share.filter(|_| measured.value().is_some()))
+    measured.and(idle_share.filter(|_| measured.value().is_some()))
 }

@@ -5,11 +5,14 @@ use crate::registry::Report;
 use quorate_engine::internal::{HasAdditions, Omission};
 use quorate_engine::outcome::Outcome;
 
+/// No rule of this module adds more to one value.
+const OMISSIONS_MAX: usize = 3;
+
 /// The value of a metric, with what it leaves out. It comes from [`Waits`](super::Waits) or [`Units`](super::Units).
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Measured {
     value: Option<f64>,
-    omission: Option<Omission>,
+    omissions: [Option<Omission>; OMISSIONS_MAX],
 }
 
 impl Measured {
@@ -24,19 +27,20 @@ impl Measured {
         Measured { value: self.value.map(convert), ..self }
     }
 
-    /// A value says only one thing, so an earlier omission stays.
-    pub(crate) fn or(self, omission: Option<Omission>) -> Measured {
-        Measured { omission: self.omission.or(omission), ..self }
+    pub(crate) fn and(mut self, omission: Option<Omission>) -> Measured {
+        let free = self.omissions.iter_mut().find(|slot| slot.is_none());
+        *free.expect("a value has room for its omissions") = omission;
+        self
     }
 }
 
 /// A value with an omission, if there is one.
 pub fn omitting(value: impl MetricValue, omission: Option<Omission>) -> Measured {
-    Measured { value: value.into_value(), omission }
+    Measured { value: value.into_value(), omissions: [None; OMISSIONS_MAX] }.and(omission)
 }
 
-pub fn omission_of(measured: Measured) -> Option<Omission> {
-    measured.omission
+pub fn omissions_of(measured: Measured) -> impl Iterator<Item = Omission> {
+    measured.omissions.into_iter().flatten()
 }
 
 /// Like [`Measurements`], but it also takes [`Measured`] values. Pass it to [`Report::add_metrics`].
@@ -56,8 +60,8 @@ impl Report {
 }
 
 /// Says what a metric leaves out that the protocol does not compute itself.
-pub fn note_omission(report: &mut Report, metric: &'static str, omission: Option<Omission>) {
-    report.outcome.additions_mut().omissions.extend(omission.map(|omission| (metric, omission)));
+pub fn note_omission(report: &mut Report, metric: &'static str, omissions: impl IntoIterator<Item = Omission>) {
+    report.outcome.additions_mut().omissions.extend(omissions.into_iter().map(|omission| (metric, omission)));
 }
 
 /// The value of `fact_count!`.
@@ -92,7 +96,7 @@ impl<V: MetricValue> TakesValue<V> for MetricSet {
 impl TakesValue<Measured> for MetricSet {
     fn take_value(&mut self, name: &'static str, measured: Measured) {
         add_measurement(&mut self.values, name, measured.value);
-        self.omissions.extend(measured.omission.map(|omission| (name, omission)));
+        self.omissions.extend(omissions_of(measured).map(|omission| (name, omission)));
     }
 }
 

@@ -54,5 +54,5 @@ pub fn without_repairs(cost: Measured, counted: u64, outcome: &Outcome) -> Measu
         return cost;
     }
     let repairs = count_sent(&outcome.ledger, MessagePurpose::Retry) + count_sent(&outcome.ledger, MessagePurpose::Recovery);
-    cost.or(Omission::of_share(ShareKind::Repairs, repairs, counted + repairs))
+    cost.and(Omission::of_share(ShareKind::Repairs, repairs, counted + repairs))
 }

@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn only_many_or_old_unfinished_waits_are_worth_a_remark() {
-        let unfinished = |count, total, oldest| Some(Omission::UnfinishedWaits { count, total, oldest });
+        let unfinished = |count, total, oldest| Some(Omission::UnfinishedWaits { count, total, oldest: Some(oldest) });
         assert_eq!(waits(0, &[]).mean(), omitting(None::<f64>, None));
         assert_eq!(waits(0, &[5]).mean(), omitting(None::<f64>, unfinished(1, 1, 5_000_000)));
         assert_eq!(waits(20, &[1_000]).mean(), omitting(1.0, None));

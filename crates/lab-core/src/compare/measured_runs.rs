@@ -6,11 +6,13 @@ use crate::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
 use crate::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
 use crate::methods::*;
 use crate::metrics::{self, Direction, Unit};
+use crate::omissions::Omission;
 use crate::plan::Plan;
-use crate::reading::{Limit, Qualifier, Reading};
+use crate::reading::Reading;
 use crate::run::run_set::{NO_IO, RunSet};
 use crate::statistics::Interval;
 use crate::sweep::Evidence;
+use quorate_engine::time::seconds;
 use std::sync::Arc;
 
 /// A measure, and the stored values that it needs of each run.
@@ -106,19 +108,18 @@ impl MeasuredRuns {
         }
     }
 
-    /// Whether the run had so little idle time that its idle rate is that of all its periodic traffic.
-    pub(super) fn is_rarely_idle(&self, index: usize) -> bool {
-        let qualifier = self.measure.formula.metric().and_then(|metric| self.runs[index].notes.qualifier(&metric.name));
-        qualifier == Some(Qualifier::Limited(Limit::RarelyIdle))
+    /// Whether an earlier release has stored just one of the sides, and measured this in another way.
+    pub fn are_defined_differently(sides: [&MeasuredRuns; 2]) -> bool {
+        let [before, after] = sides.map(|side| side.runs.iter().any(|run| side.measure.is_outdated_in(&run.notes)));
+        before != after
     }
 
     /// The mean of the times by which the runs' values may be too high.
     pub(super) fn mean_resolution(&self) -> f64 {
-        let resolution_of = |run: &RunRow| match run.notes.qualifier(&self.measure.formula.metric()?.name)? {
-            Qualifier::UpperBound(resolution) => Some(resolution),
-            _ => None,
-        };
-        self.runs.iter().filter_map(resolution_of).sum::<f64>() / self.runs.len().max(1) as f64
+        let resolution_of = |omission| if let Omission::UpperBound(resolution) = omission { seconds(resolution) } else { 0.0 };
+        let Some(metric) = self.measure.formula.metric() else { return 0.0 };
+        let omissions = self.runs.iter().flat_map(|run| run.notes.omissions_of(&metric.name));
+        omissions.map(resolution_of).sum::<f64>() / self.runs.len().max(1) as f64
     }
 
     /// Compares the pairs of runs with these indices, before and after a change.

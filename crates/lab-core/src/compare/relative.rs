@@ -146,7 +146,7 @@ impl<'r> Sample<'r> {
     }
 
     /// A wait that outlasted its run counts with the time that it had lasted, and as missing. Leaves out the pairs in which a run had
-    /// nothing to measure, neither finished, or the two measure their idle rates in different ways.
+    /// nothing to measure, or neither finished.
     fn of_waits_so_far(sides: [&'r MeasuredRuns; 2], all: &[Pair], duration: f64) -> Sample<'r> {
         let mut sample = Sample { is_censored: true, ..Sample::of(sides, &[]) };
         let time_of = |reading: Reading| match reading {
@@ -156,8 +156,7 @@ impl<'r> Sample<'r> {
         for pair in all {
             let readings = [0, 1].map(|side| sides[side].reading(pair.1[side]));
             let [Some(before), Some(after)] = readings.map(time_of) else { continue };
-            let are_alike = sides[0].is_rarely_idle(pair.1[0]) == sides[1].is_rarely_idle(pair.1[1]);
-            if are_alike && !readings.iter().all(|reading| reading.is_never()) {
+            if !readings.iter().all(|reading| reading.is_never()) {
                 (0..2).for_each(|side| sample.missing[side] += u64::from(readings[side].is_never()));
                 sample.pairs.push(*pair);
                 sample.values.push([before, after]);

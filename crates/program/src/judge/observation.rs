@@ -3,7 +3,7 @@
 use super::Run;
 use crate::events::NodeFact;
 use quorate_engine::convergence::ConvergenceOutcome;
-use quorate_engine::internal::{EventValues, HasAdditions, Omission, OutsideView};
+use quorate_engine::internal::{EventValues, HasAdditions, HeadlineWaits, Omission, OutsideView};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{Nanos, NodeId, Time};
 
@@ -51,8 +51,8 @@ impl Observation {
             outcome.convergence = convergence;
         }
         if let Some(headlines) = &mut outcome.additions_mut().headlines {
-            headlines.propagation = Some(self.propagation);
-            headlines.catch_up = Some(self.catch_up);
+            let (propagation, catch_up) = (self.propagation, self.catch_up);
+            headlines.waits = Some(HeadlineWaits { propagation, catch_up, ..HeadlineWaits::default() });
             headlines.outside_view = Some(self.view);
         }
     }

@@ -3,8 +3,7 @@
 use super::Sample;
 use crate::events::NodeFact;
 use crate::judge::Run;
-use quorate_engine::fault::Fault;
-use quorate_engine::internal::EventValues;
+use quorate_engine::internal::{EventValues, HasAdditions, Headlines};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::{NodeId, Time};
 
@@ -24,13 +23,19 @@ type Answers = Vec<Option<usize>>;
 struct Moment {
     at: Time,
     answers: Vec<Answers>,
+    /// Those of the replicas that are also connected.
+    connected: Vec<Answers>,
 }
 
 impl Moment {
     fn agreed(&self) -> Option<&Answers> {
-        let [answers] = &self.answers[..] else { return None };
-        (!answers.contains(&None)).then_some(answers)
+        agreed(&self.answers)
     }
+}
+
+fn agreed(distinct: &[Answers]) -> Option<&Answers> {
+    let [answers] = distinct else { return None };
+    (!answers.contains(&None)).then_some(answers)
 }
 
 /// A request that may have changed the state.
@@ -58,18 +63,22 @@ impl Run<'_> {
     /// A replica holds an update once its set has the element.
     fn arrivals_of_elements(&self, moments: &[Moment], updates: &[Update], probe: usize) -> Arrivals {
         let elements_of = |answers: &Answers| self.state.probing.elements.get(&answers[probe]?);
-        let all_hold = |moment: &Moment, element: u64| {
-            let holds = |answers| elements_of(answers).is_some_and(|held| held.binary_search(&element).is_ok());
-            !moment.answers.is_empty() && moment.answers.iter().all(holds)
+        let count_holders = |among: &[Answers], element: u64| {
+            among.iter().filter(|answers| elements_of(answers).is_some_and(|held| held.binary_search(&element).is_ok())).count()
+        };
+        let all_hold = |among: &[Answers], element: u64| !among.is_empty() && count_holders(among, element) == among.len();
+        // A catch-up does not wait for what only the replicas hold that are still cut off.
+        let is_as_far_as_possible = |Moment { answers, connected, .. }: &Moment, element: u64| {
+            all_hold(connected, element) || count_holders(connected, element) == 0 && count_holders(answers, element) > 0
         };
         let acknowledged = || updates.iter().filter_map(|update| Some((update.requested, update.acknowledged?, update.element?)));
         let (mut propagation, mut catch_up) = (EventValues::default(), EventValues::default());
         for (requested, _, element) in acknowledged() {
-            propagation.add_wait(requested, first_time(moments, requested, |moment| all_hold(moment, element)));
+            propagation.add_wait(requested, first_time(moments, requested, |moment| all_hold(&moment.answers, element)));
         }
-        for repair in self.repairs().into_iter().filter(|_| acknowledged().next().is_some()) {
+        for repair in self.repairs().filter(|_| acknowledged().next().is_some()) {
             let due = || acknowledged().rev().filter(|(_, at, _)| *at <= repair);
-            let has_caught_up = |moment: &Moment| due().all(|(.., element)| all_hold(moment, element));
+            let has_caught_up = |moment: &Moment| due().all(|(.., element)| is_as_far_as_possible(moment, element));
             catch_up.add_wait(repair, first_time(moments, repair, has_caught_up));
         }
         Arrivals { propagation, catch_up, omits_overlapped: false }
@@ -95,7 +104,7 @@ impl Run<'_> {
             }
         }
         for repair in self.repairs() {
-            catch_up.add_wait(repair, first_time(moments, repair, |moment| moment.agreed().is_some()));
+            catch_up.add_wait(repair, first_time(moments, repair, |moment| agreed(&moment.connected).is_some()));
         }
         Arrivals { propagation, catch_up, omits_overlapped: omitted_count * OMITTED_SHARE_DIVISOR > updates.len() }
     }
@@ -115,12 +124,12 @@ impl Run<'_> {
         updates
     }
 
-    fn repairs(&self) -> Vec<Time> {
-        let is_repair = |fault: &Fault| matches!(fault, Fault::Heal(_) | Fault::Mend(_) | Fault::Restart(_) | Fault::Resume(_));
-        let mut times: Vec<Time> =
-            self.outcome.faults().changes().iter().filter(|(_, fault)| is_repair(fault)).map(|(at, _)| *at).collect();
-        times.dedup();
-        times
+    fn headlines(&self) -> Option<&Headlines> {
+        self.outcome.additions().headlines.as_deref()
+    }
+
+    fn repairs(&self) -> impl Iterator<Item = Time> {
+        self.headlines().into_iter().flat_map(|headlines| headlines.repairs.iter().copied())
     }
 
     /// The first is at time 0.
@@ -146,11 +155,15 @@ impl Run<'_> {
                     replicas.iter().filter(is_fresh).for_each(|node| latest[node.index()].clone_from(&unknown));
                 }
             }
-            let live = replicas.iter().filter(|node| faults.is_up(**node, at));
-            let mut answers: Vec<Answers> = live.map(|node| latest[node.index()].clone()).collect();
-            answers.sort_unstable();
-            answers.dedup();
-            moments.push(Moment { at, answers });
+            let distinct_answers = |is_selected: &dyn Fn(NodeId) -> bool| {
+                let nodes = replicas.iter().filter(|node| faults.is_up(**node, at) && is_selected(**node));
+                let mut answers: Vec<Answers> = nodes.map(|node| latest[node.index()].clone()).collect();
+                answers.sort_unstable();
+                answers.dedup();
+                answers
+            };
+            let connected = distinct_answers(&|node| self.headlines().is_none_or(|headlines| headlines.is_connected(node, at)));
+            moments.push(Moment { at, answers: distinct_answers(&|_| true), connected });
         }
         moments
     }

@@ -1,5 +1,7 @@
 //! A *caveat* says that a run was not the experiment that its scenario describes, such as a crash that found no leader.
 
+use crate::metrics::Trait;
+use crate::metrics::headlines::{IDLE_BYTES, IDLE_MESSAGES};
 use crate::numbers::{count_with_noun, format_count};
 use serde_json::{Value, json};
 
@@ -20,10 +22,12 @@ pub enum CaveatKind {
     UnknownEnd,
     ProbeTraffic,
     LimitedByOption,
+    LimitedTail,
+    NeedlessRetries,
     Unjudged,
 }
 
-const NAMES: [(CaveatKind, &str); 12] = [
+const NAMES: [(CaveatKind, &str); 14] = [
     (CaveatKind::EndedEarly, "ended-early"),
     (CaveatKind::CutShort, "cut-short"),
     (CaveatKind::SharedMemory, "shared-memory"),
@@ -35,8 +39,38 @@ const NAMES: [(CaveatKind, &str); 12] = [
     (CaveatKind::UnknownEnd, "unknown-end"),
     (CaveatKind::ProbeTraffic, "probe-traffic"),
     (CaveatKind::LimitedByOption, "limited-by-option"),
+    (CaveatKind::LimitedTail, "limited-tail"),
+    (CaveatKind::NeedlessRetries, "needless-retries"),
     (CaveatKind::Unjudged, "unjudged"),
 ];
+
+/// What a value rests on, as far as that decides which caveats concern it.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Concern {
+    pub uses_duration: bool,
+    has_traffic: bool,
+    /// Whether it has a metric that is no cost.
+    has_service: bool,
+    pub(crate) has_tail: bool,
+}
+
+impl Concern {
+    /// That of all values of a run that are not computed from `duration`.
+    pub const ANY: Concern = Concern { uses_duration: false, has_traffic: true, has_service: true, has_tail: true };
+
+    pub fn of_metrics<'m>(mut names: impl Iterator<Item = &'m str> + Clone) -> Concern {
+        Concern {
+            uses_duration: false,
+            has_traffic: names.clone().any(|name| Trait::Traffic.is_of(name)),
+            has_tail: names.clone().any(|name| Trait::Tail.is_of(name)),
+            has_service: names.any(|name| !Trait::Cost.is_of(name) && ![IDLE_MESSAGES, IDLE_BYTES].contains(&name)),
+        }
+    }
+
+    pub fn any(uses_duration: bool) -> Concern {
+        Concern { uses_duration, ..Concern::ANY }
+    }
+}
 
 impl CaveatKind {
     /// The name in JSON and in the rows of a sweep.
@@ -48,9 +82,14 @@ impl CaveatKind {
         NAMES.iter().find(|(_, known)| *known == name).map(|(kind, _)| *kind)
     }
 
-    /// Whether the caveat concerns a value, given whether that is computed from `duration`.
-    pub(crate) fn concerns(self, uses_duration: bool) -> bool {
-        uses_duration || !matches!(self, CaveatKind::StoppedAtConvergence | CaveatKind::UnknownEnd)
+    pub(crate) fn concerns(self, value: Concern) -> bool {
+        match self {
+            CaveatKind::StoppedAtConvergence | CaveatKind::UnknownEnd => value.uses_duration,
+            CaveatKind::LimitedByOption => value.has_service,
+            CaveatKind::LimitedTail => value.has_tail,
+            CaveatKind::NeedlessRetries => value.has_traffic,
+            _ => true,
+        }
     }
 
     fn clause(self) -> &'static str {
@@ -61,6 +100,8 @@ impl CaveatKind {
             CaveatKind::FaultWithoutEffect => "a planned fault had no effect",
             CaveatKind::TriggerWithoutEffect => "a planned fault had no effect, because its trigger never fired",
             CaveatKind::LimitedByOption => "an option limited the run",
+            CaveatKind::LimitedTail => "an option held up the slowest operations",
+            CaveatKind::NeedlessRetries => "needless retries raised the traffic",
             CaveatKind::Unjudged => {
                 "no history or final state was judged, so answers may be wrong; a violation during the run still fails it"
             }
@@ -125,9 +166,8 @@ impl Caveats {
         }
     }
 
-    /// Keeps those that concern a value, given whether that is computed from `duration`.
-    pub fn concerning(&self, uses_duration: bool) -> Caveats {
-        self.filter(|kind| kind.concerns(uses_duration))
+    pub fn concerning(&self, value: Concern) -> Caveats {
+        self.filter(|kind| kind.concerns(value))
     }
 
     pub fn only(&self, wanted: CaveatKind) -> Caveats {

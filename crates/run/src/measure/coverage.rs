@@ -3,9 +3,10 @@
 use super::caveats::runs_among;
 use super::unanswered::{Unanswered, refused_percent};
 use crate::methods::*;
-use crate::reading::{Limit, Qualifier, Reading, describe_share, describe_unfinished, describe_upper_bound};
+use crate::omissions::{LIMITS, Limit, Omission, SHARES, Share, note_on};
+use crate::reading::Reading;
 use crate::statistics::LatencyScope;
-use quorate_engine::internal::{Share, ShareKind};
+use quorate_engine::Nanos;
 
 /// A smaller share of unfinished waits is not reported. The end of a run usually cuts off a few.
 const UNFINISHED_SHARE_MIN: f64 = 0.05;
@@ -40,17 +41,15 @@ pub struct Coverage {
     pub(crate) incomplete: u64,
     pub(crate) undecided: u64,
     pub undefined: u64,
-    lower_bounds: u64,
-    estimates: u64,
-    /// The most by which a value that is an upper bound may be too high, in seconds.
-    resolution: f64,
-    /// In the order of [`Limit::ALL`].
-    limits: [u64; Limit::ALL.len()],
+    /// The most by which a value that is an upper bound may be too high.
+    resolution: Nanos,
+    /// In the order of [`LIMITS`].
+    limits: [u64; LIMITS.len()],
     /// The waits that outlasted their runs, and all waits of those runs.
     waits: [u64; 2],
-    oldest_wait: Option<f64>,
-    /// In the order of [`ShareKind::ALL`].
-    shares: [PooledShare; ShareKind::ALL.len()],
+    oldest_wait: Option<Nanos>,
+    /// In the order of [`SHARES`].
+    shares: [PooledShare; SHARES.len()],
     /// Only for a latency: the operations of all runs that it omits, if they are many.
     pub(crate) unanswered: Option<Unanswered>,
     /// Only for a latency: the percentage of refusals among the answers, if it is large.
@@ -80,24 +79,27 @@ impl Coverage {
         self.never += count;
     }
 
-    /// Counts what qualifies the number of one run.
-    pub(crate) fn add_qualifier(&mut self, qualifier: Qualifier) {
-        match qualifier {
-            Qualifier::Reading(_) => {}
-            Qualifier::LowerBound => self.lower_bounds += 1,
-            Qualifier::UpperBound(resolution) => self.resolution = self.resolution.max(resolution),
-            Qualifier::Estimate => self.estimates += 1,
-            Qualifier::Limited(limit) => self.limits[limit as usize] += 1,
-            Qualifier::UnfinishedWaits { count, total, oldest } => self.add_waits([count, total], oldest),
-            Qualifier::Share(Share { kind, count, total }) => {
-                self.shares[kind as usize].add(PooledShare { runs: 1, count, total })
+    /// Counts the marks of one run. Those that several metrics of a formula share count once.
+    pub(crate) fn add_omissions(&mut self, omissions: impl Iterator<Item = Omission>) {
+        let before = *self;
+        for omission in omissions {
+            match omission {
+                Omission::UpperBound(resolution) => self.resolution = self.resolution.max(resolution),
+                Omission::Limit(limit) => self.limits[limit as usize] = before.limits[limit as usize] + 1,
+                Omission::UnfinishedWaits { count, total, oldest } if self.waits == before.waits => {
+                    self.add_waits([count, total], oldest)
+                }
+                Omission::Share(Share { kind, count, total }) if self.shares[kind as usize] == before.shares[kind as usize] => {
+                    self.shares[kind as usize].add(PooledShare { runs: 1, count, total })
+                }
+                Omission::UnfinishedWaits { .. } | Omission::Share(_) => {}
             }
         }
     }
 
-    fn add_waits(&mut self, [count, total]: [u64; 2], oldest: Option<f64>) {
+    fn add_waits(&mut self, [count, total]: [u64; 2], oldest: Option<Nanos>) {
         self.waits = [self.waits[0] + count, self.waits[1] + total];
-        self.oldest_wait = self.oldest_wait.into_iter().chain(oldest).reduce(f64::max);
+        self.oldest_wait = self.oldest_wait.max(oldest);
     }
 
     /// Notes what a latency omits and includes. `total_of` sums a metric over the runs.
@@ -117,8 +119,6 @@ impl Coverage {
         self.incomplete += other.incomplete;
         self.undecided += other.undecided;
         self.undefined += other.undefined;
-        self.lower_bounds += other.lower_bounds;
-        self.estimates += other.estimates;
         self.resolution = self.resolution.max(other.resolution);
         self.limits.iter_mut().zip(other.limits).for_each(|(count, more)| *count += more);
         self.add_waits(other.waits, other.oldest_wait);
@@ -130,7 +130,7 @@ impl Coverage {
     }
 
     pub(crate) fn is_lower_bound(&self) -> bool {
-        self.lower_bounds > 0
+        self.limits[Limit::LowerBound as usize] > 0
     }
 
     /// Whether every run has a number of its own, so that no rule for missing values applies.
@@ -150,21 +150,22 @@ impl Coverage {
             (self.undecided, "undecided, and counted as not holding"),
             (self.undefined, if self.undefined == self.runs { "without a value" } else { "without a value, and left out" }),
             (self.incomplete, "counted although a metric has no value, with a missing time as infinite"),
-            (self.lower_bounds, "with only a lower bound, because the run ended first"),
-            (self.estimates, "with only the largest sample, which may miss a peak"),
         ];
-        let limits = self.limits.into_iter().zip(Limit::ALL.map(Limit::remark));
-        let counted = counted.into_iter().chain(limits).filter(|(count, _)| *count > 0);
+        let counted = counted.into_iter().filter(|(count, _)| *count > 0);
         let mut remarks: Vec<String> =
             counted.map(|(count, words)| format!("{} {words}", runs_among(count, self.runs))).collect();
-        remarks.extend((self.resolution > 0.0).then(|| describe_upper_bound(self.resolution)));
-        let [unfinished, waits] = self.waits;
-        if unfinished > 0 && (self.oldest_wait.is_some() || unfinished as f64 >= UNFINISHED_SHARE_MIN * waits as f64) {
-            remarks.push(describe_unfinished(unfinished, waits, self.oldest_wait, "their runs"));
-        }
-        for (kind, PooledShare { runs, count, total }) in ShareKind::ALL.into_iter().zip(self.shares) {
+        let limits = LIMITS.iter().zip(self.limits).map(|((limit, ..), runs)| (runs, Omission::Limit(*limit)));
+        let shares = SHARES.iter().zip(self.shares);
+        let shares =
+            shares.map(|(&(kind, ..), PooledShare { runs, count, total })| (runs, Omission::Share(Share { kind, count, total })));
+        for (runs, omission) in limits.chain(shares).filter(|(runs, _)| *runs > 0) {
             let scope = if runs < self.runs { format!("in {}, ", runs_among(runs, self.runs)) } else { String::new() };
-            remarks.extend((runs > 0).then(|| scope + &describe_share(Share { kind, count, total })));
+            remarks.push(scope + &note_on(omission));
+        }
+        remarks.extend((self.resolution > 0).then(|| note_on(Omission::UpperBound(self.resolution))));
+        let ([count, total], oldest) = (self.waits, self.oldest_wait);
+        if count > 0 && (oldest.is_some() || count as f64 >= UNFINISHED_SHARE_MIN * total as f64) {
+            remarks.push(note_on(Omission::UnfinishedWaits { count, total, oldest }));
         }
         remarks.extend(self.unanswered.map(|unanswered| format!("the latency {unanswered}")));
         remarks

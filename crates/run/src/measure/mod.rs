@@ -13,7 +13,7 @@ pub mod stored;
 pub(crate) mod unanswered;
 
 pub(crate) use caveats::RunCaveat;
-pub use caveats::{CaveatKind, Caveats, MARK};
+pub use caveats::{CaveatKind, Caveats, Concern, MARK};
 pub use coverage::Coverage;
 pub use estimate::{Distribution, Estimate, Statistics};
 pub use notes::RunNotes;
@@ -33,6 +33,7 @@ use crate::expect::{
 use crate::methods::*;
 use crate::metrics::Unit;
 use crate::monitoring::check_inputs;
+use crate::omissions::Limit;
 use crate::plan::{Plan, PlanScope};
 use crate::reading::Reading;
 use crate::statistics::{LatencyScope, Support};
@@ -83,6 +84,19 @@ impl Measure {
             claim: None,
             parts: Vec::new(),
         }
+    }
+
+    /// What decides which caveats of a run concern this measure.
+    pub(crate) fn concern(&self) -> Concern {
+        let mut concern = Concern::of_metrics(self.sources.iter().map(|source| &*source.name));
+        concern.has_tail |= matches!(self.aggregate, Aggregate::Pooled(quantile, _) if quantile.rank(100) >= 99);
+        concern.uses_duration = self.uses_duration;
+        concern
+    }
+
+    /// Whether an earlier release has stored the run, and defined one of the metrics in another way.
+    pub fn is_outdated_in(&self, notes: &RunNotes) -> bool {
+        self.sources.iter().any(|source| notes.has_limit(&source.name, Limit::EarlierDefinition))
     }
 
     /// A statistic of one metric.
@@ -278,7 +292,6 @@ mod tests {
     use super::*;
     use crate::arithmetic::Parameters;
     use crate::expect::{Rigour, Scope};
-    use crate::reading::Qualifier;
     use crate::run::run_set::RunSet;
     use crate::statistics::Latencies;
     use quorate_check::Verdict;
@@ -290,7 +303,7 @@ mod tests {
 
     fn row(Run(messages, converged_after, verdict): &Run) -> RunRow {
         let holds = (!matches!(verdict, Verdict::Unknown(_))).then_some(f64::from(*verdict == Verdict::Ok));
-        let never = converged_after.is_none().then(|| ("convergence.time".into(), Qualifier::Reading(Reading::Never(Some(3.5)))));
+        let never = converged_after.is_none().then(|| ("convergence.time".into(), Reading::Never(Some(3.5))));
         RunRow {
             checks: vec![("converges", verdict.clone())],
             metrics: vec![
@@ -301,7 +314,7 @@ mod tests {
             ],
             slices: vec![("rate(converges)".into(), holds)],
             latencies: Latencies::of([1_000_000, 4_000_000]),
-            notes: RunNotes { qualifiers: never.into_iter().collect(), ..RunNotes::default() },
+            notes: RunNotes { readings: never.into_iter().collect(), ..RunNotes::default() },
             ..RunRow::default()
         }
     }

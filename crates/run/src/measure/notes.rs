@@ -1,8 +1,10 @@
-//! The notes of a run: its caveats, which concern all its values, and the qualifiers of single values.
+//! The notes of a run: its caveats, and the readings and marks of single values.
 
-use super::caveats::{CaveatKind, RunCaveat};
+use super::caveats::{CaveatKind, Concern, RunCaveat};
+use crate::metrics::headlines::{HEADLINES, is_headline};
+use crate::omissions::{self, Limit, Omission};
 use crate::plan::Plan;
-use crate::reading::Qualifier;
+use crate::reading::Reading;
 use quorate_engine::internal::NamedStep;
 use quorate_engine::setup::StopCondition;
 use serde_json::{Map, Value, json};
@@ -13,7 +15,9 @@ use std::sync::Arc;
 pub struct RunNotes {
     /// At most one of each kind.
     pub caveats: Vec<RunCaveat>,
-    pub qualifiers: Vec<(Arc<str>, Qualifier)>,
+    /// These replace the listed values.
+    pub readings: Vec<(Arc<str>, Reading)>,
+    pub omissions: Vec<(Arc<str>, Omission)>,
     /// Whether the notes were not stored. The declaration of a metric then has to say why a value is missing.
     pub are_unknown: bool,
 }
@@ -40,25 +44,48 @@ impl RunNotes {
         RunNotes { caveats: caveats.collect(), ..RunNotes::unknown() }
     }
 
-    pub fn qualifier(&self, name: &str) -> Option<Qualifier> {
-        self.qualifiers.iter().find(|(qualified, _)| **qualified == *name).map(|(_, qualifier)| *qualifier)
+    pub fn reading(&self, name: &str) -> Option<Reading> {
+        self.readings.iter().find(|(metric, _)| **metric == *name).map(|(_, reading)| *reading)
     }
 
-    /// The kinds of the caveats that concern every value, between spaces.
+    pub fn omissions_of(&self, name: &str) -> impl Iterator<Item = Omission> {
+        self.omissions.iter().filter(move |(metric, _)| **metric == *name).map(|(_, omission)| *omission)
+    }
+
+    pub fn has_limit(&self, name: &str, limit: Limit) -> bool {
+        self.omissions_of(name).any(|omission| omission == Omission::Limit(limit))
+    }
+
+    pub fn has_earlier_definition(&self) -> bool {
+        self.omissions.iter().any(|(_, omission)| *omission == Omission::Limit(Limit::EarlierDefinition))
+    }
+
+    /// The metrics that have a reading or a mark, perhaps several times.
+    pub fn noted_metrics(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.readings.iter().map(|(name, _)| name).chain(self.omissions.iter().map(|(name, _)| name))
+    }
+
+    /// The kinds of the caveats, between spaces.
     pub fn caveat_names(&self) -> String {
-        let kinds = self.caveats.iter().map(|caveat| caveat.kind).filter(|kind| kind.concerns(false));
+        let kinds = self.caveats.iter().map(|caveat| caveat.kind).filter(|kind| kind.concerns(Concern::ANY));
         kinds.map(CaveatKind::name).collect::<Vec<_>>().join(" ")
     }
 
-    /// Adds the fields `caveats` and `qualifiers` to the object of a run.
+    /// Adds the fields `caveats`, `qualifiers` and `value_caveats` to the object of a run.
     pub fn add_to_json(&self, run: &mut Value) {
         if self.are_unknown {
             return;
         }
         run["caveats"] =
             self.caveats.iter().map(|caveat| json!({ "kind": caveat.kind.name(), "detail": caveat.detail })).collect();
-        let qualifiers = self.qualifiers.iter().map(|(name, qualifier)| (name.to_string(), qualifier.to_json()));
-        run["qualifiers"] = qualifiers.collect::<Map<_, _>>().into();
+        let (mut qualifiers, mut lists) = (Map::new(), Map::new());
+        qualifiers.extend(self.readings.iter().map(|(name, reading)| (name.to_string(), reading.to_json())));
+        for (name, omission) in &self.omissions {
+            qualifiers.entry(&**name).or_insert_with(|| omissions::to_json(*omission));
+            lists.entry(&**name).or_insert_with(|| self.omissions_of(name).map(omissions::to_json).collect());
+        }
+        run["qualifiers"] = qualifiers.into();
+        run["value_caveats"] = lists.into();
     }
 
     /// Reads the fields of [`RunNotes::add_to_json`]. Returns `None` if they are missing or malformed.
@@ -69,12 +96,25 @@ impl RunNotes {
                 detail: stored["detail"].as_str()?.to_string(),
             })
         };
-        let qualifier = |(name, stored): (&String, &Value)| Some((Arc::from(name.as_str()), Qualifier::from_json(stored)?));
-        Some(RunNotes {
-            caveats: run["caveats"].as_array()?.iter().map(caveat).collect::<Option<_>>()?,
-            qualifiers: run["qualifiers"].as_object()?.iter().map(qualifier).collect::<Option<_>>()?,
-            are_unknown: false,
-        })
+        let caveats = run["caveats"].as_array()?.iter().map(caveat).collect::<Option<_>>()?;
+        let mut notes = RunNotes { caveats, ..RunNotes::default() };
+        let lists = run["value_caveats"].as_object();
+        for (name, stored) in run["qualifiers"].as_object()? {
+            match Reading::from_json(stored) {
+                Some(reading) => notes.readings.push((name.as_str().into(), reading)),
+                None if lists.is_some() || is_headline(name) => {}
+                None => notes.omissions.push((name.as_str().into(), omissions::from_json(stored)?)),
+            }
+        }
+        // The release that stored no lists had other headline measures.
+        let outdated = HEADLINES.iter().filter(|_| lists.is_none());
+        notes.omissions.extend(outdated.map(|metric| (metric.name.into(), Omission::Limit(Limit::EarlierDefinition))));
+        for (name, list) in lists.into_iter().flatten() {
+            for stored in list.as_array()? {
+                notes.omissions.push((name.as_str().into(), omissions::from_json(stored)?));
+            }
+        }
+        Some(notes)
     }
 }
 

@@ -47,7 +47,7 @@ impl Measure {
             let part_of = |term: &Term| self.parts.iter().find(|(known, _)| known == term).map(|(_, part)| part);
             return self.formula.evaluate_with_infinity(&mut |term| part_of(term)?.released_in(run, rule));
         }
-        let is_same = self.claim.is_none() && run.notes.qualifiers.is_empty() && !self.lacks_input(run);
+        let is_same = self.claim.is_none() && run.notes.readings.is_empty() && !self.lacks_input(run);
         // The rate of a check is corrected in all fields.
         let has_check = self.formula.is_condition && self.sources.iter().any(|source| source.check().is_some());
         if !is_same && !has_check {

@@ -5,7 +5,7 @@ use crate::expect::checks::{finding_in, is_assertion};
 use crate::expect::{MetricRef, RunResults, VerdictStatus};
 use crate::methods::*;
 use crate::metrics::Unit;
-use crate::reading::{Qualifier, Reading};
+use crate::reading::Reading;
 use crate::statistics::Latencies;
 use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
@@ -30,7 +30,7 @@ pub struct RunRow {
 
 impl RunRow {
     pub fn reading(&self, metric: &MetricRef) -> Reading {
-        if let Some(Qualifier::Reading(reading)) = self.notes.qualifier(&metric.name) {
+        if let Some(reading) = self.notes.reading(&metric.name) {
             return reading;
         }
         if let Some(number) = self.metric(&metric.name) {

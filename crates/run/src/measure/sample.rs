@@ -6,7 +6,7 @@ use super::estimate::{Distribution, Estimate, Statistics};
 use super::{Caveats, Measure, RunRow, Unanswered};
 use crate::expect::{Aggregate, Estimator, EventCounts, Rigour, RunResults, Statistic, Term};
 use crate::methods::*;
-use crate::reading::{Qualifier, Reading};
+use crate::reading::Reading;
 use crate::statistics::{Interval, Latencies, MeanMethod, MergedLatencies, Quantile, Support};
 use std::io;
 use std::iter::repeat_n;
@@ -73,7 +73,7 @@ impl Sample {
         if measure.formula.is_condition && reading.is_never() {
             coverage.undecided += 1;
             reading = Reading::Number(0.0);
-        } else if (measure.compares || !run.notes.qualifiers.is_empty()) && reading.number().is_some() {
+        } else if (measure.compares || run.notes.noted_metrics().next().is_some()) && reading.number().is_some() {
             let sources = || measure.sources.iter().filter(|source| source.check().is_none()).map(|source| run.reading(source));
             let is_unfinished = sources().any(Reading::is_never);
             coverage.compared_never += u64::from(is_unfinished);
@@ -81,9 +81,8 @@ impl Sample {
         }
         coverage.add_run(reading);
         self.presumed_never += u64::from(reading.is_never() && run.notes.are_unknown);
-        let mut qualifiers = measure.sources.iter().filter_map(|source| run.notes.qualifier(&source.name));
-        if let Some(qualifier) = qualifiers.find(|qualifier| !matches!(qualifier, Qualifier::Reading(_))) {
-            coverage.add_qualifier(qualifier);
+        if !run.notes.omissions.is_empty() {
+            coverage.add_omissions(measure.sources.iter().flat_map(|source| run.notes.omissions_of(&source.name)));
         }
         reading
     }
@@ -204,7 +203,7 @@ impl Measure {
         Estimate {
             statistics,
             coverage,
-            caveats: caveats.concerning(self.uses_duration),
+            caveats: caveats.concerning(self.concern()),
             is_ranked: coverage.never == 0 || self.statistic().is_rank() && !matches!(self.aggregate, Aggregate::Pooled(..)),
             unit: self.unit,
             period: self.period_suffix(),

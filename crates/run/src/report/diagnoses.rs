@@ -1,5 +1,6 @@
 //! Presents the split of a run's messages and its diagnoses, as `(label, sentence)` pairs and as JSON.
 
+use crate::measure::Caveats;
 use crate::numbers::{format_count, format_number};
 use crate::run::{DiagnosedRuns, Diagnosis, DiagnosisTally, MessageAccount};
 use quorate_engine::internal::{Amount, HasAdditions, TrafficSplit};
@@ -31,9 +32,10 @@ pub(super) fn account_json(outcome: &Outcome) -> Value {
     account
 }
 
+/// No traffic is set apart as `cut_off` any more, but the field is released.
 fn purposes_json(traffic: &TrafficSplit) -> Value {
     let amount = |amount: Amount| json!({ "messages": amount.messages, "bytes": amount.bytes, "syncs": amount.syncs });
-    json!({ "updates": amount(traffic.updates), "reads": amount(traffic.reads), "idle": amount(traffic.idle), "cut_off": amount(traffic.cut_off) })
+    json!({ "updates": amount(traffic.updates), "reads": amount(traffic.reads), "idle": amount(traffic.idle), "cut_off": amount(Amount::default()) })
 }
 
 impl Diagnosis {
@@ -57,10 +59,10 @@ impl DiagnosedRuns {
 }
 
 impl DiagnosisTally {
-    /// The lines of the short report. It omits rare symptoms, since among many seeds a few elections are slow by chance. Limits stand
+    /// The lines of the short report. It omits rare symptoms, since among many seeds a few elections are slow by chance. Some stand
     /// among the caveats.
-    pub fn notable_facts(&self, seeds: u64) -> impl Iterator<Item = (&'static str, String)> {
-        let listed = self.0.iter().filter(|runs| !runs.first.symptom.is_limit());
+    pub fn notable_facts(&self, seeds: u64, caveats: &Caveats) -> impl Iterator<Item = (&'static str, String)> {
+        let listed = self.0.iter().filter(|runs| runs.first.symptom.caveat().is_none_or(|kind| caveats.only(kind).is_empty()));
         listed.filter(move |runs| !runs.first.is_expected && 10 * runs.count >= seeds).map(move |runs| runs.fact(seeds))
     }
 

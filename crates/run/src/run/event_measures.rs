@@ -4,9 +4,10 @@ use super::RunReport;
 use super::parts::client_homes;
 use crate::events::{EventMeasure, Missing};
 use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
+use crate::measure::RunNotes;
 use crate::methods::*;
+use crate::omissions::Omission;
 use crate::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
-use crate::reading::Qualifier;
 use quorate_engine::internal::{
     EventQueries, EventSource, EventValues, HasAdditions, Limit, Query, Selection, set_event_queries,
 };
@@ -48,14 +49,16 @@ impl<'p> EventMeasures<'p> {
         set_event_queries(setup.settings_mut(), queries);
     }
 
-    /// What the run knows about its measures of events beyond their numbers.
-    pub(super) fn qualifiers(&self, outcome: &Outcome) -> Vec<(Arc<str>, Qualifier)> {
-        let qualify = |measure: &EventMeasure| {
-            let limit = || measure.query.selections().find_map(|selection| self.limit_of(selection, outcome));
-            let of_value = measure.qualifier(self.answer(measure, outcome)?, outcome);
-            Some((Arc::from(&*measure.name), of_value.or_else(|| limit().map(Qualifier::Limited))?))
-        };
-        self.measures.iter().filter_map(qualify).collect()
+    /// Adds what the run knows about its measures of events beyond their numbers.
+    pub(super) fn add_notes(&self, outcome: &Outcome, notes: &mut RunNotes) {
+        for measure in self.measures.iter() {
+            let Some(answer) = self.answer(measure, outcome) else { continue };
+            let name = || Arc::from(&*measure.name);
+            let limits = measure.query.selections().filter_map(|selection| self.limit_of(selection, outcome));
+            let omissions = measure.omission(answer, outcome).into_iter().chain(limits.take(1).map(Omission::Limit));
+            notes.readings.extend(measure.reading(answer, outcome).map(|reading| (name(), reading)));
+            notes.omissions.extend(omissions.map(|omission| (name(), omission)));
+        }
     }
 
     /// Says so if a selection looks as if it went by regions, but does not.

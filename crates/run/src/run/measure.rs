@@ -39,7 +39,8 @@ pub(super) fn metrics(
     let run = HeadlineRun::of(outcome);
     let mut values = Vec::with_capacity(first_headline + metrics::headlines::HEADLINES.len());
     for (index, metric) in metrics::for_protocol(plan.protocol.0).enumerate().filter(|(index, _)| wanted.includes(*index)) {
-        let value = if index < first_headline { measure(metric.name) } else { run.and_then(|run| run.value(metric.name).number) };
+        let value =
+            if index < first_headline { measure(metric.name) } else { run.and_then(|run| run.value(metric.name).number()) };
         values.push((metric.name, value));
     }
     values

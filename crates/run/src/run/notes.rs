@@ -9,12 +9,13 @@ use super::headlines::HeadlineRun;
 use crate::expect::RunResults;
 use crate::expect::checks::conduct_checks;
 use crate::measure::row::reading_of_open_check;
-use crate::measure::{CaveatKind, Caveats, RunCaveat, RunNotes, RunRow};
+use crate::measure::{CaveatKind, Caveats, Concern, RunCaveat, RunNotes, RunRow};
 use crate::methods::*;
 use crate::metrics::{SAMPLED_MAXIMA, headlines};
 use crate::numbers::{format_count, format_seconds};
+use crate::omissions::{Limit, Omission};
 use crate::plan::Plan;
-use crate::reading::{Qualifier, Reading};
+use crate::reading::Reading;
 use quorate_check::Verdict;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::internal::{HasAdditions, NamedStep};
@@ -68,7 +69,7 @@ impl RunReport<'_> {
     pub(crate) fn caveats(&self) -> Caveats {
         let mut caveats = Caveats::default();
         caveats.add_run(self.seed, &self.run_caveats());
-        caveats.concerning(super::run_set::uses_duration(self.plan))
+        caveats.concerning(Concern::any(super::run_set::uses_duration(self.plan)))
     }
 
     /// Describes the faults of `[[faults]]` that had no effect. Random faults often have none, so they count only if none of them has.
@@ -99,41 +100,37 @@ impl RunReport<'_> {
         idle().filter_map(describe).collect()
     }
 
-    pub(crate) fn qualifiers(&self) -> Vec<(Arc<str>, Qualifier)> {
-        let mut qualifiers = Vec::new();
-        for (name, value) in &self.metrics {
-            if value.is_none() {
-                qualifiers
-                    .extend(self.wait_behind(name).map(|waited| (Arc::from(*name), Qualifier::Reading(Reading::Never(waited)))));
-            }
+    /// The readings and marks of single values, without the caveats of the whole run.
+    pub(crate) fn value_notes(&self) -> RunNotes {
+        let mut notes = RunNotes::default();
+        let missing = self.metrics.iter().filter(|(_, value)| value.is_none());
+        for (name, waited) in missing.filter_map(|(name, _)| Some((*name, self.wait_behind(name)?))) {
+            notes.readings.push((name.into(), Reading::Never(waited)));
+            // A gap that the run ended in would have grown.
+            notes.omissions.extend(gaps_until(name).iter().map(|gap| (Arc::from(*gap), Omission::Limit(Limit::LowerBound))));
         }
-        // A gap that the run ended in would have grown.
-        let gaps = qualifiers.iter().flat_map(|(name, _)| gaps_until(name)).map(|gap| (Arc::from(*gap), Qualifier::LowerBound));
-        qualifiers.extend(gaps.collect::<Vec<_>>());
         if let Some(run) = HeadlineRun::of(&self.outcome) {
-            let qualify = |name: &str| run.value(name).qualifier.map(|qualifier| (Arc::from(name), qualifier));
-            qualifiers.extend(headlines::of_protocol(self.plan.protocol.0).filter_map(|metric| qualify(metric.name)));
-        }
-        for (name, omission) in self.omissions() {
-            if qualifiers.iter().all(|(other, _)| **other != *name) {
-                qualifiers.push((Arc::from(name), omission.into()));
+            for metric in headlines::of_protocol(self.plan.protocol.0) {
+                let value = run.value(metric.name);
+                notes.readings.extend(value.reading.is_never().then(|| (metric.name.into(), value.reading)));
+                notes.omissions.extend(value.omissions().map(|omission| (metric.name.into(), omission)));
             }
         }
+        notes.omissions.extend(self.omissions().map(|(name, omission)| (name.into(), omission)));
         for (metric, (name, value)) in self.plan.slices.iter().zip(&self.slices) {
-            let qualifier = match (metric.check(), value) {
-                (Some(check), None) => Some(Qualifier::Reading(reading_of_open_check(self, check))),
-                (None, Some(_)) => {
-                    (SAMPLED_MAXIMA.contains(&&**name) && self.plan.is_sampled(metric)).then_some(Qualifier::Estimate)
+            match (metric.check(), value) {
+                (Some(check), None) => notes.readings.push((name.clone(), reading_of_open_check(self, check))),
+                (None, Some(_)) if SAMPLED_MAXIMA.contains(&&**name) && self.plan.is_sampled(metric) => {
+                    notes.omissions.push((name.clone(), Omission::Limit(Limit::LargestSample)));
                 }
-                _ => None,
-            };
-            qualifiers.extend(qualifier.map(|qualifier| (name.clone(), qualifier)));
+                _ => {}
+            }
         }
         let answers = &self.outcome.additions().event_answers;
         if answers.iter().any(|answer| answer.unfinished_count > 0 || answer.count() == 0 || !self.plan.regions.is_empty()) {
-            qualifiers.extend(EventMeasures::of(&self.plan.for_seed(self.seed)).qualifiers(&self.outcome));
+            EventMeasures::of(&self.plan.for_seed(self.seed)).add_notes(&self.outcome, &mut notes);
         }
-        qualifiers
+        notes
     }
 
     /// For a metric without a value: `Some` if the run was still waiting for it, with the value that it had reached, if that is known.
@@ -185,10 +182,10 @@ pub impl RunReport<'_> {
             metrics: self.metrics.clone(),
             slices: self.slices.clone(),
             latencies: self.latencies().into_owned(),
-            notes: RunNotes { caveats: self.run_caveats(), qualifiers: self.qualifiers(), are_unknown: false },
+            notes: RunNotes { caveats: self.run_caveats(), ..self.value_notes() },
         };
         let lacks_slice = row.slices.iter().any(|(_, value)| value.is_none());
-        if !self.plan.additions().derived_metrics.is_empty() && (lacks_slice || !row.notes.qualifiers.is_empty()) {
+        if !self.plan.additions().derived_metrics.is_empty() && (lacks_slice || row.notes.noted_metrics().next().is_some()) {
             qualify_derived_metrics(&self.plan.for_seed(self.seed), &mut row);
         }
         row
@@ -214,7 +211,11 @@ pub impl RunReport<'_> {
         let steps = NamedStep::all(self.plan.settings()).iter().zip(&self.outcome.additions().step_effects);
         let idle_steps = steps.filter(|(_, effect)| effect.count == 0).map(|(step, effect)| describe_step(step, effect));
         caveats.extend(listing(CaveatKind::StepWithoutEffect, idle_steps.collect()));
-        caveats.extend(listing(CaveatKind::LimitedByOption, self.limits()));
+        let causes = self.causes_of_marks();
+        for kind in [CaveatKind::LimitedByOption, CaveatKind::LimitedTail, CaveatKind::NeedlessRetries] {
+            let of_kind = causes.iter().filter(|cause| cause.symptom.caveat() == Some(kind));
+            caveats.extend(listing(kind, of_kind.map(|cause| cause.text.clone()).collect()));
+        }
         caveats.extend(self.plan.additions().only_measures.then(|| RunCaveat::plain(CaveatKind::Unjudged)));
         let probe_messages = self.metric(PROBE_MESSAGES).filter(|count| *count > 0.0 && self.plan.has_probes());
         let probe_traffic = probe_messages.map(|count| format!("{PROBE_MESSAGES} is {}", format_count(count as u64)));
@@ -241,7 +242,7 @@ fn qualify_derived_metrics(plan: &Plan, row: &mut RunRow) {
     for derived in &plan.additions().derived_metrics {
         let reading = derived.formula.read(&|metric| row.reading(metric));
         if reading != row.reading(&derived.metric) {
-            row.notes.qualifiers.push((derived.metric.name.clone(), Qualifier::Reading(reading)));
+            row.notes.readings.push((derived.metric.name.clone(), reading));
         }
     }
 }

@@ -7,19 +7,22 @@ use quorate_engine::internal::{HasAdditions, Initial, Limit, Omission, ShareKind
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::workload::Access;
 use quorate_harness::internal::{
-    chain_length, loss, omission_of, per_answer, since_last_fault, traffic_per_answer, until_last_event,
+    chain_length, loss, omissions_of, omitting, per_answer, since_last_fault, traffic_per_answer, until_last_event,
 };
+use quorate_harness::measurements::Measured;
 
 impl RunReport<'_> {
     /// What the metrics with a value leave out, and what the protocol says about any.
     pub(crate) fn omissions(&self) -> impl Iterator<Item = (&'static str, Omission)> {
-        let general = self.metrics.iter().filter_map(|(name, value)| Some((*name, self.general_omission(name, (*value)?)?)));
+        let values = self.metrics.iter().filter_map(|(name, value)| Some((*name, (*value)?)));
+        let general =
+            values.flat_map(|(name, value)| omissions_of(self.qualify(name, value)).map(move |omission| (name, omission)));
         self.outcome.additions().omissions.iter().copied().chain(general)
     }
 
-    fn general_omission(&self, name: &str, value: f64) -> Option<Omission> {
+    fn qualify(&self, name: &str, value: f64) -> Measured {
         let outcome = &self.outcome;
-        let limit = |limit: Limit, applies: bool| applies.then_some(Omission::Limit(limit));
+        let limit = |limit: Limit, applies: bool| omitting(value, applies.then_some(Omission::Limit(limit)));
         let without_success = |access: Option<Access>| {
             let is_success = |operation: &OperationOutcome| operation.status == OperationStatus::Ok;
             let has_success = match access {
@@ -29,44 +32,39 @@ impl RunReport<'_> {
             limit(Limit::NoSuccess, !has_success)
         };
         let began_apart = || value > 0.0 && Initial::of(self.plan.settings()).is_some();
-        let without_update = || limit(Limit::NoUpdate, outcome.convergence.last_update.is_none() && !began_apart());
+        let lacks_update = || outcome.convergence.last_update.is_none() && !began_apart();
+        let with_idle = |counts_heartbeats: bool| omitting(value, self.idle_share(counts_heartbeats).filter(|_| value > 0.0));
         match name {
-            "messages.per_op" => omission_of(traffic_per_answer(value, outcome, |amount| amount.messages)),
-            "bytes.per_op" => omission_of(traffic_per_answer(value, outcome, |amount| amount.bytes)),
+            "messages.per_op" => traffic_per_answer(value, outcome, |amount| amount.messages),
+            "bytes.per_op" => traffic_per_answer(value, outcome, |amount| amount.bytes),
             "op.delays" => {
                 let unanswered = count_with_status(outcome, OperationStatus::Unknown);
-                let undone = Omission::of_share(
-                    ShareKind::UndoneWork,
-                    unanswered,
-                    unanswered + answered_operations(outcome).count() as u64,
-                );
-                undone.or_else(|| omission_of(chain_length(per_answer(value, outcome), outcome)))
+                let total = unanswered + answered_operations(outcome).count() as u64;
+                let undone = Omission::of_share(ShareKind::UndoneWork, unanswered, total);
+                chain_length(undone.map_or_else(|| per_answer(value, outcome), |_| omitting(value, undone)), outcome)
             }
             "op.latency" | "op.latency_p50" | "op.latency_p99" | "op.latency_max" => without_success(None),
             "window.latency" | "window.latency_p50" | "window.latency_p90" | "window.latency_p99" => without_success(None),
-            "messages.own" => limit(Limit::IdleRounds, self.has_idle_messages(false)),
-            "messages.to_convergence" => limit(Limit::IdleRounds, value > 0.0 && self.has_idle_messages(true)),
-            "messages.vs_formula" => limit(Limit::IdleRounds, self.has_idle_messages(false))
-                .or_else(|| limit(Limit::NoSuccess, !outcome.operations.is_empty()).and(without_success(None))),
-            "ops.throughput" | "hosts.busy_max" => omission_of(until_last_event(value, outcome)),
-            "updates.lost" => omission_of(loss(value, outcome)),
-            "convergence.after_heal" | "availability.after_heal" => omission_of(since_last_fault(value, outcome)),
-            "convergence.time" if outcome.convergence.last_update.is_none() => without_update(),
-            "convergence.time" => without_success(Some(Access::Write)),
-            "convergence.rounds" => {
-                without_update().or_else(|| limit(Limit::NoInterval, self.plan.interval(self.seed).is_none()))
-            }
+            "messages.to_convergence" => with_idle(true),
+            "messages.vs_formula" if !outcome.operations.is_empty() && self.idle_share(false).is_none() => without_success(None),
+            "messages.own" | "messages.vs_formula" => with_idle(false),
+            "ops.throughput" | "hosts.busy_max" => until_last_event(value, outcome),
+            "updates.lost" => loss(value, outcome),
+            "convergence.after_heal" | "availability.after_heal" => since_last_fault(value, outcome),
+            "convergence.time" | "convergence.rounds" if lacks_update() => limit(Limit::NoSuccess, true),
+            "convergence.time" if outcome.convergence.last_update.is_some() => without_success(Some(Access::Write)),
+            "convergence.rounds" => limit(Limit::NoInterval, self.plan.interval(self.seed).is_none()),
             "availability.longest_gap" | "availability.recovery" | "ops.unanswered" => without_success(None),
             "reads.longest_gap" | "reads.recovery" => without_success(Some(Access::Read)),
             "writes.longest_gap" | "writes.recovery" => without_success(Some(Access::Write)),
-            _ => None,
+            _ => omitting(value, None),
         }
     }
 
-    /// Whether a notable share of the messages was idle.
-    fn has_idle_messages(&self, counts_heartbeats: bool) -> bool {
-        let Some(traffic) = self.outcome.additions().headlines.as_ref().map(|headlines| &headlines.traffic) else { return false };
+    /// `None` unless a notable share of the messages was idle.
+    fn idle_share(&self, counts_heartbeats: bool) -> Option<Omission> {
+        let traffic = &self.outcome.additions().headlines.as_ref()?.traffic;
         let idle = traffic.idle.messages - if counts_heartbeats { 0 } else { traffic.heartbeats.messages };
-        Omission::of_share(ShareKind::IdleTraffic, idle, idle + traffic.updates.messages + traffic.reads.messages).is_some()
+        Omission::of_share(ShareKind::IdleTraffic, idle, idle + traffic.updates.messages + traffic.reads.messages)
     }
 }

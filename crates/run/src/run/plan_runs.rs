@@ -13,9 +13,9 @@ use crate::measure::{Caveats, Coverage, Distribution, Estimate, Measure, RunRow}
 use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::plan::Plan;
-use crate::reading::{Qualifier, Reading};
+use crate::reading::Reading;
 use crate::statistics::LatencyScope;
-use quorate_engine::collections::ChunkMap;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::outcome::Digest;
 use quorate_harness::hosted::intern;
 use std::io;
@@ -33,7 +33,7 @@ pub struct PlanRuns<'p> {
     /// The metrics of parts, in the order of their first appearance, and the position of each. A column omits the runs without a value.
     parts: Vec<(&'static str, Unit, MetricColumn)>,
     part_positions: ChunkMap<&'static str, usize>,
-    /// Counts only the runs that have a qualifier for the metric. The column has what the unfinished ones exceed.
+    /// Counts only the runs that have a note on the metric. The column has what the unfinished ones exceed.
     qualified: ChunkMap<Arc<str>, (Coverage, MetricColumn)>,
 }
 
@@ -103,16 +103,14 @@ impl<'p> PlanRuns<'p> {
                 self.parts[*position].2.push(*value, store)?;
             }
         }
-        for (name, qualifier) in &run.notes.qualifiers {
+        for name in ChunkSet::from_iter(run.notes.noted_metrics()) {
             let (coverage, bounds) =
                 self.qualified.entry(name.clone()).or_insert_with(|| (Coverage::default(), MetricColumn::new()));
-            match *qualifier {
-                Qualifier::Reading(reading @ Reading::Never(exceeded)) => {
-                    coverage.add_run(reading);
-                    bounds.push(exceeded, store)?;
-                }
-                qualifier => coverage.add_qualifier(qualifier),
+            if let Some(reading @ Reading::Never(exceeded)) = run.notes.reading(name) {
+                coverage.add_run(reading);
+                bounds.push(exceeded, store)?;
             }
+            coverage.add_omissions(run.notes.omissions_of(name));
         }
         self.digests.push(run.digest, store)
     }

@@ -8,7 +8,7 @@ use crate::expect::checks::CUT_SHORT;
 use crate::expect::{Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus};
 use crate::measure::columns::{Column, ColumnStore, SpillFile};
 use crate::measure::{
-    CaveatKind, Caveats, Distribution, Estimate, Measure, Released, ReleasedValues, RunRow, Sample, Shared, Statistics,
+    CaveatKind, Caveats, Concern, Distribution, Estimate, Measure, Released, ReleasedValues, RunRow, Sample, Shared, Statistics,
 };
 use crate::methods::*;
 use crate::numbers::{count_with_noun, format_value};
@@ -188,7 +188,7 @@ impl<'e> RunSet<'e> {
         let checks = if is_final { self.checks.final_summaries() } else { self.checks.summaries() };
         let (verdict, first_failed_seed) =
             overall_verdict(self.expectations, |index| self.first_seed + index as u64, &expectations, &checks);
-        let caveats = self.caveats.concerning(self.all_samples().any(|sample| sample.measure.uses_duration));
+        let caveats = self.caveats.concerning(Concern::any(self.all_samples().any(|sample| sample.measure.uses_duration)));
         Ok(Judgement { verdict, first_failed_seed, expectations, estimates, checks, caveats })
     }
 

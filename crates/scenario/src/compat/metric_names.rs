@@ -19,7 +19,7 @@ impl Trait {
             Trait::OneAccess => &["reads.", "writes."],
             Trait::Minor => &["links.", "hosts.", "disk."],
             Trait::MinorIfMissing => &["availability."],
-            Trait::HigherIsBetter | Trait::Neutral | Trait::Censored | Trait::InEveryRun => &[],
+            Trait::Traffic | Trait::Tail | Trait::HigherIsBetter | Trait::Neutral | Trait::Censored | Trait::InEveryRun => &[],
         };
         prefixes.iter().any(|prefix| metric.starts_with(prefix))
     }

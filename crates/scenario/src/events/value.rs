@@ -3,7 +3,8 @@
 use super::{EventMeasure, EventStatistic};
 use crate::metrics::Unit;
 use crate::numbers::{count_with_noun, format_count};
-use crate::reading::{Limit, Qualifier, Reading};
+use crate::omissions::{Limit, Omission};
+use crate::reading::Reading;
 use quorate_engine::NodeId;
 use quorate_engine::internal::{EventValues, HasAdditions, Query};
 use quorate_engine::outcome::Outcome;
@@ -36,7 +37,7 @@ pub enum Missing {
 
 /// Whether the run cannot tell when its updates reached a replica.
 pub(crate) fn has_unseen_updates(outcome: &Outcome) -> bool {
-    outcome.additions().headlines.as_ref().is_some_and(|data| data.has_unseen_updates)
+    outcome.additions().headlines.as_ref().and_then(|data| data.waits.as_ref()).is_some_and(|waits| waits.unseen.median)
 }
 
 impl EventMeasure {
@@ -78,22 +79,26 @@ impl EventMeasure {
         })?;
         Ok(if self.unit == Unit::Seconds { value / SECOND as f64 } else { value })
     }
-}
 
-impl EventMeasure {
-    /// What the run knows about the [`EventMeasure::value`] beyond its number.
-    pub fn qualifier(&self, answer: &EventValues, outcome: &Outcome) -> Option<Qualifier> {
+    /// `Some` if the [`EventMeasure::value`] is missing because the run ended first.
+    pub fn reading(&self, answer: &EventValues, outcome: &Outcome) -> Option<Reading> {
         // Of several waits, only the longest is known.
         let is_longest = self.statistic == EventStatistic::Max || answer.unfinished_count == 1;
         let waited = answer.first_unfinished.filter(|_| is_longest).map(|start| seconds(outcome.end().since(start)));
         match self.value(answer, outcome.end(), outcome) {
-            Err(Missing::UnseenUpdates) => Some(Qualifier::Limited(Limit::UnseenUpdates)),
             Err(Missing::NotSpread { .. } | Missing::NotCaughtUp(_) | Missing::NoFollowingEvent(_)) => {
-                Some(Qualifier::Reading(Reading::Never(waited)))
+                Some(Reading::Never(waited))
             }
-            Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Qualifier::Reading(Reading::Never(None))),
+            Err(Missing::NoEvent) if matches!(self.query, Query::First { .. }) => Some(Reading::Never(None)),
+            _ => None,
+        }
+    }
+
+    pub fn omission(&self, answer: &EventValues, outcome: &Outcome) -> Option<Omission> {
+        match self.value(answer, outcome.end(), outcome) {
+            Err(Missing::UnseenUpdates) => Some(Omission::Limit(Limit::UnseenUpdates)),
             Ok(_) if self.unit == Unit::Seconds && answer.unfinished_count > 0 => {
-                Some(Qualifier::UnfinishedWaits { count: answer.unfinished_count, total: answer.count(), oldest: None })
+                Some(Omission::UnfinishedWaits { count: answer.unfinished_count, total: answer.count(), oldest: None })
             }
             _ => None,
         }

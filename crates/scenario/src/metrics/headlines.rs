@@ -15,17 +15,17 @@ pub const FAILOVER_LEADER: &str = "failover.leader";
 pub const CATCHUP_TIME: &str = "catchup.time";
 
 declare! { HEADLINES, HEADLINE_TRAITS:
-    [Cost] number(COST_MESSAGES,
+    [Cost, Traffic] number(COST_MESSAGES,
         "Messages between replicas per successful update, with retries but without idle traffic; per read if there are only reads"),
-    [Cost] bytes(COST_BYTES, "Size of the messages of cost.messages"),
+    [Cost, Traffic] bytes(COST_BYTES, "Size of the messages of cost.messages"),
     [Cost] number(COST_SYNCS, "Forced writes (fsync) per successful update; per read if there are only reads"),
     [PerSecond] number(IDLE_MESSAGES, "Messages that a node sends per second when there is nothing to do, such as heartbeats"),
     [PerSecond] bytes(IDLE_BYTES, "Size of the messages of idle.messages, per node and second"),
     [] seconds(PROPAGATION_P50, "Median time from the request of an update until all live replicas have it"),
     [] seconds(PROPAGATION_MAX, "Longest time from the request of an update until all live replicas have it"),
-    [] seconds(FAILOVER_TIME, "Longest time for which operations waited or failed after a fault"),
-    [] seconds(FAILOVER_LEADER, "Longest time from a fault that removed the leader until there was a leader again"),
-    [] seconds(CATCHUP_TIME, "Longest time from a repair until all live replicas had the updates acknowledged before it"),
+    [] seconds(FAILOVER_TIME, "Longest time after the first fault in which updates went unserved"),
+    [] seconds(FAILOVER_LEADER, "Longest time after the first fault from the loss of a leader until there was one again"),
+    [] seconds(CATCHUP_TIME, "Longest time from a repair until the connected replicas had the updates acknowledged before it"),
 }
 
 /// The headline measures of a protocol. One of its own metrics wins over a measure of the same name.
@@ -50,6 +50,12 @@ pub fn is_headline(name: &str) -> bool {
             | FAILOVER_LEADER
             | CATCHUP_TIME
     )
+}
+
+/// Whether a release with this version defined the headline measures in another way.
+pub fn has_earlier_definitions(version: &str) -> bool {
+    let numbers = version.split(['.', '-']).map_while(|part| part.parse::<u64>().ok());
+    numbers.lt([0, 1, 6])
 }
 
 /// Whether the run may end before what the measure waits for.

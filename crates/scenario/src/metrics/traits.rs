@@ -7,6 +7,10 @@ use super::headlines::HEADLINE_TRAITS;
 pub enum Trait {
     /// It counts messages, bytes or work of disks.
     Cost,
+    /// The same for messages and bytes alone.
+    Traffic,
+    /// It is a latency of the slowest few operations.
+    Tail,
     /// Without this or [`Trait::Neutral`], lower is better.
     HigherIsBetter,
     Neutral,
@@ -35,8 +39,8 @@ pub(super) type Declared = (&'static str, &'static [Trait]);
 
 /// The functions that select messages or writes, as in `messages(kind = append)`.
 const FUNCTIONS: [Declared; 3] = [
-    ("messages", &[Trait::Cost, Trait::InEveryRun]),
-    ("bytes", &[Trait::Cost, Trait::InEveryRun]),
+    ("messages", &[Trait::Cost, Trait::Traffic, Trait::InEveryRun]),
+    ("bytes", &[Trait::Cost, Trait::Traffic, Trait::InEveryRun]),
     ("forced_writes", &[Trait::Cost, Trait::Neutral]),
 ];
 

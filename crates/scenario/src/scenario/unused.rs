@@ -56,14 +56,18 @@ fn dropped_options(written: &SyntaxNode, changed: &SyntaxNode, chosen: &str) -> 
     {
         return Vec::new();
     }
-    let warnings = section.entries().iter().filter_map(|table| {
+    let dropped = section.entries().iter().filter_map(|table| {
         let locates_class = |option: &str| table.node.get(PYTHON).is_some() && [PYTHON, FOLDER].contains(&option);
         let is_dropped = |option: &str| !locates_class(option) && new_options.and_then(|new| new.get(option)).is_none();
-        let name = &table.key;
-        let dropped = list_options(&table.node, is_dropped)?;
-        Some(format!("protocol.{name}: {chosen} does not use these options ({dropped}); its own go under [protocol.{chosen}]"))
+        Some((format!("protocol.{}", table.key), list_options(&table.node, is_dropped)?))
     });
-    warnings.collect()
+    let (tables, options): (Vec<String>, Vec<String>) = dropped.unzip();
+    let options = match &options[..] {
+        [] => return Vec::new(),
+        [only] => format!(" ({only})"),
+        _ => String::new(),
+    };
+    vec![format!("{}: {chosen} does not use these options{options}; its own go under [protocol.{chosen}]", tables.join(", "))]
 }
 
 /// Names the selected options of a table, or returns `None` if there are none.

@@ -78,6 +78,10 @@ impl Version {
         Version { quorate: env!("CARGO_PKG_VERSION").to_string(), commit }
     }
 
+    pub(crate) fn has_earlier_definitions(&self) -> bool {
+        quorate_lab::internal::has_earlier_definitions(&self.quorate)
+    }
+
     /// Builds without a commit may differ although their versions are equal.
     pub(crate) fn is_same_source(&self, other: &Version) -> bool {
         self == other && self.commit.is_some()

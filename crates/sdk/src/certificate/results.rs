@@ -111,6 +111,21 @@ impl Results {
         added
     }
 
+    /// Takes the certified values of the metrics whose definitions were corrected since, and returns how they differed.
+    pub(crate) fn adopt_corrected(&mut self, certified: &Results, is_corrected: impl Fn(&str) -> bool) -> Vec<Difference> {
+        let mut corrections = Vec::new();
+        for (name, value) in self.metrics.iter_mut().filter(|(name, _)| is_corrected(name)) {
+            let Some(old) = certified.metrics.get(name).filter(|old| old.0 != value.0) else { continue };
+            let replayed = std::mem::replace(&mut value.0, old.0.clone());
+            corrections.push(Difference {
+                name: name.clone(),
+                certified: Some(old.0.to_string()),
+                replayed: Some(replayed.to_string()),
+            });
+        }
+        corrections
+    }
+
     pub(crate) fn differences(&self, replayed: &Results) -> Vec<Difference> {
         let (certified, replayed) = (self.values(), replayed.values());
         let names: BTreeSet<_> = certified.keys().chain(replayed.keys()).collect();

@@ -6,7 +6,7 @@ use crate::flags::DiffFlags;
 use crate::loading::Loader;
 use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::sweeps::stored_result::{Row, StoredResult};
-use crate::terminal::{CliError, PathText, Status, print_as, shell_quoted};
+use crate::terminal::{CliError, PathText, Status, print_as, shell_quoted, warn_once};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
 use quorate_lab::internal::{Doubt, MeasuredRuns, Sides, defines_metric, may_be_derived, split_list};
@@ -62,7 +62,8 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
         before.columns().into_iter().filter(|name| after.columns().contains(name)).chain([FAILED.to_string()]).collect();
     common.retain(|name| !ON_REQUEST.contains(&name.as_str()));
     let mut names: Vec<String> = common.iter().filter(|name| chosen.is_empty() || chosen.contains(name)).cloned().collect();
-    for text in chosen.iter().chain(&less).chain(&more) {
+    let asked = Vec::from_iter(chosen.iter().chain(&less).chain(&more).cloned());
+    for text in &asked {
         if !common.contains(text) && !names.contains(text) {
             names.push(text.clone());
         }
@@ -71,6 +72,7 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
     if settings.is_empty() {
         return Err(CliError::Input("the two sweeps have no parameter combination in common".to_string()));
     }
+    drop_redefined(&PairedRuns::new(loader, [&before, &after].map(|side| (side, settings[0].clone())))?, &mut names, &asked)?;
     let lower_is_better = less.into_iter().chain([FAILED.to_string()]).collect();
     // The confidence level applies to all intervals jointly, so the correction for multiple comparisons needs their total number.
     let test_count = names.iter().map(|name| tests_per_metric(name)).sum::<u64>() * settings.len() as u64;
@@ -84,6 +86,19 @@ pub(crate) fn compare_results(loader: &Loader, flags: &DiffFlags) -> Result<Stat
     print_as(flags.format, || text(flags, &points, &unmatched), || json(flags, &points, &unmatched))?;
     let regressed = points.iter().flat_map(|point| &point.metrics).any(|metric| metric.finding == Finding::Regression);
     Ok(if regressed || points.iter().any(|point| !point.new_violations.is_empty()) { Status::Failed } else { Status::Held })
+}
+
+/// Leaves out the measures that the releases of the two results define differently. To ask for one is an error.
+fn drop_redefined(paired: &PairedRuns<'_>, names: &mut Vec<String>, asked: &[String]) -> Result<(), CliError> {
+    const REASON: &str = "an earlier release stored one of the results, and measured in another way; store it again";
+    let redefined = Vec::from_iter(names.extract_if(.., |name| paired.is_redefined(name)));
+    if let Some(name) = redefined.iter().find(|name| asked.contains(name)) {
+        return Err(CliError::Input(format!("cannot compare {name}: {REASON}")));
+    }
+    if !redefined.is_empty() {
+        warn_once(&[format!("warning: not compared: {}: {REASON}", redefined.join(", "))]);
+    }
+    Ok(())
 }
 
 fn refuse_scenarios(loader: &Loader, flags: &DiffFlags) -> Result<(), CliError> {

@@ -10,7 +10,7 @@ use crate::loading::Loader;
 use crate::running::inputs::{changes, describe_changes, with_inputs};
 use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::trace_seed_as_released;
+use quorate_lab::internal::{rests_on_headline, trace_seed_as_released};
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::trace_seed;
 use serde_json::{Value, json};
@@ -25,6 +25,8 @@ struct Finding {
     differences: Vec<Difference>,
     /// The checks and metrics of the replay that the certificate's version did not have, with their values.
     added: Vec<(String, String)>,
+    /// The metrics that the certificate's version defined in another way, and that now have another value.
+    corrected: Vec<Difference>,
     changed_inputs: Vec<String>,
     /// Lines about the inputs, if the replay of programs differs.
     explanation: Option<String>,
@@ -52,6 +54,7 @@ pub(crate) fn verify_certificate(loader: &Loader, flags: &VerifyFlags) -> Result
             "edited": edited,
             "differences": finding.differences.iter().map(difference).collect::<Value>(),
             "added": finding.added.iter().map(|(name, value)| json!({ "name": name, "replayed": value })).collect::<Value>(),
+            "corrected": finding.corrected.iter().map(difference).collect::<Value>(),
             "changed_inputs": finding.changed_inputs,
             "event": event,
             "certified_by": certificate.version,
@@ -112,6 +115,8 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
     let (mut replayed, tree, _) = run;
     let is_same_source = certificate.version.is_same_source(&current);
     let added = if is_same_source { Vec::new() } else { replayed.remove_additions(&certificate.results) };
+    let is_outdated = certificate.version.has_earlier_definitions() && replayed.root == certificate.results.root;
+    let corrected = replayed.adopt_corrected(&certificate.results, |name| is_outdated && rests_on_headline(&plan, name));
     let differences = certificate.results.differences(&replayed);
 
     let certified = certificate.scenario.inputs();
@@ -140,12 +145,20 @@ fn replay(loader: &Loader, flags: &VerifyFlags, certificate: &Certificate) -> Re
         }
         flags.events.iter().try_for_each(|path| tree.write_events(path))?;
     }
-    Ok(Finding { verdict, message, differences, added, changed_inputs, explanation })
+    Ok(Finding { verdict, message, differences, added, corrected, changed_inputs, explanation })
 }
 
 impl Finding {
     fn new(verdict: VerdictStatus, message: String) -> Finding {
-        Finding { verdict, message, differences: Vec::new(), added: Vec::new(), changed_inputs: Vec::new(), explanation: None }
+        Finding {
+            verdict,
+            message,
+            differences: Vec::new(),
+            added: Vec::new(),
+            corrected: Vec::new(),
+            changed_inputs: Vec::new(),
+            explanation: None,
+        }
     }
 
     /// `event` is the event that a proof has shown to belong to the root.
@@ -175,6 +188,10 @@ impl Finding {
             let names = shown.collect::<Vec<_>>().join(", ");
             let rest = if self.added.len() > DIFFERENCES_SHOWN_MAX { ", and more; --format json lists all" } else { "" };
             append_wrapped(&mut details, "  ", &format!("Only in the replay, and so not certified: {names}{rest}"));
+        }
+        if !self.corrected.is_empty() {
+            details += "  Corrected since that version, and so not confirmed:\n";
+            self.corrected.iter().for_each(|difference| append_wrapped(&mut details, "  - ", &difference.to_string()));
         }
         if details.is_empty() { text } else { format!("{text}\n{details}") }
     }

@@ -8,7 +8,7 @@ use crate::loading::Loader;
 use crate::terminal::{CliError, warn_once};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_lab::internal::{
-    CASE, ComparisonVerdict, MeasuredRuns, Pair, Presence, RelativeBound, RelativeBoundExt, Terms, relative_bounds,
+    CASE, ComparisonVerdict, MeasuredRuns, Pair, Presence, RelativeBound, RelativeBoundExt, RunNotes, Terms, relative_bounds,
 };
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::PointVerdict;
@@ -52,10 +52,19 @@ impl<'a> PairedRuns<'a> {
         self.pairs.iter().map(|(_, indices)| indices[side]).collect()
     }
 
-    /// `None` for a side that has not stored the metric.
+    /// Whether an earlier release has stored just one of the sides, and measured this in another way.
+    pub(crate) fn is_redefined(&self, text: &str) -> bool {
+        let is_outdated = |row: &Row| row.notes.as_ref().is_some_and(RunNotes::has_earlier_definition);
+        let [before, after] = self.rows.each_ref().map(|rows| rows.iter().any(is_outdated));
+        let measures = || Some([self.measure(0, text).ok()?, self.measure(1, text).ok()?]);
+        before != after && measures().is_some_and(|sides| MeasuredRuns::are_defined_differently(sides.each_ref()))
+    }
+
+    /// `None` for a side that has not stored the metric, and for both if they define it differently.
     pub(crate) fn presence(&self, metric: &str) -> [Option<Presence>; 2] {
+        let is_redefined = self.is_redefined(metric);
         self.sides.each_ref().map(|(result, point)| {
-            let column = result.column(point, metric).ok()?;
+            let column = result.column(point, metric).ok().filter(|_| !is_redefined)?;
             let values: Vec<f64> = column.iter().flatten().copied().collect();
             let mean = (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values));
             Some(Presence { share_of_runs: values.len() as f64 / column.len() as f64, mean })
@@ -95,6 +104,9 @@ impl<'a> PairedRuns<'a> {
             }
             (before, after) => (before?, after),
         };
+        if self.is_redefined(&bound.reference_measure) {
+            return Ok(bound.undecided("an earlier release measured the base in another way; store it again".to_string()));
+        }
         let mut verdict = bound.judge([&before, &after], &self.pairs, self.are_identical(), terms_of(&after));
         for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| after.omits_unanswered()) {
             let (result, point) = &self.sides[side];

@@ -1,6 +1,6 @@
 //! Reports events to the [`HeadlineMeter`], if the run has one.
 
-use super::{Content, ReplicaReport, StatusChange, WorldEvent};
+use super::{Content, StatusChange, WorldEvent};
 use crate::actor::{Actor, Fact as _};
 use crate::chain::{Chain, Work};
 use crate::description::RunDescription;
@@ -51,7 +51,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Sent(sent) => match sent.content {
                 Content::Message(_, chain) if sent.class.is_some_and(LinkClass::joins_replicas) => {
                     let header = sent.header;
-                    meter.traffic.count_message(chain, header.kind.into(), (header.from, header.to), sent.bytes);
+                    meter.traffic.count_message(now, chain, header.kind.into(), header.from, sent.bytes);
                 }
                 Content::Response(operation, _) => meter.send_response(now, sent.header.from, operation),
                 Content::Message(..) | Content::Request(..) => {}
@@ -61,7 +61,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                     meter.receive_request(now, header.to, operation);
                 }
             }
-            SyncRequested { node, chain, .. } => meter.traffic.count_sync(chain.work(), node),
+            SyncRequested { chain, .. } => meter.traffic.count_sync(now, chain.work()),
             Fact(node, fact) => {
                 fact.leadership().into_iter().for_each(|change| meter.change_leadership(now, node, change));
                 fact.observed_state().into_iter().for_each(|(part, value)| meter.observe_state(now, node, part, value));
@@ -69,14 +69,14 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             FaultApplied { changed: Some(fault), ended } => {
                 meter.apply_fault(now, fault, ended, self.absent.len() as u32, convergence);
                 if matches!(fault, Fault::Heal(_) | Fault::Mend(_)) {
-                    convergence.start_headline_catch_up(now);
+                    meter.note_repair(now, convergence);
                 }
             }
             Status(node, StatusChange::Crash) => meter.crash(now, node, convergence),
             Status(node, StatusChange::Pause) => meter.pause(now, node, convergence),
             Status(node, StatusChange::Restart | StatusChange::Resume) => {
                 meter.set_running(now, node, true, convergence);
-                convergence.start_headline_catch_up(now);
+                meter.note_repair(now, convergence);
             }
             OperationStarted(operation) => {
                 let is_read = is_read(&self.run, &operations.accesses, operation);
@@ -85,19 +85,15 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             OperationEnded(operation) => {
                 meter.end_operation(now, operation, &operations.outcomes[operation.index()], convergence)
             }
-            Reported(_, report) => {
-                if let ReplicaReport::Accepted(operation, _) = report {
-                    meter.report_update(now, operation);
-                }
-                meter.update_lag(now, convergence);
-            }
+            Reported(..) => meter.update_lag(now, convergence),
             Relaying | Copied { .. } | Delivered { .. } | ResponseDelivered { .. } | Dropped { .. } | TimerFired(..) => {}
             SyncCompleted { .. } | SyncNotified { .. } | ApplyingFault(_) | FaultApplied { changed: None, .. } => {}
         }
     }
 
-    pub(crate) fn finish_headlines(&mut self, end: Time) -> Option<Box<Headlines>> {
+    pub(crate) fn finish_headlines(&mut self, end: Time, is_quiet: bool) -> Option<Box<Headlines>> {
         let meter = self.headlines.take()?;
-        Some(Box::new(meter.finish(end, &self.operations.outcomes, &mut self.convergence)))
+        let has_lost_messages = self.observer.ledger().is_some_and(|ledger| ledger.between_replicas().lost() > 0);
+        Some(Box::new(meter.finish(end, is_quiet, has_lost_messages, &self.operations.outcomes, &mut self.convergence)))
     }
 }

@@ -17,7 +17,12 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             _ => return,
         };
         match report {
-            ReplicaReport::Published(digest) => self.convergence.publish(self.now, node, digest),
+            ReplicaReport::Published(digest) => {
+                self.convergence.publish(self.now, node, digest);
+                if !self.observations.sightings.is_empty() {
+                    self.track_sightings();
+                }
+            }
             ReplicaReport::Withdrew => self.convergence.crash(self.now, node),
             ReplicaReport::Accepted(operation, update) => self.track_new_update(node, operation, update),
             ReplicaReport::Holds { origin, first, last } => {
@@ -28,6 +33,11 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }
             ReplicaReport::Superseded { old, new } => self.convergence.supersede(self.now, node, old, new),
         }
+    }
+
+    #[cold]
+    fn track_sightings(&mut self) {
+        self.observations.sightings.drain(..).for_each(|sighting| self.convergence.note_sighting(self.now, sighting));
     }
 
     /// Reports a violation if the update already belongs to another operation.

@@ -277,6 +277,8 @@ impl Node {
         if originated_here {
             let decision = if commit { Decision::Commit } else { Decision::Abort(own_decision.abort_reason()) };
             self.client_table.finish(ctx, &mut self.timers, tx, decision, &reads);
+        } else if own_decision.abort_reason() == Some(AbortReason::InsufficientFunds) {
+            quorate_engine::internal::note_declined_update(ctx);
         }
     }
 
@@ -300,12 +302,15 @@ impl Node {
         }
     }
 
-    /// Adopts a decision that a participant reports. This happens when a duplicate `Begin` has restarted a finished transaction.
+    /// Adopts a decision that a participant reports. Either a duplicate `Begin` has restarted a finished transaction, or this
+    /// node, as a participant, has asked a peer that had not voted.
     pub(super) fn adopt_known_decision(&mut self, ctx: Ctx<'_, '_>, tx: TxId, commit: bool) {
         let Some(state) = self.coordinator_states.get_mut(&tx).filter(|state| state.stage == Stage::Voting) else { return };
         state.voted_yes = state.accesses.keys().copied().collect();
         state.awaited_participants.clear();
-        self.decide(ctx, tx, if commit { Decision::Commit } else { Decision::abort(AbortReason::DuplicateOperation) });
+        // A transaction that began here has no `Begin`, and a client that waits.
+        let reason = if tx.origin == ctx.node() { AbortReason::Conflict } else { AbortReason::DuplicateOperation };
+        self.decide(ctx, tx, if commit { Decision::Commit } else { Decision::abort(reason) });
     }
 
     /// Retransmits the decision to the participants that have not acknowledged it, with exponential back-off.

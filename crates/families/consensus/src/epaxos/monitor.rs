@@ -5,13 +5,14 @@ use super::message::{Id, Value};
 use super::options::Settings;
 use super::replica::Replica;
 use super::state::to_datum;
-pub(super) use crate::paxos::monitor::{AGREEMENT, VALIDITY};
 use crate::{CheckResult, ensure};
 use quorate::internal::DenseMap;
 use quorate::machine::Command;
 use quorate::prelude::{ChunkMap, Monitor, NodeId};
 use quorate_derive::Fact;
 
+pub(super) const AGREEMENT: &str = "agreement";
+pub(super) const VALIDITY: &str = "validity";
 pub(super) const VISIBILITY: &str = "dependency-visibility";
 pub(super) const EXECUTION_ORDER: &str = "execution-order";
 pub(super) const PROPERTIES: &[&str] = &[AGREEMENT, VALIDITY, VISIBILITY, EXECUTION_ORDER];

@@ -14,7 +14,7 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[
     ),
     (Cost::Bytes, "a pruned link carries no payload, and a heartbeat has a constant size"),
     (Cost::Syncs, "a node logs each entry once, and entries that arrive during a forced write share the next"),
-    (Cost::Retries, "a further graft for an entry waits for `regraft-after`"),
+    (Cost::Retries, "a graft waits for `graft-after`, and a further one for that entry for `regraft-after`"),
     (Cost::Idle, "a neighbour gets one heartbeat per `heartbeat`"),
     (Cost::Waits, "no timer outlasts its option"),
 ]);
@@ -53,6 +53,9 @@ struct Observed {
     prunes: Budget<NodeId>,
     requests_for_ids: Budget<NodeId>,
     lists_of_ids: Budget<NodeId>,
+    /// When each entry was first announced, and when the first list of ids came, which may name any.
+    announced: ChunkMap<UpdateId, Time>,
+    first_list: Option<Time>,
     grafts: Repeats<UpdateId>,
     heartbeats: Repeats<NodeId>,
 }
@@ -73,7 +76,9 @@ impl Observed {
                 self.pruned.remove(&to);
                 audit.judge(Cost::Messages, require(!self.logged.contains(&id), "it has that entry"));
                 let has_waited = self.grafts.check(id, step.at, step.options.regraft_after, "a graft for that entry");
-                audit.judge(Cost::Retries, has_waited.filter(|_| audit.has_exact_clocks()));
+                let heard = self.announced.get(&id).copied().into_iter().chain(self.first_list).min();
+                let is_due = heard.map(|at| require(step.at.since(at) >= step.options.graft_after, "graft-after has not passed"));
+                audit.judge(Cost::Retries, has_waited.or(is_due).filter(|_| audit.has_exact_clocks()));
             }
             Message::AskIds => audit.judge(Cost::Messages, self.requests_for_ids.spend(to, 1, 0, "requests for ids")),
             Message::Ids(_) => audit.judge(Cost::Messages, self.lists_of_ids.spend(to, 1, 0, "lists of ids")),
@@ -103,6 +108,8 @@ impl CostModel<Node> for Model {
                 node.pruned.remove(&from);
                 node.forwards.grant((from, *id), 1);
             }
+            CostEvent::Received(_, Message::Announce(id)) => _ = node.announced.entry(*id).or_insert(step.at),
+            CostEvent::Received(_, Message::Ids(_)) => _ = node.first_list.get_or_insert(step.at),
             CostEvent::Received(from, Message::Prune) => _ = node.pruned.insert(from),
             CostEvent::Received(from, Message::Heartbeat(_)) => node.requests_for_ids.grant(from, 1),
             CostEvent::Received(from, Message::AskIds) => node.lists_of_ids.grant(from, 1),

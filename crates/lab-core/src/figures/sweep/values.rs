@@ -3,7 +3,7 @@
 use super::measure::{Read, SweepMeasure, as_released, share_of_runs};
 use super::shown::{Shown, comparison, finding};
 use crate::figures::{OVERLOADED_METRIC, is_overloaded};
-use crate::measure::{Estimate, Statistics, Unanswered};
+use crate::measure::{Concern, Estimate, Statistics, Unanswered};
 use crate::methods::*;
 use crate::run::refused_percent;
 use crate::statistics::{LatencyScope, Support};
@@ -76,7 +76,7 @@ fn judged_value(point: &PointVerdict, name: &str, runs: u64) -> Option<PointValu
     let finding = finding(point, name).or(point.only_measured.iter().find(|finding| finding.expectation.name == name))?;
     if comparison(&finding.expectation).is_none() {
         return Some(as_released(Estimate {
-            caveats: point.caveats.concerning(false),
+            caveats: point.caveats.concerning(Concern::ANY),
             ..share_of_runs(finding.verdict.failed, runs)
         }));
     }

@@ -98,8 +98,12 @@ fn event_waits(run: &LoggedRun<'_>, graph: &WaitGraph, query: &Query) -> Result<
 
 fn headline_waits(run: &LoggedRun<'_>, graph: &WaitGraph, name: &str) -> Result<(Vec<Wait>, u64), &'static str> {
     let headlines = run.outcome.additions().headlines.as_deref().ok_or("was not measured")?;
-    let answer = if name == CATCHUP_TIME { &headlines.catch_up } else { &headlines.propagation };
-    resolve_waits(run, graph, answer.as_ref().ok_or("was not measured")?, None)
+    let waits = headlines.waits.as_ref().ok_or("was not measured")?;
+    let answer = if name == CATCHUP_TIME { &waits.catch_up } else { &waits.propagation };
+    if answer.waits.is_none() && answer.count() > 0 {
+        return Err("is timed by the protocol itself, which names no steps");
+    }
+    resolve_waits(run, graph, answer, None)
 }
 
 /// Finds the step that ends each wait. A headline measure has no query, and waits for all replicas.

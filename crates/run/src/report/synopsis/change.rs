@@ -2,7 +2,7 @@
 
 use crate::metrics::headlines::{CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, PROPAGATION_MAX};
 use crate::numbers::{format_count, format_number, format_seconds};
-use crate::reading::{Limit, Qualifier, Reading};
+use crate::omissions::{Limit, Omission};
 use crate::report::access::OperationCounts;
 use crate::run::RunReport;
 use crate::run::headlines::HeadlineRun;
@@ -27,20 +27,18 @@ enum Shown {
 }
 
 fn show(run: &RunReport<'_>, name: &str) -> Shown {
-    let value = HeadlineRun::of(&run.outcome).map(|run| run.value(name)).unwrap_or_default();
-    let (prefix, suffix) = match value.qualifier {
-        Some(Qualifier::Reading(Reading::Never(_))) => return Shown::Never,
-        Some(Qualifier::UpperBound(_)) => ("at most ", ""),
-        Some(Qualifier::Limited(Limit::OmitsCutOff)) => ("", " among connected nodes"),
-        Some(Qualifier::Limited(Limit::UnknownCauses)) => ("about ", ""),
-        // The other qualifiers say that the value leaves something out.
-        Some(_) => ("at least ", ""),
-        None => ("", ""),
+    let Some(value) = HeadlineRun::of(&run.outcome).map(|run| run.value(name)) else { return Shown::Absent };
+    let prefix = match value.omissions().next() {
+        _ if value.reading.is_never() => return Shown::Never,
+        Some(Omission::UpperBound(_)) => "at most ",
+        Some(Omission::Limit(Limit::LowerBound) | Omission::UnfinishedWaits { .. }) => "at least ",
+        Some(_) => "about ",
+        None => "",
     };
-    match value.number {
+    match value.number() {
         Some(number) if name == COST_MESSAGES => {
             let noun = if number == 1.0 { "message" } else { "messages" };
-            Shown::Value(format!("{prefix}{} {noun}{suffix}", format_number(number)))
+            Shown::Value(format!("{prefix}{} {noun}", format_number(number)))
         }
         Some(seconds) if seconds > 0.0 => Shown::Value(format!("{prefix}{}", format_seconds(seconds))),
         _ => Shown::Absent,

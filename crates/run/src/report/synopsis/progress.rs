@@ -189,8 +189,8 @@ fn describe_operations(outcome: &Outcome) -> Option<Statement> {
         phrases.push(format!("{subject} {}", verbs[usize::from(count > 1)]));
     }
     // Nodes that are down refuse too.
-    let last_outage = outcome.additions().headlines.as_ref().and_then(|headlines| headlines.outages.last());
-    let unserved_since = last_outage.filter(|outage| outage.served.is_none()).map(|outage| outage.fault);
+    let outage = outcome.additions().headlines.as_ref().and_then(|headlines| headlines.outage);
+    let unserved_since = outage.filter(|outage| outage.is_final).map(|outage| outage.from);
     let at = (unanswered_count > 0).then_some(first_unanswered).or(unserved_since).or((ok <= refused).then_some(first_request));
     let grade = match at {
         _ if ok + refused + pending_count == 0 && outcome.stopped == StopReason::Quiet => Grade::Failed,

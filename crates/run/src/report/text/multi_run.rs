@@ -8,7 +8,7 @@ use super::{
 };
 use crate::escape::one_line;
 use crate::expect::VerdictStatus;
-use crate::measure::{Distribution, MARK};
+use crate::measure::{Concern, Distribution, MARK};
 use crate::methods::*;
 use crate::metrics::headlines::is_headline;
 use crate::metrics::{self, Unit};
@@ -70,8 +70,8 @@ impl RunSummary<'_> {
     }
 
     /// The mark of a metric that only the caveats of the runs concern.
-    pub(super) fn mark(&self) -> &'static str {
-        if self.caveats.concerning(false).is_empty() { "" } else { MARK }
+    pub(super) fn mark(&self, metric: &str) -> &'static str {
+        if self.caveats.concerning(Concern::of_metrics([metric].into_iter())).is_empty() { "" } else { MARK }
     }
 
     /// Names the scenario and the seed range for the headline.
@@ -159,7 +159,7 @@ impl RunSummary<'_> {
                 Some(0) => {}
                 missing => missing_notes.push(format!("{name} ({})", missing.map_or("all".to_string(), format_count))),
             }
-            summary.as_ref().map(|summary| metric_row(name, summary, unit, self.mark()))
+            summary.as_ref().map(|summary| metric_row(name, summary, unit, self.mark(name)))
         };
         let mut all: Vec<_> = metrics::for_protocol(self.plan.protocol.0).zip(&self.metrics).collect();
         all.compact_sort_by_key(|(metric, _)| !is_headline(metric.name));

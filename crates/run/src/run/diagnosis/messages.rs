@@ -9,6 +9,7 @@ use crate::run::{MessageAccount, RunReport};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::internal::HasAdditions;
 use quorate_engine::ledger::DropCause;
+use quorate_engine::outcome::Outcome;
 use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;
 use std::cmp::Reverse;
@@ -23,6 +24,14 @@ const NEEDLESS_MIN: u64 = 10;
 /// Fewer retries during a fault are no noticeable work.
 const BACKLOG_RETRIES_MIN: u64 = 10_000;
 const KINDS_LISTED_MAX: usize = 3;
+
+/// Whether needless retries have raised the cost by over a tenth.
+pub(super) fn is_wasteful(outcome: &Outcome) -> bool {
+    let additions = outcome.additions();
+    let needless = additions.retries.total().needless();
+    let work = additions.headlines.as_ref().map_or(0, |data| (data.traffic.updates + data.traffic.reads).messages);
+    needless >= NEEDLESS_MIN && needless as f64 > TOLERANCE * work.saturating_sub(needless) as f64
+}
 
 pub(super) fn diagnose(run: &RunReport<'_>, options: &TunedOptions<'_>) -> Vec<Diagnosis> {
     let account = MessageAccount::of(&run.outcome);

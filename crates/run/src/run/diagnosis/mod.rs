@@ -12,6 +12,7 @@
 //! - `full-pipeline`: the run is overloaded, and no resource, timeout or election explains it.
 //! - `limiting-option`: waits for a pipeline, a window, `linger` or a backoff make up a tenth of the time of all operations. A
 //!   pipeline that fills behind a bottleneck or during an outage does not count.
+//! - `limited-tail`: such waits are shorter, but hit one operation in a hundred, and last a tenth of `op.latency_p99` on average.
 //! - `overridden-timeout`: repeats waited for that tenth, and 1.5 times as long as an interval that the scenario has changed.
 //! - `above-closed-form`: `messages.vs_formula` exceeds 1.1. The line names each cause of at least 15 % of the excess. Without a
 //!   known cause, the symptom is `unexplained-cost`.
@@ -32,6 +33,7 @@ mod timeouts;
 
 use super::RunReport;
 use crate::expect::RunResults;
+use crate::measure::CaveatKind;
 use crate::methods::*;
 use options::TunedOptions;
 use quorate_engine::outcome::Outcome;
@@ -46,6 +48,7 @@ pub(crate) enum Symptom {
     BusyLink,
     FullPipeline,
     LimitingOption,
+    LimitedTail,
     OverriddenTimeout,
     AboveClosedForm,
     /// Like `AboveClosedForm`, but no known cause accounts for the excess.
@@ -56,9 +59,14 @@ pub(crate) enum Symptom {
 }
 
 impl Symptom {
-    /// Such a symptom is also a caveat of its run, so that tables and figures show it.
-    pub(crate) fn is_limit(self) -> bool {
-        matches!(self, Symptom::LimitingOption | Symptom::OverriddenTimeout)
+    /// Such a symptom is also a caveat of its run, so that tables and figures mark the values that it moves.
+    pub(crate) fn caveat(self) -> Option<CaveatKind> {
+        match self {
+            Symptom::LimitingOption | Symptom::OverriddenTimeout => Some(CaveatKind::LimitedByOption),
+            Symptom::LimitedTail => Some(CaveatKind::LimitedTail),
+            Symptom::EarlyRepeats | Symptom::Reordering => Some(CaveatKind::NeedlessRetries),
+            _ => None,
+        }
     }
 
     /// The name in JSON, and the label in text.
@@ -72,6 +80,7 @@ impl Symptom {
             Symptom::BusyLink => ("busy-link", "Bottleneck"),
             Symptom::FullPipeline => ("full-pipeline", "Bottleneck"),
             Symptom::LimitingOption => ("limiting-option", "Limit"),
+            Symptom::LimitedTail => ("limited-tail", "Limit"),
             Symptom::OverriddenTimeout => ("overridden-timeout", "Limit"),
             Symptom::AboveClosedForm => ("above-closed-form", "Excess"),
             Symptom::UnexplainedCost => ("unexplained-cost", "Excess"),
@@ -154,12 +163,15 @@ impl RunReport<'_> {
         found
     }
 
-    /// The lines on options that made work wait.
-    pub(crate) fn limits(&self) -> Vec<String> {
-        if is_of_swarm(self) || !limits::has_notable_stall(&self.outcome) {
+    /// The diagnoses of options and retries that move a value by over a tenth.
+    pub(crate) fn causes_of_marks(&self) -> Vec<Diagnosis> {
+        let is_wasteful = messages::is_wasteful(&self.outcome);
+        if is_of_swarm(self) || !is_wasteful && !limits::may_be_limited(self) {
             return Vec::new();
         }
-        self.diagnoses().into_iter().filter(|found| found.symptom.is_limit()).map(|found| found.text).collect()
+        let marks =
+            |found: &Diagnosis| found.symptom.caveat().is_some_and(|kind| is_wasteful || kind != CaveatKind::NeedlessRetries);
+        self.diagnoses().into_iter().filter(|found| !found.is_expected && marks(found)).collect()
     }
 }
 

@@ -1,11 +1,12 @@
 //! Puts the headline measures of one run into words. A line ends with the name for a bound, and one without a subject is left out.
 
-use crate::events::Missing;
 use crate::expect::RunResults;
+use crate::measure::MARK;
 use crate::metrics::Unit;
 use crate::metrics::headlines::*;
-use crate::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value};
-use crate::reading::{Limit, Qualifier, Reading};
+use crate::numbers::{format_count, format_nanos, format_number, format_seconds, format_value};
+use crate::omissions::note_on;
+use crate::reading::Reading;
 use crate::run::RunReport;
 use crate::run::headlines::{HeadlineRun, HeadlineValue, longest_finished};
 use quorate_engine::ClosedForm;
@@ -46,7 +47,7 @@ fn size(bytes: f64) -> String {
 
 /// What a wait that the run ended in had reached.
 fn waited(value: HeadlineValue) -> Option<String> {
-    let Some(Qualifier::Reading(Reading::Never(waited))) = value.qualifier else { return None };
+    let Reading::Never(waited) = value.reading else { return None };
     Some(waited.map_or_else(String::new, |waited| format!(" after {}", format_seconds(waited))))
 }
 
@@ -55,16 +56,24 @@ impl<'r> HeadlineText<'r> {
         Some(HeadlineText { report, run: HeadlineRun::of(&report.outcome)? })
     }
 
-    /// Ends a line with the names of its measures, except those that the protocol has taken for its own metrics.
-    fn fact(&self, label: &'static str, sentence: String, names: &[&str]) -> Fact {
+    /// Ends a line with the names of its measures and their notes, except those that the protocol has taken for its own metrics.
+    fn fact(&self, label: &'static str, mut sentence: String, names: &[&str]) -> Fact {
         let is_headline = |name: &&str| of_protocol(self.report.plan.protocol.0).any(|headline| headline.name == *name);
         let names: Vec<&str> = names.iter().copied().filter(is_headline).collect();
-        (label, if names.is_empty() { sentence } else { format!("{sentence} ({})", names.join(", ")) })
+        if !names.is_empty() {
+            sentence += &format!(" ({})", names.join(", "));
+        }
+        let of_protocol = self.report.outcome.additions().omissions.iter().filter(|(name, _)| names.contains(name));
+        let omissions = names.iter().flat_map(|name| self.run.value(name).omissions());
+        for omission in omissions.chain(of_protocol.map(|(_, omission)| *omission)) {
+            sentence += &format!(" {MARK} {}", note_on(omission));
+        }
+        (label, sentence)
     }
 
     pub(super) fn cost(&self) -> Option<Fact> {
         let (data, cost) = (self.run.data, self.run.value(COST_MESSAGES));
-        let (messages, (work, count)) = (cost.number?, self.run.work());
+        let (messages, (work, count)) = (cost.number()?, self.run.work());
         let mut text = format!("{} per {}", describe_amount(work, count), self.operation_noun());
         let form =
             self.report.outcome.additions().closed_form.as_ref().filter(|form| self.counts_operations(form) && messages > 0.0);
@@ -75,23 +84,6 @@ impl<'r> HeadlineText<'r> {
         let read_count = data.operations.successful_reads;
         if data.operations.has_updates && read_count > 0 {
             text += &format!("; {} per read", counted(data.traffic.reads.messages as f64 / read_count as f64, "message"));
-        }
-        let noted =
-            self.report.omissions().find(|(name, _)| *name == COST_MESSAGES).map(|(_, omission)| Qualifier::from(omission));
-        text += match cost.qualifier.or(noted) {
-            Some(Qualifier::LowerBound | Qualifier::Limited(Limit::ReadsDiffer)) => "; the work had not ended",
-            Some(Qualifier::Limited(Limit::AbandonedWork)) => "; the work was left undone",
-            Some(Qualifier::Limited(Limit::LaterWork)) => "; work after the answer counts as idle",
-            Some(Qualifier::Limited(Limit::IdleRetries)) => "; late retries count as idle",
-            Some(Qualifier::Limited(Limit::UnknownCauses)) => "; an estimate",
-            Some(Qualifier::Limited(Limit::StateMovesOn)) => "; changes without a request count too",
-            _ => "",
-        };
-        let omitted = [(data.traffic.cut_off.messages, "message"), (data.traffic.cut_off.syncs, "forced write")];
-        let omitted =
-            Vec::from_iter(omitted.iter().filter(|(count, _)| *count > 0).map(|(count, noun)| count_with_noun(*count, noun)));
-        if !omitted.is_empty() {
-            text += &format!("; without {} of nodes that were down or cut off", omitted.join(" and "));
         }
         Some(self.fact("Cost", text, &[COST_MESSAGES]))
     }
@@ -128,45 +120,32 @@ impl<'r> HeadlineText<'r> {
 
     pub(super) fn idle(&self) -> Option<Fact> {
         let (traffic, idle) = (&self.run.data.traffic, self.run.value(IDLE_MESSAGES));
-        let (messages, bytes) = (idle.number.filter(|rate| *rate > 0.0)?, self.run.value(IDLE_BYTES).number?);
-        let is_bound = idle.qualifier == Some(Qualifier::Limited(Limit::RarelyIdle));
-        let is_estimate = idle.qualifier == Some(Qualifier::Limited(Limit::UnknownCauses));
-        let prefix = if is_bound {
-            "at most "
-        } else if is_estimate {
-            "about "
-        } else {
-            ""
-        };
-        let mut text = format!("{prefix}{} and {} per node and second", counted(messages, "message"), size(bytes));
+        let (messages, bytes) = (idle.number().filter(|rate| *rate > 0.0)?, self.run.value(IDLE_BYTES).number()?);
+        let mut text = format!("{} and {} per node and second", counted(messages, "message"), size(bytes));
         // Rounds that serve several updates make each look cheap.
         let work = traffic.updates + traffic.reads;
         let whole_rate = rounded(self.run.rate(work.messages + traffic.idle.messages));
         if 2 * traffic.unrequested.messages > work.messages && whole_rate != rounded(messages) {
             text += &format!("; {} with the work", format_number(whole_rate));
         }
-        text += match idle.qualifier {
-            Some(Qualifier::Limited(Limit::OmitsCutOff)) => ", among connected nodes",
-            Some(Qualifier::Limited(Limit::SilentStart)) => "; the silence before the first request counts too",
-            _ => "",
-        };
         Some(self.fact("Idle", text, &[IDLE_MESSAGES]))
     }
 
     /// Whether the run has one update, which took this long.
     pub(super) fn has_only_propagation(&self, time: f64) -> bool {
-        self.run.data.propagation.as_ref().is_some_and(|waits| waits.count() == 1)
+        self.run.data.waits.as_ref().is_some_and(|waits| waits.propagation.count() == 1)
             && self.report.metric(PROPAGATION_MAX) == Some(time)
     }
 
     pub(super) fn propagation(&self) -> Option<Fact> {
-        if self.run.data.has_unseen_updates {
-            return Some(("Propagation", format!("unknown: {}", Missing::UnseenUpdates)));
+        let all = self.run.data.waits.as_ref()?;
+        if all.unseen.longest {
+            return Some(self.fact("Propagation", "unknown".to_string(), &[PROPAGATION_MAX]));
         }
-        let waits = self.run.data.propagation.as_ref().filter(|waits| waits.count() > 0)?;
+        let waits = Some(&all.propagation).filter(|waits| waits.count() > 0)?;
         let (median, longest) = (self.run.value(PROPAGATION_P50), self.run.value(PROPAGATION_MAX));
         let finished = longest_finished(waits).map(format_nanos);
-        let text = match (waited(longest), median.number.map(format_seconds), finished) {
+        let text = match (waited(longest), median.number().map(format_seconds), finished) {
             (Some(waited), _, _) if waits.count() == 1 => format!("the update had not reached all live replicas{waited}"),
             (Some(waited), _, finished) => {
                 let (count, total) = (format_count(waits.unfinished_count), format_count(waits.count()));
@@ -178,50 +157,24 @@ impl<'r> HeadlineText<'r> {
             }
             (None, _, longest) => format!("at most {} from request to last replica", longest?),
         };
-        let on_the_way = match longest.qualifier {
-            Some(Qualifier::UnfinishedWaits { count, total, .. }) => format!("; {count} of {total} were still on their way"),
-            Some(Qualifier::Limited(Limit::OverlappedUpdates)) => "; without updates that overlapped".to_string(),
-            _ => String::new(),
-        };
-        Some(self.fact("Propagation", text + &on_the_way + &self.describe_probes(), &[PROPAGATION_MAX]))
-    }
-
-    fn describe_probes(&self) -> String {
-        self.run.probe_interval().map_or_else(String::new, |interval| format!("; probed every {}", format_nanos(interval)))
+        Some(self.fact("Propagation", text, &[PROPAGATION_MAX]))
     }
 
     pub(super) fn failover(&self) -> Option<Fact> {
-        let (leader, service) = (self.run.value(FAILOVER_LEADER), self.run.value(FAILOVER_TIME));
+        let leader = self.run.value(FAILOVER_LEADER);
         let of_leader = match waited(leader) {
             Some(waited) => Some(format!("no leader{waited}")),
-            None => leader.number.map(|time| format!("a leader again after {}", format_seconds(time))),
+            None => leader.number().map(|time| format!("a leader again after {}", format_seconds(time))),
         };
         let noun = self.operation_noun();
-        let mut of_service = match self.run.worst_outage().filter(|outage| outage.served.is_none()) {
-            Some(outage) => Some(format!("no {noun} requested after the fault at {} succeeded", format_nanos(outage.fault.0))),
-            None if service.number == Some(0.0) => Some(format!("no {noun} waited or failed")),
-            None => service.number.map(|time| format!("{noun}s waited or failed for {}", format_seconds(time))),
-        };
-        let longest_possible = format_nanos(self.run.longest_possible_outage());
-        let remark = match service.qualifier {
-            Some(Qualifier::Limited(Limit::ClientsPaused)) if service.number == Some(0.0) => {
-                format!(", but clients paused for up to {longest_possible}")
-            }
-            Some(Qualifier::Limited(Limit::ClientsPaused)) => {
-                format!("; clients paused, so the outage may have lasted {longest_possible}")
-            }
-            Some(Qualifier::Limited(Limit::Misdirected)) => {
-                format!(" at connected nodes; clients also asked others, and got no success for {longest_possible}")
-            }
-            Some(Qualifier::Limited(Limit::PartlyServed)) => "; some still failed or hung after that".to_string(),
-            _ => String::new(),
-        };
-        of_service.iter_mut().for_each(|text| *text += &remark);
+        let of_service = self.run.data.outage.map(|outage| match outage.length {
+            _ if outage.is_final => format!("no {noun} was served from {} on", format_nanos(outage.from.0)),
+            0 => format!("no {noun} had to wait"),
+            length => format!("{noun}s went unserved for up to {}", format_nanos(length)),
+        });
         let parts = [(of_leader, FAILOVER_LEADER), (of_service, FAILOVER_TIME)];
         let (clauses, names): (Vec<String>, Vec<&str>) = parts.into_iter().filter_map(|(text, name)| Some((text?, name))).unzip();
-        let has_time = leader.number.is_some() || service.number != Some(0.0);
-        let has_several = has_time && self.run.data.outages.len().max(self.run.data.leader_losses.len()) > 1;
-        let prefix = if has_several { "at worst, " } else { "" };
+        let prefix = if self.run.data.leader_losses.len() > 1 { "at worst, " } else { "" };
         (!clauses.is_empty()).then(|| self.fact("Failover", format!("{prefix}{}", clauses.join("; ")), &names))
     }
 
@@ -229,24 +182,19 @@ impl<'r> HeadlineText<'r> {
         let value = self.run.value(CATCHUP_TIME);
         let text = match waited(value) {
             Some(_) => "after a repair, the replicas never all caught up".to_string(),
-            None => format!("at most {} after a repair", format_seconds(value.number.filter(|time| *time > 0.0)?)),
+            None => format!("at most {} after a repair", format_seconds(value.number().filter(|time| *time > 0.0)?)),
         };
-        Some(self.fact("Catch-up", text + &self.describe_probes(), &[CATCHUP_TIME]))
+        Some(self.fact("Catch-up", text, &[CATCHUP_TIME]))
     }
 
     /// The sentences of the full report that split all messages by what they were for, and the cost by kind.
     pub(in crate::report::text) fn splits(&self) -> Vec<String> {
         let traffic = &self.run.data.traffic;
-        let parts = [
-            (traffic.updates, "for updates"),
-            (traffic.reads, "for reads"),
-            (traffic.idle, "idle"),
-            (traffic.cut_off, "cut off"),
-        ];
+        let parts = [(traffic.updates, "for updates"), (traffic.reads, "for reads"), (traffic.idle, "idle")];
         let total: u64 = parts.iter().map(|(amount, _)| amount.messages).sum();
         let parts = parts.map(|(amount, purpose)| format!("{} {purpose}", format_count(amount.messages)));
         let by_purpose = (total > 0).then(|| format!("messages: {} = {}", format_count(total), parts.join(" + ")));
-        let cost = self.run.value(COST_MESSAGES).number;
+        let cost = self.run.value(COST_MESSAGES).number();
         let by_kind = cost.and_then(|cost| {
             Some(format!("{COST_MESSAGES}: {} = {}", format_number(rounded(cost)), self.describe_kinds(usize::MAX)?))
         });

@@ -79,8 +79,8 @@ impl RunSummary<'_> {
                 return Some(vec![label, text(mean), text(p50), text(p99)]);
             }
             let summary = self.summary_of(&metric.name)?;
-            let values =
-                [summary.mean, summary.p50, summary.p99].map(|value| numbers::format_value(value, metric.unit) + self.mark());
+            let values = [summary.mean, summary.p50, summary.p99]
+                .map(|value| numbers::format_value(value, metric.unit) + self.mark(&metric.name));
             let run_count = summary.count + summary.censored;
             let scope = if run_count < self.seeds { format!(" (in {} runs)", format_count(run_count)) } else { String::new() };
             Some([label + &scope].into_iter().chain(values).collect())
@@ -201,7 +201,7 @@ impl RunSummary<'_> {
         facts.extend(means.map(|(label, values)| (label, format!("means: {values}"))));
         facts.extend(default_part_fact(self.plan, parts));
         facts.extend(twin_fact(self.plan, |name| self.summary_of(name).map(|summary| summary.mean)));
-        facts.extend(self.diagnoses.notable_facts(self.seeds));
+        facts.extend(self.diagnoses.notable_facts(self.seeds, &self.caveats));
         // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
         let is_own = |name: &str| {
             self.plan.entry().capabilities.has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name)
