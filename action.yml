@@ -10,8 +10,8 @@ inputs:
     default: ""
   base:
     description: >-
-      Commit to compare with, such as that of the pull request's base. The action fetches it, builds it with `build`, and stores its
-      results. The job summary then shows before, after and change.
+      Commit to compare with, such as that of the pull request's base. The action fetches it, builds it with `build`, and runs
+      today's experiments with it. The job summary then shows before, after and change.
     default: ""
   build:
     description: Command that builds your code, such as `cargo build`. With `base`, it runs in both commits.
@@ -142,6 +142,14 @@ runs:
         if command -v sha256sum > /dev/null; then sha256sum --check "$archive.sha256"; else shasum -a 256 --check "$archive.sha256"; fi
         tar -xzf "$archive" -C bin
 
+    - name: Look for the build of a crate in the cache
+      id: crate
+      if: inputs.build != '' && hashFiles('Cargo.toml') != ''
+      uses: actions/cache/restore@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
+      with:
+        path: target
+        key: quorate-crate-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('Cargo.toml', 'Cargo.lock') }}
+
     - name: Check
       id: check
       shell: bash
@@ -191,6 +199,14 @@ runs:
         fi
         echo "status=$status" >> "$GITHUB_OUTPUT"
         exit "$status"
+
+    # Also after a failed check, but not after a failed build.
+    - name: Keep the build of a crate
+      if: ${{ !cancelled() && steps.crate.outcome == 'success' && steps.crate.outputs.cache-hit != 'true' && contains(fromJSON('["0", "1", "3"]'), steps.check.outputs.status) }}
+      uses: actions/cache/save@9255dc7a253b0ccc959486e2bca901246202afeb # v5.0.1
+      with:
+        path: target
+        key: ${{ steps.crate.outputs.cache-primary-key }}
 
     - name: Keep the report
       if: ${{ !cancelled() && inputs.report != '' && steps.check.outputs.status == '1' }}

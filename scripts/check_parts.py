@@ -305,7 +305,11 @@ PARTS = [
     Part(
         "gate",
         "Measures the error rates of the gate, and runs the recipe for pull requests on each kind of starter.",
-        ['scripts/check-gate "$QUORATE"', 'scripts/check-recipe "$QUORATE"'],
+        [
+            'scripts/check-gate "$QUORATE"',
+            'scripts/check-recipe "$QUORATE"',
+            'scripts/check-templates "$QUORATE" --only "library=*" --only crate',
+        ],
         (LINUX,),
     ),
     Part(

@@ -9,9 +9,15 @@ convergence:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  # Without a cache, the command builds in up to 20 minutes, and a crate of your own builds twice.
+  timeout: 2h
   cache:
-    key: quorate-$QUORATE_REVISION
-    paths: [.quorate/bin]
+    - key: quorate-$QUORATE_REVISION
+      paths: [.quorate/bin]
+      when: always
+    - key: { files: [Cargo.lock] }    # for a crate of your own
+      paths: [target]
+      when: always
   before_script:
     # Built once, then taken from the cache.
     - |
@@ -32,7 +38,7 @@ convergence:
       else
         quorate check scenarios $reports
       fi
-artifacts:
+  artifacts:
     when: always
     reports:
       junit: quorate.xml

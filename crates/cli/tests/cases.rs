@@ -225,7 +225,11 @@ fn a_stored_base_gives_the_verdicts_of_its_scenario() {
     assert_eq!([&comparisons[0]["text"], &comparisons[0]["verdict"]], ["convergence.time <= 1.1 * base", "failed"]);
     assert_contains(&folder.read("out.md"), &["| before | after | change |"]);
     run(&folder, "check plain.toml --against bases/plain --margin 0% --set expect.x=p99(convergence.time)<=base").success();
-    check(&run(&folder, "check plain.toml --against bases --vary nodes=3,4"), 2, &["the base does not vary nodes"]);
+    crate::common::assert_says(
+        &run(&folder, "check plain.toml --against bases --vary nodes=3,4"),
+        3,
+        &["the base does not vary nodes"],
+    );
 }
 
 #[test]

@@ -34,3 +34,38 @@ fn a_check_omits_the_files_after_the_first_that_fails() {
     assert_eq!((items(&files).len(), &report["files"], &files[0]["seeds"]), (2, &files, &seeds.into()));
     assert_eq!(files[1]["seeds"], files[1]["cases"][0]["worst"]["seed"]);
 }
+
+#[test]
+fn stopping_early_gives_the_verdict_of_all_seeds() {
+    let bounds = [
+        "mean(convergence.time) <= 700ms",
+        "mean(convergence.time) <= 100ms",
+        "p90(convergence.time) <= 400ms",
+        "max(convergence.time) <= 900ms",
+        "min(convergence.time) <= 300ms",
+        "rate(convergence.time <= 500ms) >= 20%",
+        "rate(convergence.time <= 500ms) >= 90%",
+    ];
+    // One run may miss the first bound, which all runs together keep, long before the second fails.
+    for other in ["convergence.time <= 1s", "converges"] {
+        for bound in bounds {
+            let folder =
+                TestFolder::with("s.toml", format!("{}first = '{bound}'\n", RARE.replace("convergence.time <= 1s", other)));
+            let status = |line: &str| folder.run(&words(line)).status;
+            let of_all_seeds = status("run s.toml --seeds 40");
+            for line in ["run s.toml --seeds 40 --fail-fast", "check s.toml --seeds 40 --fail-fast", "check s.toml --seeds 40"] {
+                assert_eq!(status(line), of_all_seeds, "{line}, with {bound} and {other}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_tolerated_violation_stops_nothing() {
+    let scenario = RARE.replace("5s", "600ms").replace("convergence.time <= 1s", "rate(converges) >= 1%");
+    let folder = TestFolder::with("s.toml", scenario);
+    assert_eq!(
+        folder.json(&words("run s.toml --seeds 40 --fail-fast"))["seeds"],
+        folder.json(&words("run s.toml --seeds 40"))["seeds"]
+    );
+}

@@ -1,6 +1,6 @@
 //! Tests `check --against` with and without `ci.gate = "headlines"`.
 
-use crate::common::{Output, TestFolder, assert_contains, assert_says, check, items, words};
+use crate::common::{Output, TestFolder, assert_contains, assert_says, capture, check, file_names, items, words};
 use serde_json::Value;
 
 const GATE: &str = "--set ci.gate=headlines";
@@ -109,6 +109,11 @@ fn a_scenario_without_a_base_is_checked_alone() {
     folder.write("base/README", "");
     let output = folder.run(&words("check scenarios --against base --seeds 2"));
     check(&output, 0, &["nothing is compared"]);
+    assert!(
+        output.stdout.starts_with("Not compared, because the base lacks the scenario: scenarios/s.toml\n"),
+        "{}",
+        output.stdout
+    );
     assert_contains(&output.stdout, &["PASS converges", "1 not compared"]);
 }
 
@@ -140,26 +145,92 @@ fn the_gate_survives_a_resolved_scenario_and_starters_set_it() {
     check(&folder.run(&words("show s.toml --set ci.gate=headline")), 2, &["headlines"]);
 }
 
-#[cfg(unix)]
 #[test]
-fn the_recipe_compares_with_an_earlier_commit() {
-    use crate::common::{capture, executable, root};
-    use std::process::Command;
-
-    let scenario = format!("{}ci.gate = 'headlines'\n", HEAL.replace("'50s'", "'45s'"));
-    let folder = TestFolder::with("lab/scenarios/s.toml", &scenario);
-    let command = |program: &std::ffi::OsStr, line: &str| {
-        capture(Command::new(program).current_dir(folder.path("lab")).env_remove("GITHUB_STEP_SUMMARY").args(words(line)))
-    };
-    for line in ["init ..", "add .", "-c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -m base"] {
-        check(&command("git".as_ref(), line), 0, &[]);
+fn a_result_is_found_in_a_deeper_folder() {
+    let folder = TestFolder::with("scenarios/s.toml", format!("{FAILOVER}ci.gate = 'headlines'"));
+    let slower = |base: &str| folder.run(&words(&format!("check scenarios --set heartbeat=30ms --against {base}")));
+    for (base, place) in [("by-path", "download/scenarios/s"), ("by-name", "download/before")] {
+        folder.run(&words(&format!("run scenarios/s.toml --seeds 8 --out {base}/{place}"))).success();
+        let runs = format!("{base}/{place}/runs.jsonl");
+        folder.write(&runs, folder.read(&runs) + "\n");
+        assert_says(&slower(base), 1, &["FAIL idle.messages"]);
     }
-    let script = root().join("scripts/compare-with-base");
-    let compare = |line: &str| command(script.as_os_str(), &format!("--quorate {} {line}", executable()));
-    folder.write("lab/scenarios/new.toml", &scenario);
-    folder.write("lab/scenarios/s.toml", format!("{scenario}protocol.gossip.interval = '3s'\n"));
-    assert_says(&compare("HEAD scenarios -- --junit j.xml"), 1, &["FAIL catchup.time", "1 not compared"]);
-    assert_contains(&folder.read("lab/j.xml"), &["<failure"]);
-    check(&compare("missing scenarios"), 2, &["no commit missing"]);
-    check(&compare("--build false HEAD scenarios"), 4, &["cannot build HEAD"]);
+    folder.write("by-name/other/runs.jsonl", folder.read("by-name/download/before/runs.jsonl"));
+    folder.write("by-name/other/report.json", folder.read("by-name/download/before/report.json"));
+    assert_says(&slower("by-name"), 3, &["may be the base"]);
+}
+
+#[test]
+fn a_base_that_does_not_fit_leaves_the_check_undecided() {
+    let folder = TestFolder::with("s.toml", HEAL);
+    folder.write("unreadable/s.toml", HEAL.replace("fanout", "fan"));
+    folder.write("without-runs/s/runs.jsonl", "");
+    folder.write("interrupted/s/log", "");
+    folder.write("other-grid/s.toml", format!("{HEAL}cases = {{ one = {{}}, other = {{}} }}"));
+    folder.run(&words("run s.toml --seeds 6 --set duration=40s --out other-experiment/s")).success();
+    for base in ["unreadable", "without-runs", "interrupted", "other-grid", "other-experiment"] {
+        assert_says(
+            &folder.run(&words(&format!("check s.toml --seeds 6 --against {base}"))),
+            3,
+            &["OPEN the base can show a change"],
+        );
+    }
+    folder.write("lifeless.toml", HEAL.replace("partition.groups = ['0..2', '2..4']", "crash = 'all'"));
+    assert_says(&folder.run(&words("check s.toml --seeds 6 --against lifeless.toml")), 3, &["nothing succeeded"]);
+}
+
+/// Each seed has one chance to pass the update on.
+const ONE_CHANCE: &str = "schema = 2\nname = 's'\nduration = '60s'\nnodes = 2
+protocol.best-effort-broadcast = { resend = '100s', adaptive-resend = false }
+network.latency = { uniform = ['100ms', '110ms'] }\nworkload.updates = { at = '1s', from = 0 }\nci.gate = 'headlines'\n";
+
+#[test]
+fn unfinished_runs_of_the_base_excuse_no_slowdown() {
+    let slower = "--set network.loss=0 --set network.latency=500ms --seeds 20 --format json";
+    let document = against(&format!("{ONE_CHANCE}network.loss = 0.2"), slower).json();
+    let row = comparison(&document, "propagation.max");
+    assert_eq!((&row["verdict"], &row["after"]), (&"failed".into(), &0.5.into()), "{row}");
+    assert!((0.1..0.11).contains(&row["before"].as_f64().unwrap()) && row["estimate_before"] != row["estimate_after"], "{row}");
+}
+
+#[test]
+fn a_few_more_unfinished_runs_take_more_seeds_and_fail() {
+    let document = against(ONE_CHANCE, "--set network.loss=0.1 --format json").json();
+    assert_eq!(comparison(&document, "propagation.max")["verdict"], "failed");
+}
+
+#[test]
+fn seeds_that_can_decide_nothing_do_not_limit_the_gate() {
+    let scenario = format!("{HEAL}ci = {{ gate = 'headlines', seeds = 3 }}");
+    assert_says(&against(&scenario, ""), 0, &["used 20 of at most 5,120"]);
+    assert_says(&against(&scenario, "--set interval=3s"), 1, &["FAIL catchup.time"]);
+}
+
+#[test]
+fn kept_runs_change_no_output() {
+    let folder = TestFolder::with("s.toml", format!("{FAILOVER}window.warm-up = '1s'\nci.gate = 'headlines'"));
+    let line = |seeds: u32| {
+        format!("check s.toml --against s.toml --set heartbeat=99ms --vary nodes=3,5 --all --seeds {seeds} --format json")
+    };
+    for seeds in [6, 9, 7] {
+        let with_kept = capture(folder.command(&words(&line(seeds))).env("QUORATE_KEPT_RUNS", "kept"));
+        assert_eq!(with_kept.stdout, folder.run(&words(&line(seeds))).stdout);
+    }
+    assert_eq!(file_names(&folder.path("kept")).len(), 2);
+}
+
+#[test]
+fn a_scenario_takes_the_protocol_of_another() {
+    let scenario = |[pace, nodes, fanout]: [u32; 3]| {
+        format!(
+            "schema = 2\nname = 's'\nduration = '1s'\nnodes = 'size'\nparameters = {{ pace = '{pace}s', period = '2 * pace', size = {nodes} }}\n\
+             protocol.gossip.interval = 'period'\ncases.wide = {{ 'protocol.gossip.fanout' = {fanout}, duration = '{nodes}s' }}"
+        )
+    };
+    let folder = TestFolder::with("old.toml", scenario([1, 5, 2]));
+    folder.write("new.toml", scenario([3, 7, 4]));
+    folder.write("expected.toml", scenario([1, 7, 2]));
+    folder.write("merged.toml", folder.run(&words("show --source new.toml --protocol-of old.toml")).success());
+    let shown = |file: &str| folder.json(&["show", file, "--case", "wide"]);
+    assert_eq!(shown("merged.toml"), shown("expected.toml"));
 }

@@ -377,8 +377,8 @@ fn nothing_compares_the_earlier_definitions_with_these() {
     }
     let gate = folder.run(&words("check s.toml --against base"));
     assert_says(&gate, 3, &["not compared: the headline measures", "messages.total", "measured the base in another way"]);
-    folder.run(&words("run s.toml --seeds 2 --out new")).success();
-    assert_says(&folder.run(&words("diff base new")), 0, &["not compared: cost.messages"]);
+    check(&folder.run(&words("run s.toml --seeds 2 --out new")), 0, &[]);
+    check(&folder.run(&words("diff base new")), 0, &["not compared: cost.messages"]);
     check(&folder.run(&words("diff base new --metric cost.messages")), 2, &["cannot compare cost.messages"]);
     assert_says(&folder.run(&words("diff base base --metric cost.messages")), 0, &["run it again"]);
     assert_says(

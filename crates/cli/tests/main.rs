@@ -59,6 +59,7 @@ mod provisos;
 mod ranges;
 mod rates;
 mod readings;
+mod recipe;
 mod reference;
 mod report;
 mod request_traces;

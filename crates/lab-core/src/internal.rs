@@ -118,9 +118,10 @@ pub fn caveats_of_run(report: &RunReport<'_>) -> RunNotes {
     RunNotes { caveats: report.run_caveats(), ..RunNotes::default() }
 }
 
-/// Like [`StoppingTest::add_run`].
-pub fn add_to_stopping_test(test: &mut StoppingTest<'_>, run: &RunRow) {
+/// Like [`StoppingTest::add_run`]. Returns whether the plan has now failed in a way that no further seed can undo.
+pub fn add_to_stopping_test(test: &mut StoppingTest<'_>, plan: &Plan, run: &RunRow) -> bool {
     test.observe(run);
+    test.has_failed_for_good(plan, run)
 }
 
 /// Like [`crate::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.

@@ -140,7 +140,7 @@ impl ScenarioTest {
         let mut runs = Vec::new();
         for seed in self.seeds_of(&plan) {
             let run = self.expect_run(seed, run_seed_row(&plan, seed));
-            add_to_stopping_test(&mut stopping, &run);
+            add_to_stopping_test(&mut stopping, &plan, &run);
             runs.push(run);
             if stopping.is_decided() {
                 break;

@@ -237,3 +237,31 @@ fn a_flood_that_ends_is_no_storm() {
     assert_eq!(relay().set("counts=true").run().metric("messages.total"), messages);
     assert_eq!(relay().set("duration=1055ms").run().metric("messages.total"), messages);
 }
+
+struct Forgetful;
+
+impl Library for Forgetful {
+    const NAME: &'static str = "largest";
+    const OPTIONS: &'static [Field] = Largest::OPTIONS;
+    type Timer = ();
+
+    fn start(_: &mut Io<'_, '_, Self>) -> Self {
+        Forgetful
+    }
+
+    fn receive(&mut self, _: &mut Io<'_, '_, Self>, _: NodeId, _: &[u8]) {}
+
+    fn timer(&mut self, _: &mut Io<'_, '_, Self>, (): ()) {}
+
+    fn update(&mut self, _: &mut Io<'_, '_, Self>, _: u32, _: u64) -> bool {
+        true
+    }
+
+    fn state(&self) -> impl std::fmt::Debug {}
+}
+
+#[test]
+fn an_update_that_changes_no_state_never_arrives() {
+    const FORGETFUL: Protocol = Protocol::of_library::<Forgetful>();
+    quorate::scenario("tests/largest.toml").with(&FORGETFUL).seeds(1).assert_finds("soon");
+}

@@ -50,6 +50,8 @@ type Acknowledgement = (u32, u32);
 #[derive(Clone, Debug)]
 pub(super) struct Arrivals {
     now: Time,
+    /// When a replica last had a new digest.
+    published_at: Time,
     holdings: Holdings,
     /// When each update began.
     starts: Vec<Time>,
@@ -119,6 +121,7 @@ impl Arrivals {
         }
         (!watchers.is_empty()).then(|| Arrivals {
             now: Time::ZERO,
+            published_at: Time::ZERO,
             holdings: Holdings::new(nodes as usize, compares_states, watchers.iter().any(|watcher| watcher.own.is_some())),
             starts: Vec::new(),
             operations: Vec::new(),
@@ -146,7 +149,10 @@ impl Arrivals {
             Input::Accepted(..) => {}
             Input::Applied(node, update) => self.holdings.apply(node, update),
             Input::Replaced { old, new } => self.holdings.replace(old, new),
-            Input::Published(node, digest) => self.holdings.set_digest(node, Some(digest)),
+            Input::Published(node, digest) => {
+                self.published_at = now;
+                self.holdings.set_digest(node, Some(digest));
+            }
             Input::Joined(node) => self.holdings.join(node),
             Input::Left(node) => self.holdings.leave(node),
             Input::Connected(node, is_connected) => self.holdings.set_connected(node, is_connected),
@@ -186,6 +192,13 @@ impl Arrivals {
 
     pub(super) fn finish_headlines(&mut self, operations: &[OperationOutcome], end: Time) -> HeadlineWaits {
         self.advance(Time::NEVER);
+        // The states are equal only because all have forgotten the updates.
+        if self.blur.is_some() && self.starts.first().is_some_and(|first| *first > self.published_at) {
+            let headline = self.watchers.iter_mut().find(|watcher| watcher.query_index == HEADLINE_SPREAD);
+            if let Some(Watcher { goal: Goal::Spread(spread), .. }) = headline {
+                spread.ends.fill(None);
+            }
+        }
         let watchers = self.watchers.last_chunk::<2>().expect("the run measures the headlines");
         let [propagation, catch_up] = watchers.each_ref().map(|watcher| {
             let mut answer = EventValues::default();

@@ -1,11 +1,10 @@
 //! Chooses what a check against a base compares, with how many seeds, and on what terms.
 
-use super::relative::{GateTerms, Terms};
-use super::verdict::ComparisonVerdict;
+use super::relative::Terms;
 use crate::expect::{BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule};
 use crate::methods::*;
 use crate::metrics::headlines::*;
-use crate::metrics::{self, Direction, LOAD_OPERATIONS_MIN, Unit};
+use crate::metrics::{self, Direction, LOAD_OPERATIONS_MIN, Trait, Unit};
 use crate::numbers::{format_number, format_seconds};
 use crate::plan::{Gate, Plan};
 use quorate_engine::time::{MILLISECOND, Nanos, seconds};
@@ -17,6 +16,8 @@ pub const GATE_ERROR_RATE: f64 = 0.05;
 /// The gate looks at its comparisons after these numbers of seeds. The last is its budget.
 const LOOKS: [u64; 5] = [20, 80, 320, 1_280, 5_120];
 const BUDGET_OF_PROGRAMS: u64 = 320;
+/// Fewer pairs of runs decide no comparison at 95 %.
+pub const COMPARED_SEEDS_MIN: u64 = 6;
 
 /// The time that a program's system calls take is made up, and adds up to less than this.
 const RESOLUTION_OF_PROGRAMS: Nanos = MILLISECOND;
@@ -24,9 +25,6 @@ const RESOLUTION_OF_PROGRAMS: Nanos = MILLISECOND;
 const LATENCY_DIVISOR: f64 = 10.0;
 /// A measure that a smaller share of the base's runs has could not be decided.
 const SHARE_OF_RUNS_MIN: f64 = 0.1;
-
-/// A true rise of the cost, or of the idle traffic, raises the total by at least this share of its own amount.
-const SHARE_IN_TOTAL_MIN: f64 = 0.1;
 
 const PROBES_PER_PROPAGATION_MIN: f64 = 3.0;
 
@@ -78,8 +76,13 @@ fn totals(lookup: Lookup<'_>) -> &'static [&'static str] {
 }
 
 /// The comparisons of `ci.gate = "totals"`.
-pub fn bounds_on_totals(margin: f64, lookup: Lookup<'_>) -> Vec<RelativeBound> {
-    totals(lookup).iter().filter(|metric| is_worth_comparing(lookup, metric)).map(|metric| margin_on(metric, margin)).collect()
+pub fn bounds_on_totals(plan: &Plan, margin: f64, lookup: Lookup<'_>) -> Vec<RelativeBound> {
+    // The number of operations in a closed loop is no better known than their latency.
+    let is_instant = lookup("op.latency")
+        .iter()
+        .all(|side| side.and_then(|side| side.mean).is_some_and(|mean| mean < resolution_of_calls(plan)));
+    let metrics = totals(lookup).iter().map(|&metric| if is_instant && metric == "ops.ok" { "availability" } else { metric });
+    metrics.filter(|metric| is_worth_comparing(lookup, metric)).map(|metric| margin_on(metric, margin)).collect()
 }
 
 /// The comparisons of `ci.gate = "headlines"`, and a remark for each thing that they leave out.
@@ -93,6 +96,9 @@ pub fn bounds_on_headlines(margin: f64, lookup: Lookup<'_>) -> (Vec<RelativeBoun
     } else {
         remarks.push("not compared: the headline measures, since an earlier release stored the base; store it again".to_string());
         metrics.extend(totals(lookup).iter().chain(&RELEASED_RECOVERIES));
+    }
+    if !metrics.iter().any(|metric| is_worth_comparing(lookup, metric)) {
+        metrics = totals(lookup).to_vec();
     }
     metrics.retain(|metric| is_worth_comparing(lookup, metric));
     let is_common = |metric: &&str| lookup(metric)[0].is_some_and(|before| before.share_of_runs >= SHARE_OF_RUNS_MIN);
@@ -119,7 +125,9 @@ impl Looks {
             return None;
         }
         let budget = if plan.entry().capabilities.is_slow { BUDGET_OF_PROGRAMS } else { LOOKS[LOOKS.len() - 1] };
-        let limit = limit.unwrap_or(if plan.additions().has_default_seeds { budget } else { plan.ci.seeds.into() });
+        let written =
+            Some(u64::from(plan.ci.seeds)).filter(|seeds| !plan.additions().has_default_seeds && *seeds >= COMPARED_SEEDS_MIN);
+        let limit = limit.or(written).unwrap_or(budget);
         Some(Looks { seeds: LOOKS.into_iter().filter(|seeds| *seeds < limit).chain([limit]).collect() })
     }
 
@@ -136,29 +144,31 @@ impl Looks {
     /// The terms of one of the `count` comparisons of [`bounds_on_headlines`].
     pub fn terms(&self, plan: &Plan, metric: &str, count: usize, lookup: Lookup<'_>) -> Terms {
         let level_of_failure = 1.0 - 2.0 * GATE_ERROR_RATE / (self.seeds.len() * count) as f64;
-        let gate = GateTerms { duration: seconds(plan.duration), level_of_failure: level_of_failure.max(DEFAULT_LEVEL) };
-        Terms { resolution: resolution(plan, metric, lookup), gate: Some(gate) }
+        let level_of_failure = Some(level_of_failure.max(DEFAULT_LEVEL));
+        Terms { resolution: resolution(plan, metric, lookup), level_of_failure, is_against_base: true }
     }
 }
 
-/// The smallest rise of a metric that says something about the system.
+/// The smallest rise of a metric that says something about the system: one step in time or in messages, as the run observes them.
 fn resolution(plan: &Plan, metric: &str, lookup: Lookup<'_>) -> f64 {
     let mean = |metric| mean_before(lookup, metric).unwrap_or(0.0);
-    let message_bytes = mean("bytes.total") / mean("messages.total").max(1.0);
-    let (half_per_run, one_per_node) = (0.5 / mean("ops.ok").max(1.0), 1.0 / seconds(plan.duration));
-    match metric {
-        COST_MESSAGES | COST_SYNCS => half_per_run,
-        COST_BYTES => half_per_run * message_bytes,
-        IDLE_MESSAGES => one_per_node,
-        IDLE_BYTES => one_per_node * message_bytes,
-        _ if metrics::unit_of([plan.protocol.0], metric) != Some(Unit::Seconds) => 0.0,
-        _ => {
-            let is_probed = plan.has_probes() && matches!(metric, PROPAGATION_P50 | PROPAGATION_MAX | CATCHUP_TIME);
-            let of_probes = if is_probed { seconds(plan.options.duration(PROBE_EVERY)) } else { 0.0 };
-            let of_links = plan.network.rtt().map_or(0.0, |rtt| seconds(rtt) / 2.0 / LATENCY_DIVISOR);
-            of_probes.max(of_links).max(resolution_of_calls(plan))
-        }
+    let is_probed =
+        plan.has_probes() && !Trait::OperationLatency.is_of(metric) && ![FAILOVER_TIME, FAILOVER_LEADER].contains(&metric);
+    let probe_interval = if is_probed { seconds(plan.options.duration(PROBE_EVERY)) } else { 0.0 };
+    let unit = metrics::unit_of([plan.protocol.0], metric);
+    if unit == Some(Unit::Seconds) {
+        let of_links = plan.network.rtt().map_or(0.0, |rtt| seconds(rtt) / 2.0 / LATENCY_DIVISOR);
+        return probe_interval.max(of_links).max(resolution_of_calls(plan));
     }
+    let messages = if Trait::PerSecond.is_of(metric) {
+        1.0 / seconds(plan.duration)
+    } else if Trait::Cost.is_of(metric) {
+        let between_probes = mean(IDLE_MESSAGES) * f64::from(plan.nodes) * probe_interval;
+        (0.5 / mean("ops.ok").max(1.0)).max(if Trait::Traffic.is_of(metric) { between_probes } else { 0.0 })
+    } else {
+        0.0
+    };
+    if unit == Some(Unit::Bytes) { messages * mean("bytes.total") / mean("messages.total").max(1.0) } else { messages }
 }
 
 fn resolution_of_calls(plan: &Plan) -> f64 {
@@ -168,35 +178,15 @@ fn resolution_of_calls(plan: &Plan) -> f64 {
 impl Terms {
     /// Those of any other comparison of the plan's runs with a base. `is_time` says whether its measure is one.
     pub fn against_base(plan: &Plan, is_time: bool) -> Terms {
-        Terms { resolution: if is_time { resolution_of_calls(plan) } else { 0.0 }, gate: None }
+        Terms { resolution: if is_time { resolution_of_calls(plan) } else { 0.0 }, level_of_failure: None, is_against_base: true }
     }
 }
 
-/// Lets those default comparisons of a program hold whose change comes from how it is simulated and watched.
-pub fn excuse_artefacts_of_program(plan: &Plan, verdicts: &mut [ComparisonVerdict], lookup: Lookup<'_>) {
-    let means = |metric: &str| lookup(metric).map(|side| side.and_then(|side| side.mean).unwrap_or(0.0));
-    let rise = |metric: &str| means(metric)[1] - means(metric)[0];
-    let is_instant = means("op.latency").iter().all(|mean| *mean < seconds(RESOLUTION_OF_PROGRAMS));
-    let (node_seconds, operations) = (f64::from(plan.nodes) * seconds(plan.duration), means("ops.ok")[0]);
-    for verdict in verdicts.iter_mut().filter(|_| plan.is_hosted()) {
-        let name = verdict.bound.name.as_str();
-        let (total, units) = match name {
-            "ops.ok" if is_instant && rise("availability") >= 0.0 => {
-                verdict.excuse("only the made-up time of system calls limits the operations".to_string());
-                continue;
-            }
-            COST_MESSAGES => ("messages.total", operations),
-            COST_BYTES => ("bytes.total", operations),
-            IDLE_MESSAGES => ("messages.total", node_seconds),
-            IDLE_BYTES => ("bytes.total", node_seconds),
-            _ => continue,
-        };
-        // Probes can only estimate which traffic is work, so some moves between the two when the timing changes.
-        let is_split_estimated = plan.has_probes() && rise("ops.ok") >= 0.0;
-        if is_split_estimated && rise(name) > 0.0 && rise(total) < SHARE_IN_TOTAL_MIN * rise(name) * units {
-            verdict.excuse(format!("traffic has only moved between work and idle, and {total} shows no such rise"));
-        }
-    }
+/// Whether the runs of the base did nothing, unlike those after it, as when its program ends at its start.
+pub fn is_base_lifeless(lookup: Lookup<'_>) -> bool {
+    let means = |metric| lookup(metric).map(|side| side.and_then(|side| side.mean).unwrap_or(0.0));
+    let sign_of_life = ["ops.ok", "messages.total"].map(means).into_iter().find(|means| *means != [0.0; 2]);
+    sign_of_life.is_some_and(|[before, _]| before == 0.0)
 }
 
 /// The advice for a program whose `convergence.time` is only the time of a late read.

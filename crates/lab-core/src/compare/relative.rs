@@ -24,15 +24,10 @@ const DEVIATION_DIVISOR: f64 = 5.0;
 pub struct Terms {
     /// A mean may rise by this much, even if that exceeds the bound's factor.
     pub(super) resolution: f64,
-    pub(super) gate: Option<GateTerms>,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) struct GateTerms {
-    /// In seconds. No wait is longer.
-    pub(super) duration: f64,
-    /// A failure needs this confidence, because any one of many comparisons fails the gate.
-    pub(super) level_of_failure: f64,
+    /// Only the gate has one. A failure needs this confidence, because any one of many comparisons fails it.
+    pub(super) level_of_failure: Option<f64>,
+    /// The question is whether anything got worse, so more finished runs make up for nothing.
+    pub(super) is_against_base: bool,
 }
 
 #[easy_ext::ext(RelativeBoundExt)]
@@ -49,8 +44,11 @@ impl RelativeBound {
         }
         let per_hour = after.measure.aggregate == Aggregate::EventRate;
         let rule = Rule { offset: self.rule.offset * if per_hour { 3_600.0 } else { 1.0 }, ..self.rule };
-        let sample =
-            terms.gate.map_or_else(|| Sample::of(sides, pairs), |gate| Sample::of_waits_so_far(sides, pairs, gate.duration));
+        let is_gate = terms.level_of_failure.is_some();
+        let mut sample = if is_gate { Sample::of_finished(sides, pairs) } else { Sample::of(sides, pairs) };
+        if are_identical && terms.is_against_base {
+            sample.identical_count = pairs.len() as u64;
+        }
         let mut result = ComparisonVerdict::new(self);
         (result.unit, result.pairs) = (after.measure.unit, pairs.len() as u64);
         result.period = after.measure.period().map_or("", |_| if per_hour { "/h" } else { "/s" });
@@ -60,7 +58,7 @@ impl RelativeBound {
             let ratio = contrast.ratio_interval().filter(|_| rule.offset == 0.0 || rule.factor != 1.0);
             result.change = Some(ratio.map_or_else(|| Change::Difference(contrast.interval(1.0)), Change::Ratio));
         }
-        let of_runs = terms.gate.map_or(0.0, |_| before.mean_resolution().max(sample.deviation_before() / DEVIATION_DIVISOR));
+        let of_runs = if is_gate { before.mean_resolution().max(sample.deviation_before() / DEVIATION_DIVISOR) } else { 0.0 };
         let resolution = terms.resolution.max(of_runs);
         let floor = rule.tolerating(resolution);
         if let Some(decision) =
@@ -77,16 +75,16 @@ impl RelativeBound {
             }
         }
         let estimates = MeasuredRuns::sides(sides, pairs.iter().map(|(_, indices)| *indices));
-        if let Some(gate) = terms.gate {
-            let is_clear = |rule: Rule| sample.clearly_misses(&Rule { level: gate.level_of_failure, ..rule });
+        if let Some(level) = terms.level_of_failure {
+            let is_clear = |rule: Rule| sample.clearly_misses(&Rule { level, ..rule });
             if result.verdict == VerdictStatus::Failed && !(is_clear(rule) && floor.is_none_or(is_clear)) {
                 result.verdict = VerdictStatus::Undecided;
                 result
                     .remarks
                     .push("beyond the margin, but one of so many comparisons may be by chance; more seeds decide".to_string());
             }
-            sample.weigh_unfinished(gate.level_of_failure, &mut result);
-        } else if !sample.weigh_missing_values(&rule, &mut result) {
+            sample.weigh_unfinished(&rule, level, &mut result);
+        } else if !sample.weigh_missing_values(&rule, terms, &mut result) {
             withhold_win(&rule, &estimates, &mut result);
         }
         result.estimates = Some(estimates);
@@ -116,9 +114,13 @@ struct Sample<'r> {
     /// The pairs that have a value on both sides, and those values.
     pairs: Vec<Pair>,
     values: Vec<[f64; 2]>,
+    /// If each run is identical to that of the base: their number. Those without a value also show that nothing has changed.
+    identical_count: u64,
     /// The runs without a value on each side, and the pairs without any.
     missing: [u64; 2],
     missing_both: u64,
+    /// For the gate: 1 for each run that did not finish, and else 0.
+    unfinished: Vec<[f64; 2]>,
     /// Whether a missing value means that the event never happened.
     is_censored: bool,
     /// Whether `values` has such runs as infinite. That would leave nothing of a mean.
@@ -131,8 +133,18 @@ impl<'r> Sample<'r> {
         let is_rank =
             |aggregate| matches!(aggregate, Aggregate::Statistic(Statistic::Quantile(_) | Statistic::Min | Statistic::Max));
         let counts_missing = is_censored && common_aggregate(sides).is_some_and(is_rank);
-        let (pairs, values) = Default::default();
-        let mut sample = Sample { sides, pairs, values, missing: [0; 2], missing_both: 0, is_censored, counts_missing };
+        let (pairs, values, unfinished, identical_count) = Default::default();
+        let mut sample = Sample {
+            sides,
+            pairs,
+            values,
+            identical_count,
+            missing: [0; 2],
+            missing_both: 0,
+            unfinished,
+            is_censored,
+            counts_missing,
+        };
         for pair in all {
             let values = [0, 1].map(|side| sides[side].value(pair.1[side]));
             (0..2).for_each(|side| sample.missing[side] += u64::from(values[side].is_none()));
@@ -145,22 +157,19 @@ impl<'r> Sample<'r> {
         sample
     }
 
-    /// A wait that outlasted its run counts with the time that it had lasted, and as missing. Leaves out the pairs in which a run had
-    /// nothing to measure, or neither finished.
-    fn of_waits_so_far(sides: [&'r MeasuredRuns; 2], all: &[Pair], duration: f64) -> Sample<'r> {
+    /// Only an unfinished wait counts as missing. Leaves out the pairs in which a run had nothing to measure.
+    fn of_finished(sides: [&'r MeasuredRuns; 2], all: &[Pair]) -> Sample<'r> {
         let mut sample = Sample { is_censored: true, ..Sample::of(sides, &[]) };
-        let time_of = |reading: Reading| match reading {
-            Reading::Never(waited) => Some(waited.unwrap_or(duration)),
-            _ => reading.number(),
-        };
         for pair in all {
             let readings = [0, 1].map(|side| sides[side].reading(pair.1[side]));
-            let [Some(before), Some(after)] = readings.map(time_of) else { continue };
-            if !readings.iter().all(|reading| reading.is_never()) {
-                (0..2).for_each(|side| sample.missing[side] += u64::from(readings[side].is_never()));
+            if let [Reading::Number(before), Reading::Number(after)] = readings {
                 sample.pairs.push(*pair);
                 sample.values.push([before, after]);
             }
+            let unfinished = readings.map(|reading| reading.is_never());
+            (0..2).for_each(|side| sample.missing[side] += u64::from(unfinished[side]));
+            sample.missing_both += u64::from(unfinished == [true; 2]);
+            sample.unfinished.push(unfinished.map(f64::from));
         }
         sample
     }
@@ -178,16 +187,22 @@ impl<'r> Sample<'r> {
         [low, high].iter().all(|end| !rule.comparator.holds(*end, rule.offset))
     }
 
-    /// The time that an unfinished wait had lasted may be short, so a sign test asks whether there are more of them.
-    fn weigh_unfinished(&self, level: f64, result: &mut ComparisonVerdict) {
+    /// The share of unfinished runs has the margin and the resolution of any measure. A sign test asks whether it has risen.
+    fn weigh_unfinished(&self, rule: &Rule, level_of_failure: f64, result: &mut ComparisonVerdict) {
         let [before, after] = self.missing;
         if before + after > 0 {
-            result.remarks.push(format!(
-                "unfinished on one side only: {before} runs before, {after} after; in the change, they count until their end"
-            ));
+            result.remarks.push(format!("unfinished runs: {before} before, {after} after; the values are of the other seeds"));
         }
-        if after > before && share_interval(after, before + after, level).low > 0.5 {
-            (result.verdict, result.seeds_needed) = (VerdictStatus::Failed, None);
+        let share = before as f64 / self.unfinished.len().max(1) as f64;
+        let tolerated = (libm::sqrt(share * (1.0 - share)) / DEVIATION_DIVISOR).max((rule.factor - 1.0) * share);
+        let may_rise_more = || contrast_of(Statistic::Mean, &self.unfinished, rule.level).interval(1.0).high > tolerated;
+        if after > before && may_rise_more() {
+            let (gained, lost) = (before - self.missing_both, after - self.missing_both);
+            let has_risen = share_interval(lost, lost + gained, level_of_failure).low > 0.5;
+            let verdict = if has_risen { VerdictStatus::Failed } else { VerdictStatus::Undecided };
+            if verdict > result.verdict {
+                (result.verdict, result.seeds_needed) = (verdict, None);
+            }
         }
         if self.values.is_empty() {
             result.remarks.push("no seed has a value on both sides".to_string());
@@ -198,6 +213,7 @@ impl<'r> Sample<'r> {
         let (first, count) = (self.values.first()?, self.values.len() as u64);
         let aggregate = common_aggregate(self.sides);
         let are_sides_equal = aggregate.is_some() && self.values.iter().all(|[before, after]| are_equal(*before, *after));
+        let count = if are_sides_equal { count.max(self.identical_count) } else { count };
         // Yes or no often agree by chance, and a rate is about the runs in which they do not.
         let is_exact = match self.sides.iter().any(|side| side.measure.formula.is_condition) {
             true => are_identical && are_sides_equal,
@@ -222,14 +238,15 @@ impl<'r> Sample<'r> {
 
     /// The pairs that were left out must not flatter a side. A sign test asks whether one side lacks its value more often.
     /// Returns whether one clearly does.
-    fn weigh_missing_values(&self, rule: &Rule, result: &mut ComparisonVerdict) -> bool {
+    fn weigh_missing_values(&self, rule: &Rule, terms: Terms, result: &mut ComparisonVerdict) -> bool {
         let [before, after] = self.missing;
         if before + after == 0 {
             return false;
         }
         let treatment = if self.counts_missing { "they count as infinite" } else { "their seeds are left out" };
         result.remarks.push(format!("runs without a value: {before} before, {after} after; {treatment}"));
-        if self.counts_missing || before == after {
+        let finishes_more = terms.is_against_base && self.is_censored && after < before && !self.values.is_empty();
+        if self.counts_missing || before == after || finishes_more {
             return false;
         }
         let (gained, lost) = (before - self.missing_both, after - self.missing_both);

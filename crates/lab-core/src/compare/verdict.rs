@@ -79,9 +79,12 @@ impl ComparisonVerdict {
         self.bound.reference_case.as_deref().unwrap_or(BASE)
     }
 
-    /// Before, after, and the change with its interval.
+    /// Before, after, and the change with its interval. All three cover the same runs.
     fn cells(&self) -> Option<[String; 3]> {
-        let (values @ [before, after], change) = self.values.zip(self.change)?;
+        let estimates = self.estimates.as_ref().map(|sides| sides.0.each_ref());
+        let Some((values @ [before, after], change)) = self.values.zip(self.change) else {
+            return estimates.map(|[before, after]| [before.text(), after.text(), "-".to_string()]);
+        };
         let amount = |value: f64| format_value(value, self.unit) + self.period;
         let (estimate, interval) = match change {
             Change::Ratio(interval) => (after / before, interval),
@@ -93,8 +96,10 @@ impl ComparisonVerdict {
             Change::Ratio(_) => format!("{:+.1} %", libm::round((value - 1.0) * 1e3) / 10.0 + 0.0),
             Change::Difference(_) => format!("{}{}", if value < 0.0 { "-" } else { "+" }, amount(value.abs())),
         });
-        let [before, after] =
-            self.estimates.as_ref().map_or_else(|| values.map(amount), |sides| sides.0.each_ref().map(Estimate::text));
+        let [before, after] = [0, 1].map(|side| match estimates.map(|estimates| estimates[side]) {
+            Some(estimate) if !estimate.differs_from(Some(values[side])) => estimate.text(),
+            estimate => amount(values[side]) + estimate.map_or("", Estimate::mark),
+        });
         Some([before, after, if low == high { estimate } else { format!("{estimate} [{low}, {high}]") }])
     }
 
@@ -107,8 +112,10 @@ impl ComparisonVerdict {
 
     /// Such as `2.6s against 2s of push: +30.0 % [+21.2 %, +39.5 %]`.
     fn observed(&self) -> String {
-        let values =
-            self.cells().map(|[before, after, change]| format!("{after} against {before} of {}: {change}", self.reference()));
+        let values = self.cells().map(|[before, after, change]| {
+            let change = self.change.map_or_else(String::new, |_| format!(": {change}"));
+            format!("{after} against {before} of {}{change}", self.reference())
+        });
         let needed = self.describe_need();
         values.into_iter().chain(needed).chain(self.remarks.iter().cloned()).chain(self.notes()).collect::<Vec<_>>().join("; ")
     }

@@ -1,8 +1,8 @@
 //! What the command needs for experiments and comparisons.
 
 pub use crate::compare::doubt::Doubt;
+pub use crate::compare::gate::{COMPARED_SEEDS_MIN, coarse_probes, is_base_lifeless, unmeasured_convergence};
 pub use crate::compare::gate::{GATE_ERROR_RATE, Looks, Lookup, Presence, bounds_on_headlines, bounds_on_totals};
-pub use crate::compare::gate::{coarse_probes, excuse_artefacts_of_program, unmeasured_convergence};
 pub use crate::compare::relative::{Pair, RelativeBoundExt, Terms};
 pub use crate::compare::sides::Sides;
 pub use crate::compare::verdict::ComparisonVerdict;
@@ -51,6 +51,16 @@ pub fn measure_table<E>(
 /// The runs behind some rows, which have all columns. `None` if the evidence is not theirs.
 pub fn stored_runs(sweep: &Sweep, rows: &Rows, evidence: &Evidence) -> Option<Vec<RunRow>> {
     (0..rows.len()).map(|index| sweep.stored_run(rows, index, evidence)).collect()
+}
+
+/// The sweep takes these runs as they are, instead of simulating them. Each point has those of its first seeds.
+pub fn with_earlier_runs(sweep: Sweep, runs: Vec<Vec<RunRow>>) -> Sweep {
+    sweep.with_earlier_runs(runs)
+}
+
+/// Like [`stored_runs`], for [`with_earlier_runs`].
+pub fn whole_stored_runs(sweep: &Sweep, rows: &Rows, evidence: &Evidence) -> Option<Vec<RunRow>> {
+    (0..rows.len()).map(|index| sweep.whole_stored_run(rows, index, evidence)).collect()
 }
 
 pub fn violated_checks(evidence: &Evidence, point: u64, row: u64) -> Option<Vec<String>> {

@@ -67,6 +67,8 @@ pub struct Sweep {
     /// False if another column has its name, or if the parts that an earlier release began lack it.
     pub(crate) has_caveats_column: bool,
     shared_runs: SharedRuns,
+    /// For each point, the runs of its first seeds, if they are known.
+    earlier_runs: Vec<Vec<RunRow>>,
 }
 
 /// The column index of a metric that the rows do not have.
@@ -148,7 +150,12 @@ impl Sweep {
         let hashes: Vec<u64> = plans.iter().map(|plan| identity(plan).to_string().wire_digest()).collect();
         manifest.plan = plan_hash(&manifest, &quantity_columns, &hashes);
         let shared_runs = SharedRuns::new(&manifest, &plans, &hashes);
-        Ok(Sweep { manifest, plans, column_indices, quantity_columns, has_caveats_column, shared_runs })
+        Ok(Sweep { manifest, plans, column_indices, quantity_columns, has_caveats_column, shared_runs, earlier_runs: Vec::new() })
+    }
+
+    pub(crate) fn with_earlier_runs(self, earlier_runs: Vec<Vec<RunRow>>) -> Sweep {
+        assert_eq!(earlier_runs.len(), self.plans.len(), "each point has a list of runs");
+        Sweep { earlier_runs, ..self }
     }
 
     /// Adapts the sweep to a folder in which another build of quorate began the same runs. The rows then have only the metrics
@@ -207,7 +214,11 @@ impl Sweep {
 
     fn run_row(&self, row: u64) -> Result<RunRow, RunFailure> {
         let (point, seed) = self.manifest.point_and_seed(row);
-        self.shared_runs.get_or_run(point, seed - self.manifest.first_seed, || run_seed_row(&self.plans[point as usize], seed))
+        let seed_index = seed - self.manifest.first_seed;
+        if let Some(run) = self.earlier_runs.get(point as usize).and_then(|runs| runs.get(seed_index as usize)) {
+            return Ok(run.clone());
+        }
+        self.shared_runs.get_or_run(point, seed_index, || run_seed_row(&self.plans[point as usize], seed))
     }
 
     /// The inverse of [`Sweep::run_rows_with_evidence`], for one of `rows`, which have all columns. A violation has the evidence of the
@@ -228,6 +239,13 @@ impl Sweep {
             slices: plan.slices.iter().map(|slice| slice.name.clone()).zip(values).collect(),
             latencies: evidence.latencies(point, row).filter(|_| plan.pools_latencies()).cloned().unwrap_or_default(),
         })
+    }
+
+    /// Like [`Sweep::stored_run`], with all that storing the run again needs.
+    pub(crate) fn whole_stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<RunRow> {
+        let row = rows.first + index as u64;
+        let latencies = evidence.latencies(self.manifest.point_and_seed(row).0, row).cloned().unwrap_or_default();
+        Some(RunRow { latencies, ..self.stored_run(rows, index, evidence)? })
     }
 
     /// Runs a block of rows in order.

@@ -1,11 +1,14 @@
 //! Sequential testing: collects runs in seed order until every expectation is decided or the budget is spent. The report covers
 //! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
+use super::multi_run::has_only_rate_expectations;
 use super::{MultiRunReport, SeedResult, summarise};
 use crate::expect::checks::NO_STORM;
 use crate::expect::{Claim, RunResults, SequentialTest, StoppingRule, VerdictStatus};
+use crate::measure::RunRow;
 use crate::methods::*;
 use crate::plan::Plan;
+use quorate_check::Verdict;
 use quorate_harness::hosted::PYTHON_CONDUCT;
 
 /// Decides when a plan has had enough runs. It keeps no results.
@@ -66,16 +69,23 @@ impl<'p> StoppingTest<'p> {
 
 #[easy_ext::ext(StoppingTestExt)]
 pub impl<'p> StoppingTest<'p> {
+    /// Whether all runs of the budget fail the plan, whatever follows `last_run`, which this test has observed.
+    fn has_failed_for_good(&self, plan: &Plan, last_run: &RunRow) -> bool {
+        let is_fatal = |(check, verdict): &(&str, Verdict)| {
+            matches!(verdict, Verdict::Violation(_)) && !has_only_rate_expectations(&plan.expectations, check)
+        };
+        last_run.checks.iter().any(is_fatal) || self.tests.iter().any(SequentialTest::has_failed_for_good)
+    }
+
     fn observe(&mut self, run: &impl RunResults) {
         self.tests.iter_mut().for_each(|test| test.add_run(run));
         self.runs += 1;
         self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
         if self.has_points && !self.is_fixed_sample {
-            let has_failed = |test: &SequentialTest<'_>| test.can_stop() && test.final_verdict() == Some(VerdictStatus::Failed);
             let is_violated =
                 |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
-            self.has_lost_points |=
-                self.tests.iter().any(has_failed) || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
+            self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)
+                || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
         }
     }
 }

@@ -80,6 +80,12 @@ pub impl<'p> SequentialTest<'p> {
         has_enough_runs && (self.final_verdict().is_some() || self.has_reached_confidence())
     }
 
+    /// Whether the whole budget fails, whatever the remaining runs and the undecided ones are.
+    fn has_failed_for_good(&self) -> bool {
+        let best_case = SequentialTest { held_runs: self.runs - self.failed_runs, ..self.clone() };
+        self.can_stop() && best_case.final_verdict() == Some(VerdictStatus::Failed)
+    }
+
     /// The verdict on the whole budget, if the remaining runs cannot change it.
     fn final_verdict(&self) -> Option<VerdictStatus> {
         let failure = (self.failed_runs > 0).then_some(VerdictStatus::Failed);
@@ -191,6 +197,39 @@ mod tests {
                 assert!(status == full_verdict.name(), "{text} over {times:?}: {status} after {count}");
             }
         }
+    }
+
+    #[test]
+    fn a_failure_for_good_is_that_of_all_runs_and_of_those_so_far() {
+        let statistics = ["mean", "stddev", "min", "max", "p50", "p90"].map(|statistic| format!("{statistic}(convergence.time)"));
+        let subjects = statistics.into_iter().chain(["convergence.time".to_string()]);
+        let of_times = subjects.flat_map(|subject| ["<=", ">", "=="].map(|comparator| format!("{subject} {comparator} 2s")));
+        let of_rates =
+            [">= 60%", "< 30%", "== 50%", ">= 60% with 80% confidence"].map(|bound| format!("rate(converges) {bound}"));
+        let mut stopped_count = 0;
+        for text in of_times.chain(of_rates).chain(["converges".to_string()]) {
+            let expectation = expectation(&text);
+            let budget = effort(5, 7);
+            for choice in 0..3_u32.pow(budget) {
+                let undecided = || Run { time: None, verdict: Some(Verdict::Unknown("cut off".to_string())) };
+                let pick =
+                    |index| [run(1.0), run(9.0), undecided()].into_iter().nth((choice / 3_u32.pow(index) % 3) as usize).unwrap();
+                let runs = Vec::from_iter((0..budget).map(pick));
+                let mut test = SequentialTest::new(&expectation, budget.into());
+                let stops = |run: &Run| {
+                    test.add_run(run);
+                    test.has_failed_for_good()
+                };
+                let Some(last) = runs.iter().position(stops) else { continue };
+                stopped_count += 1;
+                let sequential = StoppingRule::Sequential { budget: budget.into() };
+                let fixed = StoppingRule::FixedSample;
+                for (runs, rule) in [(&runs[..], fixed), (&runs[..=last], fixed), (&runs[..=last], sequential)] {
+                    assert_eq!(expectation.judge_many(runs, rule).standing, VerdictStatus::Failed, "{text}, {choice}, {last}");
+                }
+            }
+        }
+        assert!(stopped_count > 1_000, "{stopped_count}");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use crate::built_in::library::{self, portable_path};
 use crate::flags::{ScenarioFormat, ShowFlags};
+use crate::loading::written_keys::{parse_keys, with_protocol_of, written_keys};
 use crate::loading::{Loader, ScenarioInput, scenario_file};
 use crate::sweeps::request::key_of;
 use crate::terminal::{CliError, SourceTexts, Status, json_text, print, print_raw, print_to_stderr};
@@ -18,7 +19,7 @@ use std::path::Path;
 /// of the session instead.
 pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Status, CliError> {
     if flags.source {
-        return print_source(&flags.file);
+        return print_source(&flags.file, flags.protocol_of.as_deref());
     }
     let mut sets = flags.set.clone();
     if let Some(seed) = flags.seed {
@@ -87,10 +88,13 @@ fn schema_comments(plan: &Plan) -> String {
 }
 
 /// Prints the file with its comments. Only the paths of included files change, so that a copy works in any folder.
-fn print_source(file: &Path) -> Result<Status, CliError> {
+fn print_source(file: &Path, protocol_of: Option<&Path>) -> Result<Status, CliError> {
     let (texts, folder) = (SourceTexts::read(file)?, file.parent().unwrap_or(Path::new("")));
     let text = with_paths(&texts.source(), |path| portable_path(&library::join(folder, path)));
-    let text = text.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?;
+    let mut text = text.map_err(|errors| CliError::InvalidFile(errors, Box::new(texts)))?;
+    if let Some(other) = protocol_of {
+        text = with_protocol_of(parse_keys(file, &text)?, &written_keys(other)?).to_string();
+    }
     // `print` would escape the carriage returns of a file from Windows.
     print_raw(&escape::log(&escape::json(&text)))?;
     Ok(Status::Held)

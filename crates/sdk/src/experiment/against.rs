@@ -7,9 +7,7 @@ use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::terminal::CliError;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{ComparisonVerdict, Looks, Lookup, RelativeBound, Terms, relative_bounds};
-use quorate_lab::internal::{
-    bounds_on_headlines, bounds_on_totals, coarse_probes, excuse_artefacts_of_program, unmeasured_convergence,
-};
+use quorate_lab::internal::{bounds_on_headlines, bounds_on_totals, coarse_probes, is_base_lifeless, unmeasured_convergence};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use std::path::Path;
@@ -81,9 +79,7 @@ impl Comparison<'_> {
             let bound = looks.adjust(bound);
             self.paired.judge(&bound, |_| looks.terms(self.plan, &bound.measure, count, lookup))
         };
-        let mut verdicts = bounds.into_iter().map(judge).collect::<Result<Vec<_>, _>>()?;
-        excuse_artefacts_of_program(self.plan, &mut verdicts, lookup);
-        Ok(verdicts)
+        bounds.into_iter().map(judge).collect()
     }
 
     /// A bound of the user's replaces only the comparison of its own measure.
@@ -106,10 +102,9 @@ impl Comparison<'_> {
                 "the expectation {} replaces all default comparisons with the base; {GATE_KEY}, or --margin, keeps them beside it",
                 own.name
             )),
-            None => bounds.extend(bounds_on_totals(self.margin(), lookup)),
+            None => bounds.extend(bounds_on_totals(self.plan, self.margin(), lookup)),
         }
         findings.comparisons = bounds.iter().map(|bound| self.judge_plainly(bound)).collect::<Result<_, _>>()?;
-        excuse_artefacts_of_program(self.plan, &mut findings.comparisons, lookup);
         let (mut headlines, _) = bounds_on_headlines(self.margin(), lookup);
         headlines.retain(|headline| bounds.iter().all(|bound| bound.measure != headline.measure));
         let judged = self.judge_as_gate(&Looks::once(self.paired.pairs.len() as u64), headlines, lookup)?;
@@ -121,12 +116,18 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// Says so if the base cannot show a change. The gate on headlines is then undecided.
+    /// Leaves the check undecided if the base cannot show a change. Without the gate, a user may mean to compare two experiments.
     fn doubt_base(&self, changes: &[Change], lookup: Lookup<'_>, findings: &mut Findings) {
-        let mut doubts = Vec::new();
+        let (is_gate, mut doubts) = (self.looks.is_some(), Vec::new());
         let sections = differences::changed_experiment(changes);
         if !sections.is_empty() {
-            doubts.push(format!("the base differs in {}, so the two sides do not measure the same", sections.join(" and ")));
+            let doubt = format!("the base differs in {}, so the two sides do not measure the same", sections.join(" and "));
+            if is_gate || self.base.is_looked_up && self.base.stored_seeds().is_some() {
+                findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
+                doubts.push(doubt);
+            } else {
+                findings.warnings.push(doubt);
+            }
         }
         if self.hides_change_of_code(changes) {
             doubts.push(
@@ -135,24 +136,17 @@ impl Comparison<'_> {
                     .to_string(),
             );
         }
-        doubts.extend(unmeasured_convergence(self.plan, lookup).map(String::from));
-        if self.looks.is_none() {
-            return findings.warnings.extend(doubts);
+        if is_base_lifeless(lookup) {
+            findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
+            doubts.push("nothing succeeded in the runs of the base; see whether it can run this scenario".to_string());
         }
-        if findings.comparisons.is_empty() {
+        let unmeasured = unmeasured_convergence(self.plan, lookup).map(String::from);
+        if is_gate { &mut doubts } else { &mut findings.warnings }.extend(unmeasured);
+        if is_gate && findings.comparisons.is_empty() {
             doubts.push("its runs have no headline measure to compare; give the scenario a workload".to_string());
         }
-        if !sections.is_empty() {
-            findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
-        }
         findings.is_futile = !doubts.is_empty();
-        findings.cases.extend(doubts.into_iter().map(|observed| Case {
-            text: "the base can show a change".to_string(),
-            expectation: None,
-            standing: VerdictStatus::Undecided,
-            observed,
-            seed: None,
-        }));
+        findings.cases.extend(doubts.into_iter().map(case_of_unfit_base));
     }
 
     /// Two scenarios of one folder that differ in their settings are meant to compare those.
@@ -162,6 +156,11 @@ impl Comparison<'_> {
         let base_plan = self.paired.plans()[0].as_ref().filter(|_| self.base.stored_seeds().is_none());
         !compares_settings && base_plan.is_some_and(|base_plan| runs_same_code(base_plan, self.plan))
     }
+}
+
+pub(super) fn case_of_unfit_base(reason: String) -> Case {
+    let text = "the base can show a change".to_string();
+    Case { text, expectation: None, standing: VerdictStatus::Undecided, observed: reason, seed: None }
 }
 
 /// Fails even if an expectation tolerates some violations.

@@ -1,15 +1,15 @@
 //! The base of `check --against`: a stored result, or a scenario that runs with the same seeds and varied keys.
 
-use super::{Experiment, with_seeds};
-use crate::built_in::library;
+use super::Experiment;
+use super::growing_sweep::GrowingSweep;
 use crate::flags::CheckFlags;
 use crate::loading::Loader;
 use crate::sweeps::request::{SweepRequest, key_of};
 use crate::sweeps::stored_result::StoredResult;
-use crate::sweeps::{plan_sweep, run_whole, varied_set_args};
+use crate::sweeps::{plan_sweep, varied_set_args};
 use crate::terminal::CliError;
 use quorate_lab::internal::stands_for;
-use quorate_lab::internal::{CASE, Looks, named_measures, relative_bounds};
+use quorate_lab::internal::{CASE, COMPARED_SEEDS_MIN, Looks, named_measures, relative_bounds};
 use quorate_lab::sweep::{Manifest, Sweep};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -17,11 +17,10 @@ use std::sync::Arc;
 
 pub(super) const DEFAULT_MARGIN: f64 = 0.1;
 
-/// Fewer pairs of runs decide no comparison at 95 %.
-const SEEDS_MIN: u64 = 6;
-
 pub(super) struct Base {
     pub(super) path: PathBuf,
+    /// Whether it was found in a folder of bases, and not named by the user.
+    pub(super) is_looked_up: bool,
     pub(super) margin: Option<f64>,
     /// `None` unless the scenario has the gate on headlines.
     pub(super) looks: Option<Looks>,
@@ -35,23 +34,19 @@ enum Source {
     Scenario(Box<SweepRequest>, Arc<Sweep>),
 }
 
-/// Whether `--against` names a folder with a base for each file.
-pub(super) fn is_collection(against: &Path) -> bool {
-    against.is_dir() && !StoredResult::is_at(against)
+pub(super) enum BaseRuns<'b> {
+    Stored(&'b StoredResult),
+    Growing(Box<GrowingSweep<'b>>),
 }
 
-/// Finds the base of a file in a collection: a scenario or a result whose path ends like the file's. `argument` names the file, or
-/// a folder above it.
-pub(super) fn find_in(collection: &Path, argument: &Path, file: &Path) -> Option<PathBuf> {
-    let below = file.strip_prefix(argument).ok().filter(|below| !below.as_os_str().is_empty());
-    let relative = std::env::current_dir().ok().and_then(|working| file.strip_prefix(working).ok());
-    let whole = PathBuf::from(library::display_name(relative.unwrap_or(file)));
-    let is_downwards = whole.is_relative() && whole.components().all(|part| part != std::path::Component::ParentDir);
-    let endings = [is_downwards.then_some(whole.as_path()), below.or(file.file_name().map(Path::new))];
-    endings.into_iter().flatten().find_map(|ending| {
-        let (scenario, result) = (collection.join(ending), collection.join(ending).with_extension(""));
-        if StoredResult::is_at(&result) { Some(result) } else { scenario.is_file().then_some(scenario) }
-    })
+impl<'b> BaseRuns<'b> {
+    /// A stored result has all its seeds.
+    pub(super) fn up_to(&mut self, seeds: u64) -> Result<Cow<'b, StoredResult>, CliError> {
+        Ok(match self {
+            BaseRuns::Stored(stored) => Cow::Borrowed(*stored),
+            BaseRuns::Growing(sweep) => Cow::Owned(StoredResult::Sweep(Box::new(sweep.run(seeds, None)?))),
+        })
+    }
 }
 
 fn points_of(manifest: &Manifest) -> Vec<Vec<String>> {
@@ -66,7 +61,7 @@ impl Experiment {
         flags: &CheckFlags,
     ) -> Result<Experiment, CliError> {
         let stored = StoredResult::is_at(path).then(|| StoredResult::open(loader, path)).transpose()?;
-        request.seeds_min = SEEDS_MIN;
+        request.seeds_min = COMPARED_SEEDS_MIN;
         if let Some(stored) = &stored {
             let (first, count) = stored.seeds();
             request.seed = Some(first);
@@ -92,7 +87,8 @@ impl Experiment {
         };
         let looks = Looks::of_plan(&experiment.sweep.plans()[0], experiment.request.seeds);
         let looks = looks.map(|looks| if flags.all { Looks::once(looks.limit()) } else { looks });
-        let base = Base { path: path.to_path_buf(), margin: flags.margin, looks, points, source };
+        let is_looked_up = flags.against.as_deref() != Some(path);
+        let base = Base { path: path.to_path_buf(), is_looked_up, margin: flags.margin, looks, points, source };
         Ok(Experiment { base: Some(base), ..experiment })
     }
 
@@ -148,14 +144,11 @@ impl Base {
         }
     }
 
-    /// A scenario runs with this many seeds.
-    pub(super) fn runs(&self, loader: &Loader, threads: Option<u16>, seeds: u64) -> Result<Cow<'_, StoredResult>, CliError> {
-        Ok(match &self.source {
-            Source::Stored(stored) => Cow::Borrowed(stored),
-            Source::Scenario(request, sweep) => {
-                Cow::Owned(StoredResult::Sweep(Box::new(run_whole(loader, request, with_seeds(sweep, seeds)?, threads, None)?)))
-            }
-        })
+    pub(super) fn runs<'b>(&'b self, loader: &'b Loader, threads: Option<u16>) -> BaseRuns<'b> {
+        match &self.source {
+            Source::Stored(stored) => BaseRuns::Stored(stored),
+            Source::Scenario(request, sweep) => BaseRuns::Growing(Box::new(GrowingSweep::new(loader, request, sweep, threads))),
+        }
     }
 
     /// The point whose settings are all among `sets`.

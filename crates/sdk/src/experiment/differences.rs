@@ -53,6 +53,10 @@ pub(super) fn describe_difference(changes: Option<&[Change]>, paired: &PairedRun
     }
 }
 
+fn file_name(path: &str) -> Option<&std::ffi::OsStr> {
+    std::path::Path::new(path).file_name()
+}
+
 fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Vec<Change>) {
     let brief = |value: &Value| {
         let text =
@@ -61,6 +65,8 @@ fn collect_changes(path: &str, before: &Value, after: &Value, changes: &mut Vec<
     };
     match (before, after) {
         _ if before == after => {}
+        // The way to a trace depends on where the scenario lies.
+        (Value::String(old), Value::String(new)) if path.ends_with("trace.file") && file_name(old) == file_name(new) => {}
         (Value::Object(old), Value::Object(new)) => {
             let keys = old.keys().chain(new.keys().filter(|key| !old.contains_key(*key)));
             for key in keys.filter(|key| !IGNORED_KEYS.contains(&key.as_str()) || !path.is_empty() && *key != FOLDER) {

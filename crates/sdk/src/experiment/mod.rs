@@ -3,7 +3,9 @@
 
 mod against;
 mod base;
+mod collection;
 mod differences;
+mod growing_sweep;
 mod shared_code;
 pub(crate) mod subjects;
 
@@ -17,15 +19,16 @@ use crate::sweeps::merge::{merge_results, summarise_points};
 use crate::sweeps::read::{Reader, Results};
 use crate::sweeps::request::SweepRequest;
 use crate::sweeps::stored_result::StoredResult;
-use crate::sweeps::{plan_sweep, run_whole, summary, varied_set_args};
+use crate::sweeps::{plan_sweep, summary, varied_set_args};
 use crate::terminal::{CliError, PathText};
-use against::{Comparison, Findings};
+use against::{Comparison, Findings, case_of_unfit_base};
 use base::Base;
+use growing_sweep::GrowingSweep;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
-use quorate_lab::internal::{ComparisonVerdict, Looks, stored_runs, temporary_sweep};
+use quorate_lab::internal::{ComparisonVerdict, Looks, stored_runs};
 use quorate_lab::internal::{PlanRuns, RunSummary};
 use quorate_lab::plan::Plan;
-use quorate_lab::sweep::{Manifest, Sweep};
+use quorate_lab::sweep::Sweep;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -35,6 +38,8 @@ pub(crate) struct Experiment {
     request: SweepRequest,
     sweep: Arc<Sweep>,
     base: Option<Base>,
+    /// Why the base that it should have cannot be compared with.
+    unfit_base: Option<String>,
 }
 
 impl Experiment {
@@ -42,15 +47,17 @@ impl Experiment {
     pub(crate) fn plan(loader: &Loader, request: SweepRequest) -> Result<Experiment, CliError> {
         let sweep = plan_sweep(loader, &request, &request.columns)?;
         summary::check_columns(&request.columns, &sweep)?;
-        Ok(Experiment { request, sweep: Arc::new(sweep), base: None })
+        Ok(Experiment { request, sweep: Arc::new(sweep), base: None, unfit_base: None })
     }
 
     /// Runs all seeds at all points, or as many as the gate needs. `out` keeps them as the folder of a sweep.
     pub(crate) fn run(&self, loader: &Loader, threads: Option<u16>, out: Option<&Path>) -> Result<Points<'_>, CliError> {
         let mut seeds = self.first_look();
+        let mut own_runs = GrowingSweep::new(loader, &self.request, &self.sweep, threads);
+        let mut base_runs = self.base.as_ref().map(|base| base.runs(loader, threads));
         loop {
-            let results = run_whole(loader, &self.request, with_seeds(&self.sweep, seeds)?, threads, out)?;
-            let base = self.base.as_ref().map(|base| base.runs(loader, threads, seeds)).transpose()?;
+            let results = own_runs.run(seeds, out)?;
+            let base = base_runs.as_mut().map(|runs| runs.up_to(seeds)).transpose()?;
             let (points, next_look) = self.judge(loader, &results, base.as_deref(), out.is_some())?;
             match next_look.map(|next| self.within_stored_seeds(next)).filter(|next| *next > seeds) {
                 Some(next) => seeds = next,
@@ -115,10 +122,11 @@ impl Experiment {
             found.comparisons.iter().for_each(|comparison| comparison.add_to(verdict));
             own.extend(found.comparisons);
             wants_seeds |= !found.is_futile && (is_open || own.iter().any(ComparisonVerdict::wants_seeds));
-            found.cases.into_iter().try_for_each(|case| point.add_case(scenario, &runs, case, None, seeds))?;
+            let mut cases = found.cases.into_iter().chain(self.unfit_base.clone().map(case_of_unfit_base));
+            cases.try_for_each(|case| point.add_case(scenario, &runs, case, None, seeds))?;
             // A gate that stops early leaves comparisons open, which is no finding.
             let has_failed = own.iter().any(|comparison| comparison.verdict == VerdictStatus::Failed);
-            let omits_open = self.looks().is_some() && (has_failed || found.is_futile);
+            let omits_open = self.looks().is_some() && has_failed || found.is_futile;
             let is_open_default =
                 |it: &ComparisonVerdict| it.verdict == VerdictStatus::Undecided && it.bound.name == it.bound.measure;
             for comparison in own.iter().filter(|comparison| !omits_open || !is_open_default(comparison)) {
@@ -140,7 +148,10 @@ impl Experiment {
             table: tabulate(results, &self.request.columns, &verdicts)?,
             shows_table: comparisons.is_empty() || !self.request.vary.is_empty() || !self.request.columns.is_empty(),
             comparisons,
-            gate: self.looks().map(|looks| GateExtent { seeds, seed_limit: self.within_stored_seeds(looks.limit()).max(seeds) }),
+            gate: self.looks().map(|looks| GateExtent {
+                seeds: self.within_stored_seeds(seeds),
+                seed_limit: self.within_stored_seeds(looks.limit()),
+            }),
             base_seeds_wanted: Some(next_look.unwrap_or(seeds)).filter(|wanted| self.within_stored_seeds(*wanted) < *wanted),
         });
         checked.iter_mut().for_each(|(point, _)| point.overview = Some(overview.clone()));
@@ -206,13 +217,4 @@ impl Experiment {
         let settings = if is_listed { format!(", with {}", self.request.set.join(" ")) } else { String::new() };
         points + &seeds + &settings
     }
-}
-
-/// The same sweep with another number of seeds.
-fn with_seeds(sweep: &Arc<Sweep>, seeds: u64) -> Result<Arc<Sweep>, CliError> {
-    let Manifest { file, set, axes, first_seed, .. } = &sweep.manifest;
-    if seeds == sweep.manifest.seeds {
-        return Ok(sweep.clone());
-    }
-    temporary_sweep(file, set, axes.clone(), sweep.plans().to_vec(), seeds, *first_seed).map(Arc::new).map_err(CliError::Input)
 }

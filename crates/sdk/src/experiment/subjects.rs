@@ -1,6 +1,7 @@
 //! Loads what `quorate check` tests: plain scenarios, which stop when they are decided, and experiments.
 
-use super::{Experiment, base};
+use super::Experiment;
+use super::collection::{find_base, is_collection};
 use crate::files::scenario_files;
 use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
@@ -39,7 +40,7 @@ impl Subject {
     }
 
     fn has_base(&self) -> bool {
-        matches!(self, Subject::Experiment(experiment) if experiment.base.is_some())
+        matches!(self, Subject::Experiment(experiment) if experiment.base.is_some() || experiment.unfit_base.is_some())
     }
 
     /// Returns one result for each of [`Subject::plans`].
@@ -49,8 +50,7 @@ impl Subject {
             Subject::Experiment(experiment) => experiment.run(loader, flags.threads, None)?,
         };
         if let Some(against) = flags.against.as_ref().filter(|_| !self.has_base()) {
-            let remark = format!("not compared: {} has no scenario or result with this name and these points", against.to_text());
-            checked.iter_mut().for_each(|(file, _)| file.remarks.push(remark.clone()));
+            checked.iter_mut().for_each(|(file, _)| file.note_missing_base(against));
         }
         Ok(checked)
     }
@@ -60,7 +60,6 @@ impl Subject {
 pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<Subject>, CliError> {
     let mut subjects = Vec::new();
     let mut error_text = String::new();
-    let mut has_any_base = false;
     for path in &flags.paths {
         let is_folder = path.is_dir();
         for file in scenario_files(path).map_err(|error| CliError::io("read", path, &error))? {
@@ -69,15 +68,11 @@ pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<S
                 continue;
             }
             let base = match &flags.against {
-                Some(against) if base::is_collection(against) => base::find_in(against, path, &file),
-                against => against.clone(),
+                Some(against) if is_collection(against) => find_base(against, path, &file),
+                against => Ok(against.clone()),
             };
-            let has_base = base.is_some();
             match load_subject(loader, flags, base, file, is_folder) {
-                Ok(subject) => {
-                    has_any_base |= has_base && subject.is_some();
-                    subjects.extend(subject);
-                }
+                Ok(subject) => subjects.extend(subject),
                 Err(error @ CliError::System(_)) => return Err(error),
                 Err(error) => error_text += &error.text(),
             }
@@ -90,32 +85,26 @@ pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<S
         return Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string()));
     }
     if let Some(against) = flags.against.as_ref().filter(|_| !subjects.iter().any(Subject::has_base)) {
-        let problem = format!(
-            "--against {}: nothing is compared, because the folder has no scenario or result with the path and the points of a checked \
-             file; store one with quorate run FILE --seeds N --out DIR",
+        print_to_stderr(&format!(
+            "warning: --against {}: nothing is compared, because the folder has no scenario or result for a checked file; store one with \
+             quorate run FILE --seeds N --out DIR\n",
             against.to_text()
-        );
-        // A new file has no base, but a base with other points is a mistake.
-        if has_any_base {
-            return Err(CliError::Input(problem));
-        }
-        print_to_stderr(&format!("warning: {problem}\n"));
+        ));
     }
     Ok(subjects)
 }
 
-/// Returns `None` for a scenario that is skipped.
+/// Returns `None` for a scenario that is skipped. `base` is as from [`find_base`].
 fn load_subject(
     loader: &Loader,
     flags: &CheckFlags,
-    base: Option<PathBuf>,
+    base: Result<Option<PathBuf>, String>,
     file: PathBuf,
     may_skip: bool,
 ) -> Result<Option<Subject>, CliError> {
     let request = SweepRequest::read(&file, &flags.set, &flags.vary, &flags.columns)?.with_seeds(None, flags.seeds);
-
     let needs_table = !flags.columns.is_empty() || matches!(flags.format, TableFormat::Csv | TableFormat::Latex);
-    if base.is_none() && request.vary.is_empty() && !needs_table {
+    if base == Ok(None) && request.vary.is_empty() && !needs_table {
         let plan = load_plan(ScenarioInput::new(loader, &file, &flags.set).with_texts(&request.texts))?;
         return Ok((!may_skip || !plan.ci.skip).then(|| Subject::Scenario(file, Box::new(plan))));
     }
@@ -123,20 +112,21 @@ fn load_subject(
     if may_skip && request.design.is_skipped {
         return Ok(None);
     }
-    let mut experiment = match base {
-        Some(base) => Experiment::plan_against(loader, request, &base, flags)?,
-        None => Experiment::plan(loader, request)?,
+    let unfit_base = match base {
+        Ok(Some(base)) => match plan_against(loader, request.clone(), &base, flags) {
+            // One unfit base must not keep the other files from their verdicts. An error of the file itself recurs below.
+            Err(error) if flags.against.as_ref() != Some(&base) => Some(error.reason()),
+            planned => return planned.map(|experiment| Some(Subject::Experiment(Box::new(experiment)))),
+        },
+        other => other.err(),
     };
-    if let Some((reason, against)) = experiment.mismatch_of_grids().zip(flags.against.as_ref()) {
-        let message = format!("{} cannot be compared with {}: {reason}", file.to_text(), against.to_text());
-        // One changed file must not keep the others from their verdicts.
-        if !base::is_collection(against) {
-            return Err(CliError::Input(message));
-        }
-        print_to_stderr(&format!("warning: {message}\n"));
-        experiment.base = None;
-    }
-    Ok(Some(Subject::Experiment(Box::new(experiment))))
+    Ok(Some(Subject::Experiment(Box::new(Experiment { unfit_base, ..Experiment::plan(loader, request)? }))))
+}
+
+fn plan_against(loader: &Loader, request: SweepRequest, base: &Path, flags: &CheckFlags) -> Result<Experiment, CliError> {
+    let experiment = Experiment::plan_against(loader, request, base, flags)?;
+    let Some(reason) = experiment.mismatch_of_grids() else { return Ok(experiment) };
+    Err(CliError::Input(format!("{} cannot be compared with {}: {reason}", experiment.request.file.to_text(), base.to_text())))
 }
 
 /// Loads a scenario and lets its protocol validate the options.

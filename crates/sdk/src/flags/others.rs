@@ -42,6 +42,9 @@ pub(crate) struct ShowFlags {
     /// Print the file as it is written, with its comments and without defaults.
     #[arg(long, conflicts_with_all = ["seed", "set", "format"])]
     pub(crate) source: bool,
+    /// With --source, take the protocol and its options from this scenario. Save the result beside it, to run its code in the experiment of FILE.
+    #[arg(long, value_name = "OTHER", value_hint = ValueHint::FilePath, value_parser = scenario_path(), requires = "source")]
+    pub(crate) protocol_of: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -20,7 +20,7 @@ pub(crate) struct RunFlags {
     /// Run N consecutive seeds and summarise them. Default for a table: the number in [ci].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
-    /// Stop at the first seed that fails by itself, and summarise the seeds up to it. Does not depend on --threads.
+    /// Stop at the first failure that further seeds cannot undo, and summarise the seeds up to it. Does not depend on --threads.
     #[arg(long, requires = "seeds")]
     pub(crate) fail_fast: bool,
     /// Search for a failing run: spend half of the N runs on branches from rare moments of earlier runs, and stop at a failure.
@@ -102,7 +102,7 @@ pub(crate) struct CheckFlags {
     /// Run all seeds instead of stopping once every expectation is decided.
     #[arg(long)]
     pub(crate) all: bool,
-    /// Stop at the first file that fails, and in it at the first seed that fails by itself. Does not depend on --threads.
+    /// Stop at the first file that fails, and in it at the first failure that further seeds cannot undo. Does not depend on --threads.
     #[arg(long)]
     pub(crate) fail_fast: bool,
     /// Override a key of every file, such as --set network.loss=0.05. Can be repeated.

@@ -13,6 +13,7 @@ pub(crate) mod subject;
 pub(crate) mod table_plan;
 pub(crate) mod tables;
 pub(crate) mod unpack;
+pub(crate) mod written_keys;
 
 pub(crate) use input::{Generated, ScenarioInput};
 pub(crate) use programs::Permission;

@@ -187,6 +187,7 @@ fn run_many(
     let mut diagnoses = DiagnosisTally::default();
     let mut is_found = false;
     let mut all_drawn = Vec::new();
+    let mut stopping = quorate_lab::run::StoppingTest::new(plan, seed_count.into(), true);
     let add_run =
         |(result, history, reached, diagnosed, is_finding, drawn): (RunRow, Option<String>, Vec<_>, _, bool, Option<Vec<_>>)| {
             all_drawn.extend(drawn);
@@ -197,7 +198,7 @@ fn run_many(
                 history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
                 out.add_run(&result.to_json(plan))?;
             }
-            let is_last = flags.fail_fast && result.verdict == VerdictStatus::Failed;
+            let is_last = flags.fail_fast && quorate_lab::internal::add_to_stopping_test(&mut stopping, plan, &result);
             results.add_run(&result).map_err(spill::error)?;
             Ok(stop_if(is_last))
         };

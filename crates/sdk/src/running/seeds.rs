@@ -5,7 +5,6 @@ use crate::resources::parallel::run_jobs;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
-use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{
     PlanRuns, RunRow, RunSummary, Runner, WantedMetrics, add_to_stopping_test, run_seed_row, run_seed_row_with,
 };
@@ -48,8 +47,8 @@ pub(crate) fn run_seeds<'p>(
     let run =
         |index: u64| run_seed_row_with(plan, plan.seed + index, wanted).map_err(|failure| run_error(plan.seed + index, &failure));
     let add_run = |run: RunRow| {
-        add_to_stopping_test(&mut stopping, &run);
-        let is_last = stopping.is_decided() || stops_at_failure && run.verdict == VerdictStatus::Failed;
+        let has_failed = add_to_stopping_test(&mut stopping, plan, &run);
+        let is_last = stopping.is_decided() || stops_at_failure && has_failed;
         runs.add_run(&run).map_err(spill::error)?;
         Ok(stop_if(is_last))
     };

@@ -90,6 +90,10 @@ impl Results {
         )))
     }
 
+    pub(crate) fn path(&self) -> &Path {
+        &self.folder.path
+    }
+
     /// `None` unless this command has just run the sweep.
     pub(crate) fn fresh_sweep(&self) -> Option<&Sweep> {
         self.fresh.as_ref().map(|(sweep, _)| &**sweep)

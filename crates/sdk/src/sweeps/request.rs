@@ -5,6 +5,7 @@ use crate::terminal::{CliError, SourceTexts, warn_once};
 use quorate_lab::internal::{CASE, Design, stands_for};
 use std::path::{Path, PathBuf};
 
+#[derive(Clone)]
 pub(crate) struct SweepRequest {
     pub(crate) file: PathBuf,
     /// Standard input and pipes can be read only once.

@@ -223,7 +223,9 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
     if path.extension().is_some_and(|extension| extension == "jsonl") {
         for (line_index, line) in BufReader::new(file).lines().enumerate() {
             let line = line.map_err(|error| CliError::io("read", path, &error))?;
-            documents.push((line_index + 1, serde_json::from_str::<Value>(&line)));
+            if !line.trim().is_empty() {
+                documents.push((line_index + 1, serde_json::from_str::<Value>(line.trim_start_matches('\u{feff}'))));
+            }
         }
     } else {
         documents.push((1, serde_json::from_reader(BufReader::new(file))));

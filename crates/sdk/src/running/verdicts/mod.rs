@@ -39,6 +39,8 @@ pub(crate) struct CheckedFile {
     pub(crate) overview: Option<Arc<Overview>>,
     /// How the runs differ from those of the base.
     pub(crate) difference: Option<String>,
+    /// Whether `--against` has nothing for the file.
+    lacks_base: bool,
     /// What was not compared, and why.
     pub(crate) remarks: Vec<String>,
     /// Why the verdicts, or the comparisons with the base, may mislead.
@@ -213,6 +215,11 @@ impl CheckedFile {
         Ok(())
     }
 
+    pub(crate) fn note_missing_base(&mut self, against: &Path) {
+        self.lacks_base = true;
+        self.remarks.push(format!("not compared: {} has no scenario or result with this name", against.to_text()));
+    }
+
     pub(crate) fn note_unjudged_comparisons(&mut self, plan: &Plan) {
         let is_judged = |name: &String| self.cases.iter().any(|checked| checked.case.expectation.as_ref() == Some(name));
         self.remarks.extend(unjudged_comparisons(plan).filter(|(name, _)| !is_judged(name)).map(|(_, note)| note));
@@ -263,6 +270,7 @@ fn describe_file(
         settings: Vec::new(),
         overview: None,
         difference: None,
+        lacks_base: false,
         remarks: Vec::new(),
         warnings: Vec::new(),
         does_not_repeat: false,

@@ -107,7 +107,16 @@ pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
     let mut failures = checked.iter().flat_map(|file| &file.cases).filter_map(|checked_case| checked_case.failure.as_ref());
     let shrink = failures.find_map(|failure| failure.shrink.as_ref());
     let hint = shrink.map_or_else(String::new, |shrink| format!("Reduce the first failure to a small scenario: {shrink}\n"));
-    text + &hint + &counts.describe() + "\n"
+    missing_bases(checked) + &text + &hint + &counts.describe() + "\n"
+}
+
+/// The first line, if the base lacks a file.
+fn missing_bases(checked: &[CheckedFile]) -> String {
+    let files = Vec::from_iter(groups(checked).filter(|group| group[0].lacks_base).map(|group| group[0].file.to_text()));
+    if files.is_empty() {
+        return String::new();
+    }
+    format!("Not compared, because the base lacks the scenario: {}\n\n", one_line(&files.join(", ")))
 }
 
 /// Returns the file name, and the planted mistake (a deliberate bug) if one is enabled, because a pass then says nothing about

@@ -1,0 +1,113 @@
+//! Tests `scripts/compare-with-base` in small repositories.
+#![cfg(unix)]
+
+use crate::common::{Output, TestFolder, assert_contains, assert_says, capture, check, executable, root, words};
+use std::process::Command;
+
+const SCENARIO: &str = "schema = 2\nname = 's'\nduration = '10s'\nnodes = 5\nprotocol.gossip.interval = '100ms'
+network.latency = { uniform = ['5ms', '10ms'] }\nworkload.updates = { at = '1s', from = 0 }\nci.gate = 'headlines'\n";
+
+/// Stands for a command whose code is the file `interval`, and notes its calls.
+const COMMAND: &str = r#"#!/bin/sh
+echo "$*" >> "$INSTALLED/calls"
+case $1 in
+    show) exec "$QUORATE" "$@" ;;
+    *) exec "$QUORATE" "$@" --set "interval=$(cat "$INSTALLED/interval")" ;;
+esac"#;
+
+struct Repository(TestFolder);
+
+impl Repository {
+    fn new(files: &[(&str, &str)]) -> Repository {
+        let repository = Repository(TestFolder::new());
+        files.iter().for_each(|(name, text)| repository.write(name, text));
+        for line in
+            ["init ..", "add .", "-c user.name=test -c user.email=test@example.org -c commit.gpgsign=false commit -m base"]
+        {
+            check(&repository.run("git".as_ref(), &words(line)), 0, &[]);
+        }
+        repository
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        self.0.write(&format!("lab/{name}"), text);
+    }
+
+    fn run(&self, program: &std::ffi::OsStr, arguments: &[&str]) -> Output {
+        let mut command = Command::new(program);
+        command.current_dir(self.0.path("lab")).args(arguments).env_remove("GITHUB_STEP_SUMMARY");
+        capture(command.env("QUORATE", executable()).env("INSTALLED", self.0.path("")))
+    }
+
+    fn compare_with(&self, options: &[&str], line: &str) -> Output {
+        self.run(root().join("scripts/compare-with-base").as_os_str(), &[options, &words(line)].concat())
+    }
+
+    fn compare(&self, line: &str) -> Output {
+        self.compare_with(&["--quorate", &executable().to_string()], line)
+    }
+}
+
+#[test]
+fn a_changed_option_fails_and_a_new_scenario_is_checked_alone() {
+    let repository = Repository::new(&[("scenarios/s.toml", SCENARIO)]);
+    repository.write("scenarios/new.toml", SCENARIO);
+    repository.write("scenarios/s.toml", &SCENARIO.replace("100ms", "500ms").replace("nodes = 5", "nodes = 6"));
+    let parts = ["base lacks the scenario: scenarios/new.toml", "FAIL propagation.max", "interval 100ms -> 500ms."];
+    assert_says(&repository.compare("HEAD scenarios -- --junit j.xml"), 1, &parts);
+    assert_contains(&repository.0.read("lab/j.xml"), &["<failure"]);
+    check(&repository.compare("missing scenarios"), 2, &["no commit missing"]);
+    check(&repository.compare("--build false HEAD scenarios"), 4, &["cannot build HEAD"]);
+}
+
+#[test]
+fn both_trees_run_the_new_experiment() {
+    let outages = |until: &str| format!("node,start,end\n1,2,{until}\n");
+    let scenario = format!("{SCENARIO}outages.file = 'down.csv'\n");
+    let repository = Repository::new(&[("scenarios/s.toml", &scenario), ("scenarios/down.csv", &outages("3"))]);
+    repository.write("scenarios/down.csv", &outages("4"));
+    assert_says(&repository.compare("HEAD scenarios"), 0, &["Every run is identical"]);
+    std::fs::remove_file(repository.0.path("lab/scenarios/s.toml")).unwrap();
+    let changed = scenario.replace("nodes = 5", "nodes = 7").replace("'10s'", "'12s'").replace("down.csv", "../down.csv");
+    repository.write("scenarios/moved/other.toml", &changed);
+    assert_says(&repository.compare("HEAD scenarios"), 0, &["Every run is identical"]);
+    repository.write("scenarios/moved/other.toml", &changed.replace("100ms", "500ms"));
+    assert_says(&repository.compare("HEAD scenarios"), 1, &["FAIL propagation.max"]);
+}
+
+#[test]
+fn a_base_that_cannot_run_is_no_pass() {
+    let repository = Repository::new(&[("s.toml", &SCENARIO.replace("interval", "intervall"))]);
+    repository.write("s.toml", SCENARIO);
+    let output = repository.compare("HEAD s.toml");
+    check(&output, 3, &["cannot run today's s.toml", "s.toml does not run in HEAD"]);
+}
+
+#[test]
+fn the_trees_take_turns_at_one_installation() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let repository = Repository::new(&[("s.toml", SCENARIO), ("interval", "100ms")]);
+    repository.0.write("command", COMMAND);
+    let command = repository.0.path("command");
+    std::fs::set_permissions(&command, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let options = ["--quorate", command.to_str().unwrap(), "--build", "cp interval \"$INSTALLED\""];
+    repository.write("interval", "500ms");
+    assert_says(&repository.compare_with(&options, "HEAD s.toml"), 1, &["FAIL propagation.max"]);
+    // So small a change needs further seeds, which the base's own build must run.
+    repository.write("interval", "103ms");
+    let output = repository.compare_with(&options, "HEAD s.toml -- --format json");
+    check(&output, 0, &[]);
+    let comparisons = output.json()["experiments"][0]["comparisons"].clone();
+    let idle = comparisons.as_array().unwrap().iter().find(|comparison| comparison["name"] == "idle.messages").unwrap();
+    assert!((idle["before"].as_f64().unwrap() / idle["after"].as_f64().unwrap() - 1.03).abs() < 0.001, "{idle}");
+    assert_contains(&repository.0.read("calls"), &["--seed 21 --seeds 60"]);
+}
+
+#[test]
+fn both_trees_replay_the_new_trace() {
+    let scenario = SCENARIO.replace("workload.updates = { at = '1s', from = 0 }", "workload.trace = 't.csv'");
+    let repository = Repository::new(&[("s.toml", &scenario), ("t.csv", "time,op,key\n1,set,7\n")]);
+    repository.write("t.csv", "time,op,key\n1,set,7\n2,set,8\n");
+    assert_says(&repository.compare("HEAD s.toml"), 0, &["Every run is identical"]);
+}

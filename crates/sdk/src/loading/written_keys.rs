@@ -1,0 +1,77 @@
+//! The keys of a scenario as they are written, for work that must not load its protocol.
+
+use crate::terminal::{CliError, PathText, SourceTexts};
+use std::path::Path;
+use toml::{Table, Value};
+
+/// These say what is under test; the schema sets the defaults of its options. All other keys are the experiment.
+const KEYS_OF_PROTOCOL: [&str; 3] = ["protocol", "variant", "schema"];
+
+pub(crate) fn written_keys(file: &Path) -> Result<Table, CliError> {
+    parse_keys(file, &String::from_utf8_lossy(&SourceTexts::read(file)?.bytes))
+}
+
+/// The text is TOML or JSON.
+pub(crate) fn parse_keys(file: &Path, text: &str) -> Result<Table, CliError> {
+    let text = text.trim_start_matches('\u{feff}');
+    let keys = match text.trim_start().starts_with('{') {
+        true => serde_json::from_str(text).map_err(|error| error.to_string()),
+        false => text.parse().map_err(|error: toml::de::Error| error.message().to_string()),
+    };
+    keys.map_err(|reason| CliError::Input(format!("{}: {reason}", file.to_text())))
+}
+
+/// Gives a scenario the protocol of another, also in the cases that both have, and the parameters that its options name.
+pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
+    let mut used = String::new();
+    take_protocol(&mut scenario, other, &mut used);
+    let other_cases = || other.get("cases").and_then(Value::as_table).into_iter().flatten();
+    for (name, other_case) in other_cases() {
+        let case = scenario.get_mut("cases").and_then(|cases| cases.get_mut(name)?.as_table_mut());
+        case.zip(other_case.as_table()).into_iter().for_each(|(case, other_case)| take_protocol(case, other_case, &mut used));
+    }
+    // A parameter can use only those above it.
+    let parameters = other.get("parameters").and_then(Value::as_table).into_iter().flatten();
+    for (name, value) in parameters.rev() {
+        if has_word(&used, name) {
+            used += &format!(" {value}");
+        }
+    }
+    take_parameters(&mut scenario, other, &used);
+    for (name, other_case) in other_cases() {
+        let case = scenario.get_mut("cases").and_then(|cases| cases.get_mut(name)?.as_table_mut());
+        case.zip(other_case.as_table()).into_iter().for_each(|(case, other_case)| take_parameters(case, other_case, &used));
+    }
+    scenario
+}
+
+/// Adds the texts among the values that it takes to `used`. In a case, a key may be a whole path.
+fn take_protocol(table: &mut Table, other: &Table, used: &mut String) {
+    let is_of_protocol = |key: &str| KEYS_OF_PROTOCOL.contains(&key.split('.').next().unwrap_or(key));
+    table.retain(|key, _| !is_of_protocol(key));
+    for (key, value) in other.iter().filter(|(key, _)| is_of_protocol(key)) {
+        add_texts(value, used);
+        table.insert(key.clone(), value.clone());
+    }
+}
+
+fn add_texts(value: &Value, texts: &mut String) {
+    match value {
+        Value::String(text) => *texts += &format!(" {text}"),
+        Value::Array(items) => items.iter().for_each(|item| add_texts(item, texts)),
+        Value::Table(table) => table.values().for_each(|item| add_texts(item, texts)),
+        _ => {}
+    }
+}
+
+fn take_parameters(table: &mut Table, other: &Table, used: &str) {
+    let parameters = other.get("parameters").and_then(Value::as_table).into_iter().flatten();
+    for (name, value) in parameters.filter(|(name, _)| has_word(used, name)) {
+        let own = table.entry("parameters").or_insert_with(|| Table::new().into());
+        own.as_table_mut().into_iter().for_each(|own| drop(own.insert(name.clone(), value.clone())));
+    }
+}
+
+fn has_word(text: &str, word: &str) -> bool {
+    text.split(|character: char| !character.is_ascii_alphanumeric() && character != '_').any(|other| other == word)
+}
