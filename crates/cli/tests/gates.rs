@@ -234,3 +234,12 @@ fn a_scenario_takes_the_protocol_of_another() {
     let shown = |file: &str| folder.json(&["show", file, "--case", "wide"]);
     assert_eq!(shown("merged.toml"), shown("expected.toml"));
 }
+
+#[test]
+fn a_base_whose_protocol_is_gone_still_shows_its_experiment() {
+    let folder = TestFolder::with("s.toml", format!("{FAILOVER}ci.gate = 'headlines'"));
+    folder.run(&words("run s.toml --seeds 8 --out before")).success();
+    folder.write("before/report.json", folder.read("before/report.json").replace("\"heartbeat\":", "\"pulse\":"));
+    assert_says(&folder.run(&words("check s.toml --against before")), 0, &[]);
+    assert_says(&folder.run(&words("check s.toml --against before --set duration=4s")), 3, &["the base differs in duration"]);
+}

@@ -111,3 +111,20 @@ fn both_trees_replay_the_new_trace() {
     repository.write("t.csv", "time,op,key\n1,set,7\n2,set,8\n");
     assert_says(&repository.compare("HEAD s.toml"), 0, &["Every run is identical"]);
 }
+
+#[test]
+fn a_renamed_case_keeps_its_options() {
+    let with_case = |name: &str, interval: &str| {
+        format!("{SCENARIO}cases.same = {{}}\ncases.{name}.protocol.gossip.interval = '{interval}'\n")
+    };
+    let repository = Repository::new(&[("s.toml", &with_case("old", "50ms"))]);
+    repository.write("s.toml", &with_case("new", "500ms"));
+    assert_says(&repository.compare("HEAD s.toml"), 1, &["FAIL propagation.max"]);
+}
+
+#[test]
+fn a_flag_never_makes_the_trees_run_different_sizes() {
+    let repository = Repository::new(&[("s.toml", SCENARIO)]);
+    assert_says(&repository.compare("--set nodes=3 HEAD s.toml -- --vary network.loss=0,0.1"), 0, &["Every run is identical"]);
+    assert_says(&repository.compare("HEAD s.toml -- --set nodes=3"), 3, &["the base differs in nodes"]);
+}

@@ -119,10 +119,11 @@ impl Comparison<'_> {
     /// Leaves the check undecided if the base cannot show a change. Without the gate, a user may mean to compare two experiments.
     fn doubt_base(&self, changes: &[Change], lookup: Lookup<'_>, findings: &mut Findings) {
         let (is_gate, mut doubts) = (self.looks.is_some(), Vec::new());
-        let sections = differences::changed_experiment(changes);
+        let is_found_result = self.base.is_looked_up && self.base.stored_seeds().is_some();
+        let sections = differences::changed_experiment(changes, is_found_result);
         if !sections.is_empty() {
             let doubt = format!("the base differs in {}, so the two sides do not measure the same", sections.join(" and "));
-            if is_gate || self.base.is_looked_up && self.base.stored_seeds().is_some() {
+            if is_gate || is_found_result {
                 findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
                 doubts.push(doubt);
             } else {

@@ -1,6 +1,8 @@
 //! Says what sets the two sides of a comparison apart, so that a wrong base does not go unnoticed.
 
+use crate::loading::written_keys::parse_keys;
 use crate::sweeps::comparisons::PairedRuns;
+use crate::sweeps::stored_result::StoredResult;
 use quorate_harness::hosted::FOLDER;
 use serde_json::Value;
 
@@ -19,18 +21,34 @@ pub(super) struct Change {
     after: String,
 }
 
-/// `None` if the settings of the base cannot be loaded.
+/// `None` if the settings of the base cannot be read. A base whose code is gone has them only as they were stored.
 pub(super) fn changes(paired: &PairedRuns<'_>) -> Option<Vec<Change>> {
-    let [Some(before), Some(after)] = paired.plans() else { return None };
+    let [before, after] = match (paired.plans(), paired.results()) {
+        ([Some(before), Some(after)], _) => [before.to_json(), after.to_json()],
+        ([None, Some(after)], [StoredResult::Runs { report, .. }, _]) => {
+            let mut document: Value = serde_json::from_slice(&std::fs::read(report).ok()?).ok()?;
+            [Some(document["scenario"].take()).filter(Value::is_object)?, after.to_json()]
+        }
+        (_, [before, after]) => [written_settings(before)?, written_settings(after)?],
+    };
     let mut changes = Vec::new();
-    collect_changes("", &before.to_json(), &after.to_json(), &mut changes);
+    collect_changes("", &before, &after, &mut changes);
     Some(changes)
 }
 
-/// The sections among the changes that decide what the runs measure.
-pub(super) fn changed_experiment(changes: &[Change]) -> Vec<&'static str> {
+/// The keys of a sweep's file, and its `--set` flags.
+fn written_settings(result: &StoredResult) -> Option<Value> {
+    let StoredResult::Sweep(results) = result else { return None };
+    let mut keys = parse_keys(results.path(), &results.scenario_text()?).ok()?;
+    let sets = results.manifest.set.iter().filter_map(|set| set.split_once('='));
+    keys.extend(sets.map(|(key, value)| (key.to_string(), value.into())));
+    serde_json::to_value(keys).ok()
+}
+
+/// The sections among the changes that decide what the runs measure. A user who names a base may mean to compare numbers of nodes.
+pub(super) fn changed_experiment(changes: &[Change], counts_nodes: bool) -> Vec<&'static str> {
     let is_changed = |key: &&str| changes.iter().any(|change| change.path.split(['.', '[']).next() == Some(key));
-    KEYS_OF_EXPERIMENT.into_iter().filter(is_changed).collect()
+    KEYS_OF_EXPERIMENT.into_iter().chain(counts_nodes.then_some("nodes")).filter(is_changed).collect()
 }
 
 pub(super) fn describe_difference(changes: Option<&[Change]>, paired: &PairedRuns<'_>, does_not_repeat: bool) -> String {

@@ -21,14 +21,21 @@ pub(crate) fn parse_keys(file: &Path, text: &str) -> Result<Table, CliError> {
     keys.map_err(|reason| CliError::Input(format!("{}: {reason}", file.to_text())))
 }
 
-/// Gives a scenario the protocol of another, also in the cases that both have, and the parameters that its options name.
+/// Gives a scenario the protocol of another, also in its cases, and the parameters that its options name.
 pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
     let mut used = String::new();
     take_protocol(&mut scenario, other, &mut used);
-    let other_cases = || other.get("cases").and_then(Value::as_table).into_iter().flatten();
-    for (name, other_case) in other_cases() {
-        let case = scenario.get_mut("cases").and_then(|cases| cases.get_mut(name)?.as_table_mut());
-        case.zip(other_case.as_table()).into_iter().for_each(|(case, other_case)| take_protocol(case, other_case, &mut used));
+    let counterparts = counterparts(&scenario, other);
+    if let Some(Value::Table(cases)) = scenario.get_mut("cases") {
+        // The other scenario knows nothing of the protocol of such a case.
+        let is_unknown = |name: &str, case: &Value| {
+            !counterparts.iter().any(|(known, _)| known == name)
+                && case.as_table().is_some_and(|case| case.keys().any(|key| is_of_protocol(key)))
+        };
+        cases.retain(|name, case| !is_unknown(name, case));
+    }
+    for (name, other_case) in &counterparts {
+        case_mut(&mut scenario, name).into_iter().for_each(|case| take_protocol(case, other_case, &mut used));
     }
     // A parameter can use only those above it.
     let parameters = other.get("parameters").and_then(Value::as_table).into_iter().flatten();
@@ -38,16 +45,38 @@ pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
         }
     }
     take_parameters(&mut scenario, other, &used);
-    for (name, other_case) in other_cases() {
-        let case = scenario.get_mut("cases").and_then(|cases| cases.get_mut(name)?.as_table_mut());
-        case.zip(other_case.as_table()).into_iter().for_each(|(case, other_case)| take_parameters(case, other_case, &used));
+    for (name, other_case) in &counterparts {
+        case_mut(&mut scenario, name).into_iter().for_each(|case| take_parameters(case, other_case, &used));
     }
     scenario
 }
 
-/// Adds the texts among the values that it takes to `used`. In a case, a key may be a whole path.
+/// Pairs the names of a scenario's cases with the cases of the other. If as many have gone as have come, they were renamed.
+fn counterparts<'o>(scenario: &Table, other: &'o Table) -> Vec<(String, &'o Table)> {
+    let [Some(Value::Table(own)), Some(Value::Table(_))] = [scenario, other].map(|keys| keys.get("cases")) else {
+        return Vec::new();
+    };
+    let others =
+        other["cases"].as_table().into_iter().flatten().filter_map(|(name, case)| Some((name.clone(), case.as_table()?)));
+    let (mut pairs, gone): (Vec<_>, Vec<_>) = others.partition(|(name, _)| own.contains_key(name));
+    let added = Vec::from_iter(own.keys().filter(|name| pairs.iter().all(|(known, _)| known != *name)).cloned());
+    if added.len() == gone.len() {
+        pairs.extend(added.into_iter().zip(gone.into_iter().map(|(_, case)| case)));
+    }
+    pairs
+}
+
+fn case_mut<'s>(scenario: &'s mut Table, name: &str) -> Option<&'s mut Table> {
+    scenario.get_mut("cases")?.get_mut(name)?.as_table_mut()
+}
+
+/// In a case, a key may be a whole path.
+fn is_of_protocol(key: &str) -> bool {
+    KEYS_OF_PROTOCOL.contains(&key.split('.').next().unwrap_or(key))
+}
+
+/// Adds the texts among the values that it takes to `used`.
 fn take_protocol(table: &mut Table, other: &Table, used: &mut String) {
-    let is_of_protocol = |key: &str| KEYS_OF_PROTOCOL.contains(&key.split('.').next().unwrap_or(key));
     table.retain(|key, _| !is_of_protocol(key));
     for (key, value) in other.iter().filter(|(key, _)| is_of_protocol(key)) {
         add_texts(value, used);

@@ -39,6 +39,10 @@ impl<'a> PairedRuns<'a> {
         Ok(PairedRuns { loader, sides, pairs: pairs.collect(), rows, plans: OnceCell::new() })
     }
 
+    pub(crate) fn results(&self) -> [&StoredResult; 2] {
+        self.sides.each_ref().map(|(result, _)| *result)
+    }
+
     /// The scenarios, where they can still be read.
     pub(crate) fn plans(&self) -> &[Option<Plan>; 2] {
         self.plans.get_or_init(|| self.sides.each_ref().map(|(result, point)| result.plan(self.loader, point)))
