@@ -89,7 +89,8 @@ def same_cost(protocol: Protocol) -> Iterator[Trial]:
             "reads": (calm, with_clients(calm, {}, reads)),
             "start": (calm, with_clients(calm, later) | {"duration": "70s"}),
             "rest": (calm, calm | {"duration": "150s"}),
-            "cut-off": (cut, cut | {"duration": "150s"}),
+            # The rest begins when a coordinator has used up its retries, which takes 90 s.
+            "cut-off": (cut | {"duration": "150s"}, cut | {"duration": "400s"}),
         }
         for change, (before, after) in pairs.items():
             a, b = protocol.run_seeds(world, before), protocol.run_seeds(f"{world}-{change}", after)
@@ -101,7 +102,7 @@ def same_cost(protocol: Protocol) -> Iterator[Trial]:
 
 
 def all_traffic_counts(protocol: Protocol) -> Iterator[Trial]:
-    """Of two runs with the same updates, one that sends half as much again has a higher cost or idle traffic."""
+    """Of two runs with the same updates, one that sends half as much again without more successes has a higher cost or idle traffic."""
     for world, random, calm in drawn(protocol):
         counted = calm | {"duration": "25s", "measures": {"sent": f"messages(during = {FIRST}s..25s)"}}
         scenarios = {
@@ -113,6 +114,6 @@ def all_traffic_counts(protocol: Protocol) -> Iterator[Trial]:
         }
         runs = {name: protocol.run(name, scenario).get("metrics") for name, scenario in scenarios.items()}
         for (_, less), (name, more) in permutations([(name, run) for name, run in runs.items() if run], 2):
-            if more["sent"] >= 1.5 * less["sent"] > 0 and less["ops.ok"] and more["ops.ok"]:
+            if more["sent"] >= 1.5 * less["sent"] > 0 and 0 < more["ops.ok"] <= 1.1 * less["ops.ok"]:
                 is_higher = any(more[metric] > less[metric] for metric in ("cost.messages", "idle.messages"))
                 yield Trial("messages", name, not is_higher, shown(less["sent"], more["sent"]))

@@ -59,6 +59,8 @@ pub struct TrafficSplit {
     pub at_rest: Amount,
     pub rest_node_time: u128,
     pub unobserved: Unobserved,
+    /// Whether the run ended before it could show rounds that the protocol may have.
+    pub may_hide_rounds: bool,
 }
 
 /// All traffic of the periodic kinds that those rounds lack. Its idle rate can only be estimated.
@@ -244,7 +246,8 @@ impl TrafficMeter {
         let rest = self.rest.length(ending);
         let (rounds, length) = rest.and_then(|rest| self.rest.whole_rounds(rest)).unwrap_or_default();
         let rest_node_time = u128::from(length) * u128::from(ending.running_count);
-        let mut split = TrafficSplit { rest_node_time, ..TrafficSplit::default() };
+        let mut split =
+            TrafficSplit { rest_node_time, may_hide_rounds: rest.is_none() && !self.is_quiescent, ..TrafficSplit::default() };
         let mut is_sending = rest.is_none();
         for (index, counts) in self.kinds.iter().chain([&self.syncs]).enumerate() {
             let is_periodic = self.is_periodic(counts, rest, ending);

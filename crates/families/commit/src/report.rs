@@ -16,6 +16,7 @@ use quorate::prelude::*;
 use quorate::registry::Nature;
 use quorate_engine::fault::timeline::Period;
 use quorate_engine::internal::{Doubt, HasAdditions, is_long_wait};
+use quorate_engine::outcome::StopReason;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::format_duration;
@@ -180,9 +181,11 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     let no_lists = "the workload has no lists; set object = \"list-append\"";
     report.judge(STRICT_SERIALIZABLE, check_history(&STRICT_SERIALIZABLE, ObjectType::ListAppend, no_lists));
 
+    // A blocked participant goes on asking, and a coordinator goes on retrying, even if the client has given up.
+    let is_open = |timeline: &Timeline| timeline.is_committed.is_none();
+    let is_retrying = report.outcome.stopped != StopReason::Quiet && costs.transactions.values().any(is_open);
     if let Some(headlines) = &mut report.outcome.additions_mut().headlines {
-        // A blocked participant goes on asking, even if its client has given up.
-        headlines.is_busy_at_end |= !undecided.is_empty();
+        headlines.is_busy_at_end |= is_retrying || !undecided.is_empty();
     }
     let is_committed = |tx: &TxId| costs.transactions.get(tx).is_some_and(|timeline| timeline.is_committed == Some(true));
     crate::propagation::add_waits(run, &mut report.outcome, is_committed);

@@ -149,7 +149,7 @@ impl<'r> HeadlineRun<'r> {
         let doubt = while_idle.map_or(overall, |rate| (rate - overall).abs().min(estimated));
         // What began only with the work may be its tail.
         let doubt = if part(early) == 0 { doubt.max(estimated) } else { doubt };
-        (rate, doubt * NOTABLE_SHARE_DIVISOR as f64 > rate || rate == 0.0 && overall > 0.0)
+        (rate, doubt * NOTABLE_SHARE_DIVISOR as f64 > rate || rate == 0.0 && (overall > 0.0 || traffic.may_hide_rounds))
     }
 
     fn idle_rate(&self, part: fn(Amount) -> u64) -> HeadlineValue {
