@@ -35,7 +35,7 @@ impl Replica {
         self.catch_up.heartbeat_offset = self.catch_up.heartbeat_offset % ctx.others().len() + 1;
         let peer = NodeId((ctx.node().0 + self.catch_up.heartbeat_offset) % ctx.nodes());
         if self.waits.patience_for(ctx.node()) > 0 {
-            self.waits.review_own_patience(ctx);
+            self.waits.review_own_patience(ctx, true);
         }
         let heartbeat = self.heartbeat(ctx);
         ctx.send(peer, heartbeat);

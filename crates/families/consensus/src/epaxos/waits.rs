@@ -70,7 +70,7 @@ impl Waits {
 
     /// Asks for two timeouts of a fast quorum: a large commit takes as long as the round before it. Ignores small changes, because
     /// each rise postpones recoveries. Returns whether there was one.
-    pub(super) fn review_own_patience(&mut self, ctx: Ctx<'_, '_>) -> bool {
+    pub(super) fn review_own_patience(&mut self, ctx: Ctx<'_, '_>, may_fall: bool) -> bool {
         let resend = ctx.options().resend;
         let heard = ctx.others().iter().filter(|peer| !self.silent.contains(peer));
         let mut timeouts = Vec::from_iter(heard.map(|peer| self.requests.timeout(ctx, peer, resend)));
@@ -78,7 +78,8 @@ impl Waits {
         timeouts.truncate(Quorums::of(ctx.nodes()).fast - 1);
         let needed = timeouts.last().filter(|timeout| **timeout > resend).map_or(0, |timeout| timeout.saturating_mul(2));
         let asked = self.patience_for(ctx.node());
-        !(asked / 2..=asked + asked / 4).contains(&needed) && self.set_patience(ctx.node(), needed)
+        let is_changed = needed > asked + asked / 4 || may_fall && needed < asked / 2;
+        is_changed && self.set_patience(ctx.node(), needed)
     }
 }
 
@@ -88,9 +89,9 @@ impl Replica {
         Message::Heartbeat { committed: self.instances.committed_prefix.clone(), patience }
     }
 
-    /// Call this when a round has outlasted `resend`.
+    /// Call this when a round has outlasted `resend`. The patience falls only with a heartbeat that tells of it.
     pub(super) fn ask_for_patience(&mut self, ctx: Ctx<'_, '_>) {
-        if self.waits.review_own_patience(ctx) {
+        if self.waits.review_own_patience(ctx, false) {
             let heartbeat = self.heartbeat(ctx);
             ctx.broadcast(heartbeat);
         }

@@ -44,6 +44,8 @@ struct Open {
     proposers: ChunkSet<NodeId>,
     /// A new message skips one tick, so that it waits for at least a full interval.
     is_due: bool,
+    /// The ticks since the last request at which it was not yet overdue.
+    skipped_ticks: u32,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -58,7 +60,7 @@ type Ctx<'a> = Context<'a, Process>;
 
 impl Open {
     fn new(envelope: Envelope, proposal: Priority) -> Open {
-        Open { envelope, highest: proposal, proposers: ChunkSet::new(), is_due: false }
+        Open { envelope, highest: proposal, proposers: ChunkSet::new(), is_due: false, skipped_ticks: 0 }
     }
 
     /// The sender awaits the missing proposals, and a receiver the agreed number.
@@ -96,7 +98,9 @@ impl Process {
 
     /// Sends the request of an open message to all that owe an answer.
     fn ask(&mut self, ctx: &mut Ctx<'_>, id: MessageId, is_repeat: bool) {
-        let peers = self.open[&id].awaited(ctx);
+        let open = self.open.get_mut(&id).expect("the message is open");
+        open.skipped_ticks = 0;
+        let peers = open.awaited(ctx);
         let note = if is_repeat { Resends::repeated } else { Resends::sent };
         for peer in &peers {
             note(self.resends(ctx, id), ctx, *peer, id, ctx.options().resend_interval);
@@ -107,7 +111,22 @@ impl Process {
     fn repeat_if_overdue(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
         let mut peers = self.open[&id].awaited(ctx);
         peers.retain(|peer| self.resends(ctx, id).try_resend(ctx, *peer, id, ctx.options().resend_interval));
+        let open = self.open.get_mut(&id).expect("the message is open");
+        let waited = u64::from(open.skipped_ticks).saturating_mul(ctx.options().resend_interval);
+        let is_skipped = peers.is_empty() && id.origin != ctx.node();
+        open.skipped_ticks = if is_skipped { open.skipped_ticks + 1 } else { 0 };
+        if is_skipped && waited >= self.longest_agreement(ctx) {
+            return self.ask(ctx, id, true);
+        }
         ctx.repeating(|ctx| self.open[&id].ask(ctx, peers));
+    }
+
+    /// An agreed number also waits for nodes that are down, which would make the links seem slow for long after. Without faults, it
+    /// takes at most two of this node's slowest round trips.
+    fn longest_agreement(&self, ctx: &mut Ctx<'_>) -> u64 {
+        let least = ctx.options().resend_interval;
+        let unmeasured = Resends::<MessageId>::default().timeout(ctx, ctx.node(), least);
+        ctx.others().iter().map(|peer| 2 * self.copies.timeout(ctx, peer, least)).fold(unmeasured, u64::max)
     }
 
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
