@@ -43,3 +43,8 @@ export function suggestionsOf(text) {
     return flags && !flags.seeds ? [{ set: flags.set, note: notes.filter(Boolean).join(' '), seed: flags.seed }] : [];
   });
 }
+
+/** @param {string} text What a scenario that is meant to be steered asks for: the comment below its `quorate playground` command. */
+export function taskOf(text) {
+  return text.match(/^# .*`quorate playground .*\r?\n((?:# \S.*\r?\n)+)/m)?.[1].replace(/^# /gm, '').trim();
+}

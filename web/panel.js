@@ -1,6 +1,6 @@
 // The left side of the page: the heading, the lesson, the controls, the text, and the list of changes.
 
-import { suggestionsOf } from './commands.js';
+import { suggestionsOf, taskOf } from './commands.js';
 import { Controls } from './controls.js';
 import { byId, element, fill, showTabs } from './dom.js';
 import { showProblems, showText } from './editor.js';
@@ -34,7 +34,7 @@ export class Panel {
     for (const name of ['lesson', 'controls', 'text']) byId(name).hidden = name !== selected;
     byId('main').dataset.panel = selected;
     if (lesson) this.#showLesson(lesson, state.step);
-    else if (builtIn) this.#showHeading(state.scenario, builtIn.summary, builtIn.teaches);
+    else if (builtIn) this.#showHeading(state.scenario, builtIn.summary, builtIn.teaches, builtIn.text);
     else if (!byId('eyebrow').textContent) this.#showHeading('scenario', 'A shared scenario');
     const text = state.text ?? builtIn?.text;
     byId('source').readOnly = text === undefined;
@@ -45,8 +45,9 @@ export class Panel {
   /** Shows what the simulator found in the text. */
   showScenario({ name, summary, teaches, controls }) {
     const { lesson, scenario, text } = this.#state;
-    if (!lesson) this.#showHeading(text === undefined ? scenario : `${scenario ?? name}, edited`, summary || name, teaches);
-    const suggestions = suggestionsOf(this.#library.scenarios.get(scenario)?.text ?? '');
+    const original = this.#library.scenarios.get(scenario)?.text ?? '';
+    if (!lesson) this.#showHeading(text === undefined ? scenario : `${scenario ?? name}, edited`, summary || name, teaches, text ?? original);
+    const suggestions = suggestionsOf(original);
     const suggestion = ({ set, seed, note }) => {
       const onclick = () => this.#actions.change({ set, seed });
       return element('button', { onclick }, note && element('span', note), element('code', set.join('  ')));
@@ -55,10 +56,13 @@ export class Panel {
     showProblems([]);
   }
 
-  #showHeading(eyebrow, title, teaches) {
+  /** What a scenario teaches would give away the answer to its task, so it is folded then. */
+  #showHeading(eyebrow, title, teaches, text = '') {
+    const task = taskOf(text), open = byId('teaches').querySelector('details')?.open && byId('eyebrow').textContent === eyebrow;
     fill(byId('eyebrow'), eyebrow);
     fill(byId('title'), title);
-    fill(byId('teaches'), teaches);
+    fill(byId('task'), task);
+    fill(byId('teaches'), task && teaches ? element('details', { open: open || null }, element('summary', 'What this shows'), teaches) : teaches);
     document.title = `${this.#state.lesson ? title : eyebrow} · quorate playground`;
   }
 

@@ -2,7 +2,7 @@
 
 import { copyText, element, picture, saveButton } from './dom.js';
 import { distribution, seedGrid } from './seeds.js';
-import { steeringCard, steeringRow } from './steering.js';
+import { steeringCard, steeringHint } from './steering.js';
 import { markRow, synopsisRows } from './viewer/marks.js';
 
 const capitalise = (text) => text[0].toUpperCase() + text.slice(1);
@@ -25,7 +25,7 @@ export function verdictBanner({ run, seeds, scenario, seedVerdicts }, { reveal, 
   return element('div.card.marks.verdict', synopsisRows(run.synopsis, reveal),
     run.synopsis.isFailureExcused ? markRow('Verdict', 'limited', `Failed, only because the scenario expects more than is promised here: ${reason}`)
       : markRow('Verdict', verdict === 'held' && isStuck ? 'tolerated' : verdict, text),
-    (undo || run.changes) && steeringRow(run.changes, buttons));
+    (undo || run.changes) && steeringHint(run.changes && buttons));
 }
 
 /** `hint` goes below the verdict. `baseline` has the metrics of a pinned run. `fetchPart` asks the simulator for more. */

@@ -1,11 +1,10 @@
 // Shows how a run was steered, and what that has changed.
 
 import { element } from './viewer/elements.js';
-import { markRow } from './viewer/marks.js';
 import { formatTime, parseTime } from './viewer/time.js';
 
 /** @typedef {{ name: string, before: string | null, after: string | null }} Change */
-/** @typedef {{ sentence: string, verdict: string, metrics: Change[], notes: string[] }} Changes */
+/** @typedef {{ verdict: string, metrics: Change[], notes: string[] }} Changes */
 
 /** @param {string} intervention As in the address: an entry of `steps`, `faults` or `sends`, in JSON. */
 export const timeOf = (intervention) => parseTime(JSON.parse(intervention).at);
@@ -27,10 +26,8 @@ function describe(intervention) {
   return `${formatTime(parseTime(at))}: ${phrases[action]?.() ?? `${action} key ${value} at n${to}`}`;
 }
 
-/** @type {(changes: Changes | null, buttons: unknown) => HTMLElement} */
-export const steeringRow = (changes, buttons) => (changes
-  ? markRow('Steering', 'steered', changes.sentence, buttons)
-  : markRow('Steering', 'not-judged', 'none yet: pick a moment and a node, and use the buttons below the diagram'));
+/** @type {(buttons: unknown) => HTMLElement} */
+export const steeringHint = (buttons) => element('p.hint.steering-hint', buttons || 'To steer, pick a moment and a node, and use the buttons below the diagram.');
 
 /** @type {(interventions: string[], verdict: string, changes: Changes) => HTMLElement} */
 export function steeringCard(interventions, verdict, { metrics, notes, verdict: before }) {

@@ -107,7 +107,6 @@ await test('first screen: depose a leader', async () => {
   await press(page, row(page, 'n0'));
   await press(page, 'Cut off');
   const [, leader] = (await mark(page, 'Progress')).match(/(n[12]) became leader at \S+, after n0/) ?? assert.fail(await mark(page, 'Progress'));
-  assert.match(await mark(page, 'Steering'), /a leader is missing for \d/);
   await stepTo(page, new RegExp(`${leader} .*became the leader`));
   assert.match(await row(page, leader).innerText(), /leader/);
   assert.match(await page.innerText('.timers'), /Fire .* \(\d+ ms left\)/);
@@ -157,5 +156,20 @@ await test('first screen: a failed mark leads to its moment', async () => {
     await page.locator('[data-mark=Safety].failed button').click();
     await drawn(page);
     assert.match(await sentence(page), /^6.003 s n2 .*atomic-agreement is violated/);
+  }
+});
+
+await test('first screen: the task, on a phone', async () => {
+  const [address, phone] = [await serve(), { width: 390, height: 664 }];
+  for (const family of ['commit', 'crdt', 'gossip', 'order', 'paxos', 'raft']) {
+    const page = await open(`${address}#scenario=${family}/by-hand`, { viewport: phone });
+    await page.screenshot({ path: `${folder}/phone-${family}.png` });
+    assert.match(await page.innerText('#task'), /^(Crash|Delay|Lose|Cut) /);
+    assert.equal(await page.innerText('#teaches'), 'What this shows');
+    const bar = await page.locator('#status').boundingBox() ?? assert.fail();
+    for (const part of ['#task', '.stage', '.transport', '.sentence']) {
+      const { y, height } = await page.locator(part).boundingBox() ?? assert.fail();
+      assert.ok(y + height <= bar.y, `${family}: ${part} ends at ${y + height}`);
+    }
   }
 });

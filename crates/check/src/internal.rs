@@ -7,3 +7,12 @@ pub use crate::linearizable::refute::observes_unwritten_zero;
 pub fn find_disorder(run: &crate::order::Run<'_>, order: crate::order::Property, name: fn(u64) -> String) -> Option<String> {
     crate::order::find_disorder(run, order, name)
 }
+
+/// Like [`crate::order::judge`].
+pub fn judge_deliveries(
+    run: &crate::order::Run<'_>,
+    properties: &[crate::order::Property],
+    name: fn(u64) -> String,
+) -> crate::Verdict {
+    crate::order::judge_with_names(run, properties, name)
+}

@@ -270,10 +270,9 @@ fn a_check_that_newly_fails_is_a_regression() {
     assert_contains(&output.stdout, &["2 regression", "REGRESSION no-lost-update is violated in 1 of 4 runs", "first seed 4"]);
     assert_eq!(["diff b a", "diff b b"].map(|line| run(&folder, line).status), [0, 0]);
     let checked = run(&folder, &format!("check {scenario} --against a --set variant=wall-clock"));
-    assert_contains(
-        &checked.stdout,
-        &["FAIL no check newly fails  observed converges in 1 of 4", "; no-lost-update in 1 of 4 runs"],
-    );
+    assert_eq!((checked.status, checked.stdout.matches("FAIL converges").count()), (1, 1), "{}", checked.stdout);
+    let checked = run(&folder, &format!("check {scenario} --against a --set variant=wall-clock --format json"));
+    assert_contains(&checked.stdout, &["no check newly fails", "converges in 1 of 4", "; no-lost-update in 1 of 4 runs"]);
 }
 
 #[test]

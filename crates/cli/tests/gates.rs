@@ -114,7 +114,7 @@ fn a_scenario_without_a_base_is_checked_alone() {
         "{}",
         output.stdout
     );
-    assert_contains(&output.stdout, &["PASS converges", "1 not compared"]);
+    assert_contains(&output.stdout, &["PASS 3 built-in checks", "1 not compared"]);
 }
 
 #[test]

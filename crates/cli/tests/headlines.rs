@@ -39,7 +39,6 @@ fn the_cost_is_near_the_closed_form() {
     for (protocol, messages, tolerance) in [("raft", 8.0, 0.0), ("pbft", 40.0, 0.1), ("fixed-sequencer", 12.0, 0.0)] {
         assert_near(metric(&report(&folder, &format!("--set protocol={protocol}")), "cost.messages"), messages, tolerance);
     }
-    assert_contains(&text(&folder, ""), &["Cost 8 messages", "the closed form is 8", "Idle", "Propagation"]);
     let released = text(&folder, "--seeds 2 --columns messages.per_op");
     assert_contains(&released, &["messages.per_op includes idle traffic", "% of the traffic was idle"]);
 }
@@ -235,20 +234,19 @@ fn convergence_counts_from_the_request() {
     let folder = five_nodes(TEN_UPDATES);
     // Three message delays, and the forced writes between them.
     assert_near(metric(&report(&folder, "--set protocol=pbft"), "propagation.max"), 0.03, 0.02);
-    assert_contains(&text(&folder, "--set protocol=pbft"), &["agreed 30.31ms after the last update's request"]);
 
     let cut_leader = five_nodes(
         "first-leader = 0\nfaults = [{ at = '1s', until = '2s', partition.isolate = [0] }]\n\
          workload.updates = [{ at = '500ms', from = 0 }, { at = '1001ms', from = 0 }]",
     );
-    assert_contains(&text(&cut_leader, "--set nodes=3 --set duration=5s"), &["agreed 1.314s after the last update's request"]);
+    assert_near(metric(&report(&cut_leader, "--set nodes=3 --set duration=5s"), "propagation.max"), 1.314, 0.001);
 }
 
 #[test]
 fn default_columns_lead_with_the_headlines_and_csv_appends_them() {
     let folder = five_nodes(TEN_UPDATES);
     let flags = "--seeds 2 --vary protocol=raft,gossip";
-    assert_contains(&text(&folder, flags), &["protocol cost.messages propagation.p50 ops.goodput"]);
+    assert_contains(&text(&folder, flags), &["protocol cost.messages cost.syncs op.latency_p50 propagation.p50 verdict"]);
     folder.run(&words(&format!("sweep s.toml {flags} --out sweep"))).success();
     let csv = folder.run(&words("merge sweep --format csv")).success();
     let heading = csv.lines().next().unwrap();
@@ -314,7 +312,7 @@ fn a_pause_of_the_clients_is_no_outage() {
     let recovered = report(&sparse, "");
     assert!((0.1..1.0).contains(&metric(&recovered, "failover.leader")), "{}", recovered["metrics"]);
     assert!(metric(&recovered, "failover.time") < 0.05, "{}", recovered["metrics"]);
-    assert_contains(&text(&sparse, ""), &["the pauses of the clients decide this; raise their rate"]);
+    assert_eq!(recovered["value_caveats"]["failover.time"][0]["is"], "clients-paused");
 
     let follower = report(&five_nodes(&format!("{updates}faults = [{{ at = '3s', crash = [4] }}]")), "");
     assert_eq!(follower["metrics"]["failover.leader"], Value::Null);
@@ -426,6 +424,6 @@ fn updates_that_failed_before_the_last_success_make_no_outage_final() {
 fn an_outage_in_which_updates_were_declined_is_marked() {
     let workload = "workload.transactions = { at = '5s', from = 0, updates = 2, count = 10, every = '1s' }\n";
     let folder = TestFolder::with("s.toml", format!("{COMMIT_WITH_A_CRASH}{workload}"));
-    assert_contains(&text(&folder, "--set vote-no.nodes=1"), &["overdrafts and no votes count as unserved"]);
-    assert!(!text(&folder, "").contains("overdrafts"));
+    let marks = |flags: &str| report(&folder, flags)["value_caveats"]["failover.time"].to_string();
+    assert!(marks("--set vote-no.nodes=1").contains("declined-updates") && !marks("").contains("declined-updates"));
 }

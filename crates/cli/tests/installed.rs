@@ -11,7 +11,7 @@ fn built_in_scenarios_and_tables_run_in_an_empty_folder() {
         let report = folder.json(&["run", name]);
         assert_eq!(report["digest"], json(&["run", &scenario(file), "--format", "json"])["digest"]);
     }
-    assert!(folder.run(&["run", "gossip/push"]).stdout.contains("quorate run gossip/push --seed"));
+    assert!(folder.run(&["run", "gossip/push"]).stdout.contains("quorate report gossip/push --seed"));
     assert!(folder.run(&["table", "split-votes", "--seeds", "1"]).stdout.contains("split"));
     assert!(folder.run(&["list", "tables"]).stdout.contains("raft-elections"));
     folder.write("mine.toml", folder.run(&["show", "gossip/push"]).stdout);

@@ -146,7 +146,7 @@ fn reports_say_what_a_verdict_rests_on() {
             0,
             &["HELD (no answer)", "workflows-close (the partition {0..2} | {2..4} at 2s lasts until the end)"],
         ),
-        (converges, 0, &["converges (the partition"]),
+        (converges, 0, &["while n0 and n1 are cut off"]),
         (&format!("{converges} --set expect.c=converges"), 1, &["converges is violated", "{2..4} at 2s lasts until the end"]),
         (&format!("{converges} --set expect.c=convergence.time<=1s"), 1, &["Obstacle the partition {0..2} | {2..4} at 2s"]),
         (&format!("{converges} --set expect.c=convergence.time<=1s --seeds 3"), 1, &["{2..4} at 2s lasts until the end"]),

@@ -30,7 +30,7 @@ fn a_request_that_waits_for_the_heal_is_not_answered_by_the_minority() {
     let folder = scenario(CUT_OFF_LEADER);
     assert_contains(&text(&folder, "run s.toml --full"), &["minority (0-1) answered 0 of 1; majority (2-4) answered 1 of 1"]);
     assert_contains(&text(&folder, "trace s.toml --to svg"), &["write 2: ok at n"]);
-    assert_contains(&text(&folder, "run s.toml"), &["a leader again after 208.8ms"]);
+    assert_contains(&text(&folder, "run s.toml"), &["without a leader 208.8ms"]);
 }
 
 #[test]
@@ -41,14 +41,14 @@ nodes = 3
 protocol = "register"
 workload.updates = { at = "1s", from = 2 }"#,
     );
-    assert_contains(&text(&folder, "run s.toml"), &["1 in total: 1 ok; 1 redirected"]);
-    assert!(!text(&folder, "run s.toml --set workload.updates.from=0").contains("redirected"));
+    assert_contains(&text(&folder, "run s.toml --full"), &["1 in total: 1 ok", "1 redirect"]);
+    assert!(!text(&folder, "run s.toml --full --set workload.updates.from=0").contains("1 redirect"));
 }
 
 #[test]
 fn an_update_that_a_cut_off_replica_lacks_is_not_simply_called_lost() {
     let lasting = text(&scenario(CUT_OFF_LEADER), "run s.toml --set faults=[{at='1s',partition={isolate=4}}]");
-    assert_contains(&lasting, &["updates.lost 1 (or only held up by a fault"]);
+    assert!(lasting.contains("n4 lacks at least 1 update while it is cut off") && !lasting.contains("lost"), "{lasting}");
     let healed = text(&scenario(DEPOSED_PRIMARY), "run s.toml");
     assert!(healed.contains("updates.lost") && !healed.contains("held up"), "{healed}");
 }
@@ -73,7 +73,7 @@ faults = [{ at = "4s", for = "1s", crash = 0 }, { at = "4500ms", wipe = 0 }]"#,
 fn a_share_of_no_runs_or_of_all_has_an_interval() {
     // Clopper-Pearson for 5 of 5 begins at 0.025^(1/5) = 0.4782.
     let table = text(&scenario(CUT_OFF_LEADER), "run s.toml --seeds 5 --columns rate(ops.ok>3),rate(ops.ok<=3)");
-    assert_contains(&table, &["0 [0, 0.5218]", "1 [0.4782, 1]"]);
+    assert_contains(&table, &["0 [0, 0.53]", "1 [0.47, 1]"]);
 }
 
 #[test]
@@ -100,11 +100,8 @@ workload.clients = [{ at = "1s", until = "5s", rate = "50/s", timeout = "1s" }, 
     );
     let gap = metrics(&folder, "")["availability.longest_gap"].as_f64().unwrap();
     assert!((1.8..3.1).contains(&gap), "{gap}");
-    assert!(!text(&folder, "run s.toml").contains("to the end"));
-    assert_contains(
-        &text(&folder, "run s.toml --set faults=[{at='3s',crash='all'}]"),
-        &["no operation succeeded from 3", "to the end"],
-    );
+    assert!(!text(&folder, "run s.toml").contains("until the end"));
+    assert_contains(&text(&folder, "run s.toml --set faults=[{at='3s',crash='all'}]"), &["without service until the end"]);
 }
 
 #[test]

@@ -83,13 +83,13 @@ fn every_protocol_places_its_first_leader_or_says_why_not() {
     let folder = folder();
     let mut placing = Vec::new();
     for protocol in protocols() {
-        let output = run(&folder, &format!("lan.toml --set protocol={protocol} --set first-leader=1"));
+        let output = run(&folder, &format!("lan.toml --set protocol={protocol} --set first-leader=1 --full"));
         if output.status == 2 {
             check(&output, 2, &["first-leader: ", "remove this key"]);
         } else if !output.stderr.is_empty() {
             check(&output, 0, &[&format!("first-leader: {protocol} ignores this key")]);
         } else {
-            assert_contains(&collapse_whitespace(&output.success()), &["; first leader n1 "]);
+            assert_contains(&collapse_whitespace(&output.success()), &["First leader: n1 "]);
             placing.push(protocol);
         }
     }
@@ -99,8 +99,8 @@ fn every_protocol_places_its_first_leader_or_says_why_not() {
         words(effort("raft hotstuff", expected)).into_iter().find(|name| !placing.iter().any(|other| other == name)),
         None
     );
-    let view_server = "lan.toml --set protocol={primary-backup={failover='view-server'}} --set first-leader=3";
-    assert_reports(&folder, view_server, "; first leader n3 ");
+    let view_server = "lan.toml --set protocol={primary-backup={failover='view-server'}} --set first-leader=3 --full";
+    assert_reports(&folder, view_server, "First leader: n3 ");
 }
 
 /// Singapore needs 176 ms to reach a majority, and the shortest election timeout is 150 ms.
@@ -110,8 +110,8 @@ fn a_distant_first_leader_wins_despite_short_timeouts_and_losses() {
     for protocol in ["raft", "multi-paxos"] {
         let placed = format!("wan.toml --set protocol={protocol} --set first-leader=singapore");
         for seed in 1..=effort(1, 5) {
-            let lossy = format!("{placed} --set network.loss=0.1 --set protocol.{protocol}.reads=lease --seed {seed}");
-            assert_reports(&folder, &lossy, "; first leader n2 in singapore ");
+            let lossy = format!("{placed} --set network.loss=0.1 --set protocol.{protocol}.reads=lease --seed {seed} --full");
+            assert_reports(&folder, &lossy, "First leader: n2 in singapore ");
         }
         let crashed = format!("{placed} --set faults=[{{at='0s',crash=2}}]");
         assert_reports(&folder, &crashed, ", although first-leader names n2 in singapore ");

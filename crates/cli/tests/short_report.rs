@@ -70,8 +70,8 @@ fn part_names(report: &Value) -> Vec<&str> {
 fn failed_operations_appear_over_many_seeds() {
     let scenario = "duration = \"2s\"\nnodes = 2\nprotocol = \"local\"\nfaults = [{ at = \"1ms\", crash = 1 }]\n\
         workload.reads = [{ at = \"1s\", from = 0, count = 3, every = \"1ms\" }, { at = \"1s\", from = 1 }]";
-    assert_contains(&summary(scenario, "--seeds 3"), &["Operations 4 a run, 1 (25 %) not ok: 1 refused; availability 0.75"]);
-    assert_contains(&summary(scenario, "--seeds 3 --set faults=[]"), &["Operations 4 a run, all ok"]);
+    assert_contains(&summary(scenario, "--seeds 3"), &["In the mean run, 3 operations succeeded and 1 got a refusal."]);
+    assert_contains(&summary(scenario, "--seeds 3 --set faults=[]"), &["In the mean run, 4 operations succeeded."]);
 }
 
 #[test]
@@ -174,12 +174,12 @@ workload.clients = [{ count = 3, at = "2s", until = "3s", every = "50ms", timeou
 #[test]
 fn a_workflow_says_that_every_attempt_timed_out() {
     let text = summary(SLOW_STEP, "");
-    assert_contains(&text, &["UNDECIDED", "every attempt of activity 0 timed out (12 so far", "workflow.double_charges 11"]);
+    assert_contains(&text, &["UNDECIDED", "every attempt of activity 0 timed out (12 so far", "workflow.double_charges is 11"]);
     assert!(!text.contains("too short"), "{text}");
     let limited = summary(SLOW_STEP, "--set protocol.workflow.maximum-attempts=3 --seeds 2");
-    assert_contains(&limited, &["Harm workflow.failed 1, workflow.double_charges 2, workflow.every_attempt_timed_out 1"]);
+    assert_contains(&limited, &["workflow.failed is 1", "workflow.double_charges is 2", "workflow.every_attempt_timed_out is 1"]);
     let enough_time = summary(SLOW_STEP, "--set protocol.workflow.start-to-close-timeout=3s");
-    assert!(!enough_time.contains("Harm") && !enough_time.contains("timed out"), "{enough_time}");
+    assert!(!enough_time.contains("Observed") && !enough_time.contains("timed out"), "{enough_time}");
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn harm_appears_although_most_runs_have_none() {
     let scenario = SLOW_STEP.replace("\"1999ms\"", "{ exponential = { mean = \"1s\" } }");
     let charges = &json(&scenario, "--seeds 40")["metrics"]["workflow.double_charges"];
     assert!(charges["p50"] == 0 && charges["max"].as_f64() > Some(0.0), "{charges}");
-    assert_contains(&summary(&scenario, "--seeds 40"), &["Harm workflow.double_charges 0.", "(mean; up to "]);
+    assert_contains(&summary(&scenario, "--seeds 40"), &["workflow.double_charges is 0.", "(mean; up to "]);
 }
 
 /// No message arrives. Some seeds draw no update, so `converges` has nothing to judge in them.

@@ -30,15 +30,16 @@ fn lines(folder: &TestFolder, arguments: &str) -> Vec<Value> {
 }
 
 #[test]
-fn the_manual_and_the_exercises_show_the_actual_outcomes() {
+fn the_manual_and_the_exercises_show_the_actual_outcomes_and_reports() {
     let files = Regex::new(r"```toml\n# (\S+)\n([^`]+)```").unwrap();
     let commands = Regex::new(r"(```sh\nquorate (.+)\n```[^`]+```text\n)[^`]*").unwrap();
     for page in
-        ["crates/cli/tests/data/outcomes.md", "docs/state.md", "docs/course/puzzles.md"].map(|page| common::root().join(page))
+        ["crates/cli/tests/data/outcomes.md", "crates/cli/tests/data/reports.md", "docs/state.md", "docs/course/puzzles.md"]
+            .map(|page| common::root().join(page))
     {
         let (folder, written) = (TestFolder::new(), std::fs::read_to_string(&page).unwrap());
         files.captures_iter(&written).for_each(|file| folder.write(&file[1], &file[2]));
-        let run = |found: &Captures<'_>| found[1].to_string() + &folder.run_line(&found[2]).success();
+        let run = |found: &Captures<'_>| found[1].to_string() + &folder.run_line(&found[2]).stdout;
         common::assert_golden(&page, &commands.replace_all(&written, run));
     }
 }

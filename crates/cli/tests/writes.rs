@@ -104,7 +104,7 @@ fn validate_and_run_describe_the_workload() {
             "3 clients (75 % reads, 25 % updates), 0s to 2s, 40/s; 15 keys",
         ),
     ] {
-        for command in ["validate s.toml", "run s.toml"] {
+        for command in ["validate s.toml", "run s.toml --full"] {
             assert_contains(&collapse_whitespace(&folder(protocol, workload).run(&words(command)).stdout), &[line]);
         }
     }

@@ -70,6 +70,8 @@ pub struct OutcomeAdditions {
     pub lags: Vec<Lag>,
     /// The long doubts of running participants, and those that last until the end.
     pub doubts: Vec<Doubt>,
+    /// What the family says about the final states, as a clause in the present tense. Only a run with evidence has it.
+    pub ending: Option<String>,
     /// The roles that the protocol gave its nodes without the scenario's `roles`, for pictures.
     pub implied_roles: Roles,
     /// The answer to each of the run's queries about events.

@@ -104,6 +104,11 @@ pub fn state_log(trace: &crate::trace::Trace) -> Option<&StateLog> {
     trace.state_log.as_deref()
 }
 
+/// The number of events that precede one of the trace's faults.
+pub fn events_before_fault(trace: &crate::trace::Trace, (at, fault): &(crate::Time, crate::fault::Fault)) -> usize {
+    trace.events_before_fault(*at, fault)
+}
+
 /// Keeps the changes of state in step with events that have been removed. `new_index` maps the old index of an event.
 pub fn renumber_states(trace: &mut crate::trace::Trace, new_index: &dyn Fn(u32) -> Option<u32>) {
     if let Some(log) = trace.state_log.as_mut().map(std::rc::Rc::make_mut) {

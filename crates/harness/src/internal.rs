@@ -10,6 +10,10 @@ pub use crate::compat::validation::validate_job;
 pub use crate::compat::values::{Attachment, attachment, attachment_mut, request_bodies, set_request_bodies};
 pub use crate::compat::verdict_text::finding_behind;
 pub use crate::dense_map::{DenseKey, DenseMap};
+pub use crate::endings::{
+    counted, describe_leftovers, describe_reads, final_values, group_nodes, join_with_and, name_nodes, nodes_with_verb,
+    report_ending, with_exception,
+};
 pub use crate::entry::Launcher;
 pub use crate::entry::{Entry, find_entry, registered_entry};
 pub use crate::fingerprint::{Fingerprint, run_with_fingerprints};

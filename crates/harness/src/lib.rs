@@ -21,6 +21,8 @@ pub mod derived;
 pub mod disk_watch;
 #[doc(hidden)]
 pub mod draws;
+#[doc(hidden)]
+mod endings;
 mod entry;
 pub mod extension;
 mod family;
@@ -33,7 +35,6 @@ pub mod history;
 #[doc(hidden)]
 pub mod hosted;
 mod initial;
-#[doc(hidden)]
 pub mod internal;
 pub mod invariants;
 pub mod journal;

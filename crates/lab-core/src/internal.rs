@@ -32,7 +32,7 @@ pub use crate::outcomes::{OutcomeQuestion, warn_of_retry};
 use crate::plan::Plan;
 pub use crate::report::data_files::{data_files_json, describe_data_files};
 pub use crate::report::steps::{describe_steps, describe_steps_of_seed};
-pub use crate::report::synopsis::{Grade, Statement, Synopsis, describe_change};
+pub use crate::report::synopsis::{Grade, Statement, Synopsis};
 pub use crate::report::workload::{describe_workload, workload_json};
 pub use crate::run::diagnosis::DiagnosisTally;
 pub use crate::run::launcher::with_launched_job;

@@ -224,7 +224,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
             assert_eq!(Vec::from_iter(other.for_seed(seed).options.iter_all()), Vec::from_iter(drawn.options.iter_all()));
         }
         assert_eq!(run_seed_result(&plan, seed).unwrap(), report.brief());
-        assert!(report.to_summary(Style::Plain).contains(&format!("batching, {} node", drawn.nodes)));
+        assert!(report.to_summary(Style::Plain).contains(&format!("batching ran on {} node", drawn.nodes)));
         assert_eq!(report.to_json()["drawn"].as_array().map_or(0, Vec::len), drawn.drawn_values().len());
         if seed % 4 == 1 {
             assert_eq!(simulate(&undrawn, seed).unwrap().digest, report.outcome.digest);

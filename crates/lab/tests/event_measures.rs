@@ -290,7 +290,7 @@ fn the_short_report_shows_the_spread_and_the_limits_of_after_heal() {
         .unwrap();
     let run = run_seed(&plan, 1, Verify::IfExpected).unwrap();
     let fact = |label| run.overview().facts.into_iter().find(|(other, _)| *other == label).expect(label).1;
-    assert!(fact("Propagation").contains(&format!("at most {} ", run.expectations[0].observed)), "{}", fact("Propagation"));
+    assert!(fact("Propagation").contains(&format!("longest {} ", run.expectations[0].observed)), "{}", fact("Propagation"));
     assert!(fact("Note").contains("at 4s, and updates went on until 4.46"), "{}", fact("Note"));
 }
 

@@ -2,7 +2,7 @@
 
 use crate::one_seed::formatted_metrics;
 use crate::scenario::Steering;
-use quorate_lab::internal::{describe_change, describe_steps};
+use quorate_lab::internal::describe_steps;
 use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed};
 use serde_json::{Value, json};
 
@@ -16,7 +16,6 @@ pub(crate) fn changes(steering: &Steering, steered: &RunReport<'_>) -> Result<Va
     let steps = describe_steps(steered.plan, &steered.outcome).map(|steps| format!("Steps: {steps}."));
     Ok(json!({
         "verdict": unsteered.verdict.name(),
-        "sentence": describe_change(&unsteered, steered),
         "metrics": Vec::from_iter(metrics),
         "notes": Vec::from_iter(steering.notes.iter().chain(&steps)),
     }))

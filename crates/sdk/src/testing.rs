@@ -176,5 +176,5 @@ fn expect_success<T>(result: Result<T, CliError>) -> T {
 }
 
 fn describe(checked: &[CheckedFile]) -> String {
-    print::text(checked, &VerdictCounts::of(checked))
+    print::text(checked, &VerdictCounts::of(checked), false)
 }

@@ -9,7 +9,7 @@ import { formatTime } from './time.js';
  */
 
 /** @type {Record<string, string>} */
-const SYMBOLS = { held: '✓', tolerated: '✓', limited: '!', failed: '✕', undecided: '?', 'not-judged': '–', steered: '▾' };
+const SYMBOLS = { held: '✓', tolerated: '✓', limited: '!', failed: '✕', undecided: '?', 'not-judged': '–' };
 
 /** @type {(label: string, grade: string, text: string, ...buttons: unknown[]) => HTMLElement} */
 export const markRow = (label, grade, text, ...buttons) => element(`div.mark.${grade}`, { 'data-mark': label },

@@ -224,7 +224,7 @@ fn check_mark(mark: &str, scenario: &str, set: &[&str], expected: &str) -> Optio
 #[test]
 fn a_blocked_commit_is_safe_but_makes_no_progress() {
     for (set, expected) in [
-        ("faults=[]", "held: 1 operation succeeded"),
+        ("faults=[]", "held: 1 transaction is committed; 1 operation succeeded"),
         ("faults=[{at='1003ms',crash=3}]", "failed: 3 participants are blocked and hold their locks while n3 is down"),
         (
             "faults=[{at='1003ms',crash='1..4'}]",
@@ -243,10 +243,10 @@ fn progress_names_who_waits() {
     for (set, expected, at_ms) in [
         (
             "faults=[{at='200ms',partition.isolate=2}]",
-            "limited: n2 lacks 1 update while it is cut off; 1 operation succeeded",
+            "limited: n2 lacks 1 update while it is cut off; 2 log entries are committed",
             500..521,
         ),
-        ("faults=[{at='200ms',crash=2}]", "held: the 2 live replicas have converged", 520..600),
+        ("faults=[{at='200ms',crash=2}]", "held: 2 log entries are committed and applied on all live nodes", 520..600),
         ("faults=[{at='200ms',crash='0..2'}]", "failed: no leader has been available since 200ms; n0 and n1 are down", 200..201),
         ("duration=530ms", "limited: n1 and n2 each lack 1 update when the run ends", 500..521),
     ] {
@@ -293,11 +293,4 @@ fn safety_has_its_reason_and_its_moment() {
     );
     assert_eq!(at, Some(6_003_000_000));
     check_mark("safety", "order/mutex-handover", &["faults=[{at='1ms',partition.isolate=1}]"], "not-judged");
-}
-
-#[test]
-fn one_sentence_says_what_steering_has_changed() {
-    let run = &ask("raft/by-hand", json!({ "steer": [r#"{"at":"1s","crash":0}"#] }))[1];
-    let expected = format!("now a leader is missing for {}", run["values"]["failover.leader"].as_str().unwrap());
-    assert_eq!(run["changes"]["sentence"], expected + ", and an update costs 11 messages instead of 4 messages");
 }

@@ -3,6 +3,7 @@
 
 use super::{ElementAnomaly, Stop, describe_known, describe_operation};
 use crate::budget::{Budget, Exhausted};
+use crate::describe::describe_time;
 use crate::final_reads::select::last_reads;
 use crate::history::{Answer, Call, FinalMarks, History, Init, Model, Operation, Value};
 use quorate_collections::ChunkMap;
@@ -123,12 +124,14 @@ impl ElementHistory {
         let end = response_time(&history.operations[index]);
         let first_add = self.elements.get(&value).and_then(|element| element.first_add);
         let Some(element) = self.elements.get_mut(&value).filter(|_| first_add.is_some_and(|requested| requested <= end)) else {
-            let reason = first_add
-                .map_or("it was never added".to_string(), |requested| format!("its addition was only requested at {requested}"));
+            let reason = first_add.map_or("it was never added".to_string(), |requested| {
+                format!("its addition was only requested at {}", describe_time(history, requested))
+            });
             let text = format!(
-                "operation {} returned {} at {end}, but {reason}",
+                "operation {} returned {} at {}, but {reason}",
                 describe_operation(history, index),
-                history.names.describe(value)
+                history.names.describe(value),
+                describe_time(history, end)
             );
             return Err(ElementAnomaly { name: "phantom", element: value, operations: vec![index], text });
         };

@@ -187,7 +187,7 @@ fn describe_known(history: &History, value: Value, element: &Element) -> String 
         Some(index) => format!(
             "{name} was present once operation {} completed at {}",
             describe_operation(history, index),
-            element.known_since.unwrap_or(0)
+            crate::describe::describe_time(history, element.known_since.unwrap_or(0))
         ),
         None => format!("{name} was present initially"),
     }

@@ -90,7 +90,11 @@ pub enum Property {
 
 /// Checks the properties in order and reports the first violation.
 pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
-    let deliveries = DeliveryIndex::new(run, |message| message.to_string());
+    judge_with_names(run, properties, |message| message.to_string())
+}
+
+pub(crate) fn judge_with_names(run: &Run<'_>, properties: &[Property], name: fn(u64) -> String) -> Verdict {
+    let deliveries = DeliveryIndex::new(run, name);
     if let Some(evidence) = properties.iter().find_map(|property| deliveries.find_violation(*property)) {
         return Verdict::Violation(evidence);
     }
@@ -211,7 +215,7 @@ impl<'a> DeliveryIndex<'a> {
                 && self.delivery_index(event.process, *slot).is_none()
         };
         let (_, Event { process, message, .. }, _) = self.events().find(is_undelivered)?;
-        Some(format!("validity: n{process} broadcast message {message} and never delivered it"))
+        Some(format!("validity: n{process} broadcast message {} and never delivered it", (self.name)(*message)))
     }
 
     fn find_agreement_violation(&self, scope: Scope) -> Option<String> {
@@ -226,7 +230,10 @@ impl<'a> DeliveryIndex<'a> {
             let (message, _, deliverer) =
                 required_messages.iter().find(|(_, slot, _)| self.delivery_index(*process, *slot).is_none())?;
             let crash_note = if self.correct.contains(deliverer) { "" } else { " before it crashed" };
-            Some(format!("agreement: n{deliverer} delivered message {message}{crash_note}, but n{process} never did"))
+            Some(format!(
+                "agreement: n{deliverer} delivered message {}{crash_note}, but n{process} never did",
+                (self.name)(*message)
+            ))
         })
     }
 
@@ -237,7 +244,7 @@ impl<'a> DeliveryIndex<'a> {
                 Some((sender, _)) => format!("n{sender} had not yet broadcast"),
                 None => "was never broadcast".to_string(),
             };
-            Some(format!("no creation: n{} delivered message {}, which {problem}", event.process, event.message))
+            Some(format!("no creation: n{} delivered message {}, which {problem}", event.process, (self.name)(event.message)))
         })
     }
 
@@ -247,7 +254,8 @@ impl<'a> DeliveryIndex<'a> {
             let Delivery { message, slot, .. } = list[repetition];
             let first_index = self.delivery_index(process, slot)?;
             Some(format!(
-                "no duplication: n{process} delivered message {message} twice, at positions {} and {}",
+                "no duplication: n{process} delivered message {} twice, at positions {} and {}",
+                (self.name)(message),
                 first_index + 1,
                 repetition + 1
             ))

@@ -147,7 +147,7 @@ fn probes_give_the_headline_measures() {
     let report = pushed(&parted, &format!("{PROBED} --format json")).json();
     assert_within(&report, "catchup.time", 0.16..0.183);
     assert_within(&report, "propagation.max", 0.86..0.883);
-    assert_says(&pushed(&parted, PROBED), 0, &["(catchup.time) * up to 20ms too high"]);
+    assert_eq!(report["qualifiers"]["catchup.time"], json!({ "is": "upper-bound", "resolution": 0.02 }));
     assert_says(&pushed(&PUSH.replace("'broadcast'", "'echo'"), PROBED), 2, &["no request of the workload echo returns"]);
 }
 

@@ -467,6 +467,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             state_difference: None,
             lags: world.convergence.lags(),
             doubts: Vec::new(),
+            ending: None,
             implied_roles: crate::roles::Roles::default(),
             late_responses: std::mem::take(&mut world.operations.late_responses),
             samples: world.finish_sampling(end.min(Time(world.run.duration))),

@@ -221,8 +221,17 @@ struct EventDetails {
     former_targets: Vec<FormerTarget>,
     /// When clients gave up on operations without a result.
     given_up: ChunkMap<OpId, Time>,
+    late_faults: Vec<LateFault>,
     log: Option<EventLog>,
     waits: Option<WaitGraph>,
+}
+
+/// A fault that followed other events of its instant, as one does that waits for a trigger.
+#[derive(Clone, PartialEq, Debug)]
+struct LateFault {
+    at: Time,
+    fault: Fault,
+    events_before: usize,
 }
 
 /// The state of a node at the start of a trace.
@@ -298,6 +307,15 @@ impl Trace {
     #[doc(hidden)]
     pub fn set_program_names(&mut self, names: ProgramNames) {
         self.program_names = Some(names);
+    }
+
+    pub(crate) fn events_before_fault(&self, at: Time, fault: &Fault) -> usize {
+        let late_faults = &self.details.late_faults;
+        let of_instant = late_faults[late_faults.partition_point(|late| late.at < at)..].iter().take_while(|late| late.at == at);
+        let within_instant = of_instant.filter(|late| late.fault == *fault).map(|late| late.events_before).next().unwrap_or(0);
+        let earlier = self.events.partition_point(|event| event.at < at);
+        // An excerpt has fewer events.
+        self.events.partition_point(|event| event.at <= at).min(earlier + within_instant)
     }
 
     pub(crate) fn retry_cause(&self, message: u32) -> Option<RetryCause> {

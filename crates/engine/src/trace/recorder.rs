@@ -7,7 +7,8 @@ use super::programs::ProgramDetails;
 use super::text::{LazyTexts, truncated_debug_text};
 use super::twins::TwinEvents;
 use super::{
-    EVENTS_MAX, EventDetails, InitialState, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, TracedOperation,
+    EVENTS_MAX, EventDetails, InitialState, LateFault, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection,
+    TracedOperation,
 };
 use crate::actor::{Actor, Fact};
 use crate::additions::HasAdditions;
@@ -107,6 +108,7 @@ pub(crate) struct Recording<A: Actor> {
     /// The current state of each node. Empty while all states are the default.
     current_states: Vec<StateSummary>,
     faults: Vec<(Time, Fault)>,
+    late_faults: Vec<LateFault>,
     twins: TwinEvents,
     added_causes: AddedCauses,
     /// What a byzantine node has changed in the message that it sends next.
@@ -142,6 +144,7 @@ impl<A: Actor> Recorder<A> {
                 initial_states: Vec::new(),
                 current_states: Vec::new(),
                 faults: Vec::new(),
+                late_faults: Vec::new(),
                 twins: TwinEvents::default(),
                 added_causes: AddedCauses::default(),
                 next_lie: None,
@@ -536,6 +539,8 @@ impl<A: Actor> Recording<A> {
         self.log(|log| log.add(at, LogEntry::ApplyingFault(Box::new(fault.clone()))));
         if self.faults.len() < FAULTS_MAX {
             self.faults.push((at, fault.clone()));
+            let events_before = self.events.len() - self.events.partition_point(|event| event.at < at);
+            self.late_faults.extend((events_before > 0).then(|| LateFault { at, fault: fault.clone(), events_before }));
         }
     }
 
@@ -595,6 +600,7 @@ impl<A: Actor> Recording<A> {
             blamed_operations: Vec::new(),
             details: Rc::new(EventDetails {
                 given_up,
+                late_faults: self.late_faults,
                 former_targets: outcome.additions().former_targets.clone(),
                 messages: LazyTexts::of_messages(self.messages),
                 client_messages: LazyTexts::new(self.client_messages),

@@ -8,6 +8,7 @@ use quorate::history;
 use quorate::internal::unless_measuring;
 use quorate::internal::{after_last_fault, without_repairs};
 use quorate::internal::{chain_length, omitting};
+use quorate::internal::{counted, join_with_and, report_ending};
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, judge_history};
 use quorate::liveness::count_unanswered;
 use quorate::measurements::{mean_of, metrics_as_json, ratio};
@@ -213,8 +214,28 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
         })
     });
     report.add_metrics(metrics);
+    report_ending(run, report, || describe_decisions(&costs));
     report.outcome.additions_mut().doubts = costs.notable_doubts;
     report.outcome.additions_mut().implied_roles = implied_roles(common.participant_count, A::deciders(run.options));
+}
+
+/// A transaction counts once, however many attempts it took.
+fn describe_decisions(costs: &Costs) -> Option<String> {
+    let mut decisions: ChunkMap<OpId, Option<bool>> = ChunkMap::new();
+    for (tx, timeline) in costs.transactions.iter() {
+        let decision = decisions.entry(tx.operation).or_insert(Some(false));
+        *decision = [Some(true), None]
+            .into_iter()
+            .find(|worst| [*decision, timeline.is_committed].contains(worst))
+            .unwrap_or(Some(false));
+    }
+    let mut clauses = Vec::new();
+    for (decision, state) in [(Some(true), "committed"), (Some(false), "aborted"), (None, "undecided")] {
+        let count = decisions.values().filter(|other| **other == decision).count();
+        let words = if clauses.is_empty() { ["transaction is", "transactions are"] } else { ["is", "are"] };
+        clauses.extend((count > 0).then(|| format!("{} {state}", counted(count, words))));
+    }
+    (!clauses.is_empty()).then(|| join_with_and(&clauses))
 }
 
 /// Empty if participants have the other role too.

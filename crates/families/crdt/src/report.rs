@@ -10,6 +10,7 @@ use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders,
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
 use quorate::internal::loss;
+use quorate::internal::{describe_reads, final_values, report_ending};
 use quorate::measurements::MetricSet;
 use quorate::measurements::{Measurements, mean_of};
 use quorate::registry::{CheckInfo, Report};
@@ -32,6 +33,7 @@ const SAMPLE_STATES_MAX: usize = 8;
 const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
+    report_ending(run, report, || describe_reads(final_values(run, "value")));
     let text_checker = TextChecker::default();
     report.judge(SPECIFICATION_CHECK, judge::check_specification(run, &text_checker));
     let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);

@@ -11,8 +11,10 @@
 use crate::MessageId;
 use quorate::internal::{DenseMap, judge_orders};
 use quorate::prelude::*;
-use quorate_check::order::{self, Action, Event, Process, Property, Run, Scope};
+use quorate_check::order::{Action, Event, Process, Property, Run, Scope};
 use quorate_engine::internal::DeliveryEvent;
+
+const NUMBERS_PER_ORIGIN: u64 = 10_000_000_000;
 
 /// An actor that broadcasts and delivers messages. Implementing this trait lets [`DeliveryMonitor`] check the actor.
 pub(crate) trait BroadcastActor: Actor {
@@ -280,7 +282,7 @@ pub(crate) fn check_history<A: BroadcastActor>(
             continue;
         }
         // The checker needs a single integer id. `id.number` is below 10^10, so the encoding is unique.
-        let message = u64::from(id.origin.0) * 10_000_000_000 + u64::from(id.number);
+        let message = u64::from(id.origin.0) * NUMBERS_PER_ORIGIN + u64::from(id.number);
         events_by_channel.entry(channel).or_default().push(Event { process: node.0, message, action });
     }
     for (channel, events) in &events_by_channel {
@@ -289,7 +291,10 @@ pub(crate) fn check_history<A: BroadcastActor>(
             |node: u32| correct_nodes.contains(&node) && A::delivers_channel(run.options, NodeId(node), node_count, *channel);
         let processes: Vec<Process> =
             (0..node_count).map(|process| Process { process, correct: must_deliver(process) }).collect();
-        let judge = |settled| order::judge(&Run { processes: &processes, events, settled }, properties);
+        let name = |message| format!("n{}#{}", message / NUMBERS_PER_ORIGIN, message % NUMBERS_PER_ORIGIN);
+        let judge = |settled| {
+            quorate_check::internal::judge_deliveries(&Run { processes: &processes, events, settled }, properties, name)
+        };
         let mut finding = judge(true).into_finding();
         if finding.status != quorate::judge::Status::Held {
             // A run that has not settled lacks only the deliveries that may still come.

@@ -185,11 +185,15 @@ impl ComparisonVerdict {
                 firsts.push(&one.bound);
             }
         }
+        let bounds = Vec::from_iter(firsts.iter().filter_map(|first| without_measure(first)));
+        let usual_bound = bounds.iter().copied().find(|bound| bounds.iter().filter(|other| *other == bound).count() > 2);
+        usual_bound.iter().for_each(|bound| grid.add_note(format!("A row without a bound has {bound}.")));
         for one in firsts.iter().flat_map(|first| all.iter().filter(|one| one.bound.name == first.name)) {
             let (RelativeBound { name, text, measure, rule, .. }, point) = (&one.bound, one.point.join(" "));
             let [before, after, change] = one.cells().unwrap_or_else(|| ["-"; 3].map(String::from));
-            let label = if name == measure { text } else { name };
-            if label != text {
+            let has_usual_bound = usual_bound.is_some() && without_measure(&one.bound) == usual_bound;
+            let label = if name == measure && !has_usual_bound { text } else { name };
+            if label != text && !has_usual_bound {
                 grid.add_note(format!("{name}: {text}"));
             }
             if rule.level != DEFAULT_LEVEL {
@@ -218,4 +222,9 @@ impl ComparisonVerdict {
         marked.iter().for_each(|(remark, places)| grid.add_note(format!("{remark} ({})", places.join(", "))));
         grid.without_empty_columns()
     }
+}
+
+/// As in `<= 1.1 * base`, if the bound has no name of its own.
+fn without_measure(bound: &RelativeBound) -> Option<&str> {
+    bound.text.strip_prefix(&bound.measure).filter(|_| bound.name == bound.measure).map(str::trim_start)
 }

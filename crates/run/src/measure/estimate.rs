@@ -160,6 +160,32 @@ impl Estimate {
         self.text() + &self.error_bar().map_or_else(String::new, |(low, high)| format!(" [{}, {}]", end(low), end(high)))
     }
 
+    /// The value, and its mark with its interval, in the digits that the interval supports: `43ms` and ` ±6ms`.
+    pub fn rounded_text(&self) -> [String; 2] {
+        let (Reading::Number(value), Some((low, high))) = (self.reading(), self.error_bar()) else {
+            return self.exact_text();
+        };
+        if !low.is_finite() || !high.is_finite() || low == high {
+            return self.exact_text();
+        }
+        let power_below = |number: f64| libm::pow(10.0, libm::floor(libm::log10(number)));
+        // A leading 1 takes a second digit. The value keeps two to four.
+        let size = power_below(value.abs().max(high.abs()) * (1.0 - 1e-9));
+        let step = power_below((high - low) / 4.0).clamp(size / 1e3, size / 10.0);
+        let [below, above] = [value - low, high - value].map(|reach| libm::round(reach / step).max(1.0));
+        let format = |steps: f64| self.format(steps * step);
+        let interval = match below == above && low < value && value < high {
+            true => format!(" ±{}", format(above)),
+            false => format!(" [{}, {}]", format(libm::floor(low / step + 1e-9)), format(libm::ceil(high / step - 1e-9))),
+        };
+        [format(libm::round(value / step)), self.suffix() + &interval]
+    }
+
+    fn exact_text(&self) -> [String; 2] {
+        let (value, whole) = (self.value_text(|number| self.format(number)), self.text_with_interval());
+        [value.clone(), whole[value.len()..].to_string()]
+    }
+
     /// The fields of CSV that follow the released ones: the value, which may be `inf`, its interval, the number that it then exceeds, the
     /// unfinished runs, and those without a value.
     pub fn csv_fields(&self) -> [String; 6] {

@@ -62,6 +62,12 @@ impl Grid {
         [&self.headings].into_iter().chain(&self.rows).map(move |line| line.iter().map(|cell| escape(cell)).collect())
     }
 
+    /// That of the widest row in [`Grid::to_text`].
+    pub fn width(&self) -> usize {
+        let rows = Grid { notes: Vec::new(), ..self.clone() }.to_text();
+        rows.lines().map(|line| line.chars().count()).max().unwrap_or(0)
+    }
+
     pub fn to_text(&self) -> String {
         self.to_text_after("  ")
     }

@@ -407,19 +407,6 @@ impl RunReport<'_> {
         combine_statuses(expectation_statuses.chain(self.checks.iter().map(|check| status_of_check(&check.verdict))))
     }
 
-    /// An outage that lasted until the end of the run, or else the longest one.
-    pub(crate) fn outage(&self) -> Option<service::Outage> {
-        let (setup, outcome) = (self.plan.setup(self.seed), &self.outcome);
-        let writes = measure::operations(self.plan, outcome, quorate_engine::workload::Access::Write);
-        let all = service::ServiceTimeline::new(&setup, outcome.operations.iter(), outcome.end());
-        let writes = service::ServiceTimeline::new(&setup, writes, outcome.end());
-        let timelines = [("operation", &all), ("write", &writes)];
-        let endless = timelines.iter().find_map(|(of, service)| Some((*of, service.final_outage()?, None)));
-        let longest =
-            || timelines.iter().find_map(|(of, service)| service.longest_outage().map(|(from, to)| (*of, from, Some(to))));
-        endless.or_else(longest).map(|(of, from, until)| service::Outage { of, from, until })
-    }
-
     /// The operations that the latencies omit, if their share is large.
     pub fn unanswered(&self) -> Option<Unanswered> {
         self.unanswered_in(LatencyScope::Run)

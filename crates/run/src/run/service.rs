@@ -21,15 +21,6 @@ pub(super) struct ServiceTimeline {
     run_end: Time,
 }
 
-/// A period without a success, as the short report names it.
-pub(crate) struct Outage {
-    /// `operation` or `write`.
-    pub(crate) of: &'static str,
-    pub(crate) from: Time,
-    /// `None` if the service never came back.
-    pub(crate) until: Option<Time>,
-}
-
 /// Fewer requests without a success may have failed by chance.
 const OUTAGE_REQUESTS_MIN: usize = 3;
 
@@ -115,17 +106,6 @@ impl ServiceTimeline {
         let length = self.waiting_time(gap);
         let is_certain = request_count(&gap) >= CERTAIN_OUTAGE_REQUESTS || Some(length) == self.longest_gap();
         (is_certain && length > 2 * self.median_latency_before(gap.from)).then_some(gap.from)
-    }
-
-    /// The longest gap, if it ended, interrupted the service, and was far longer than an operation.
-    pub(super) fn longest_outage(&self) -> Option<(Time, Time)> {
-        let gap = self.gaps().chain(self.stalls()).max_by_key(|gap| self.waiting_time(*gap))?;
-        let first = self.requested.partition_point(|requested| *requested < gap.from);
-        let request_count = self.requested[first..].partition_point(|requested| *requested < gap.to);
-        let usual = self.median_latency_before(gap.from);
-        let is_outage =
-            gap.ended_by_success && request_count >= CERTAIN_OUTAGE_REQUESTS && usual > 0 && self.waiting_time(gap) > 10 * usual;
-        is_outage.then_some((gap.from, gap.to))
     }
 
     /// The periods after a success in which most recent operations were stuck: those that waited in vain outnumber the successes

@@ -8,12 +8,17 @@ use crate::arithmetic::{Dimension, Parameters, Rational, may_multiply_d};
 use crate::escape::one_line;
 use crate::suggest::did_you_mean;
 use crate::units::{self, Rate, quoted};
+use quorate_engine::collections::CompactSort;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_harness::internal::Schema;
 use quorate_harness::registry::Registry;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;
+
+/// Of more allowed words, as of the protocols, an error lists only the nearest.
+const LISTED_WORDS_MAX: usize = 60;
+const NEAREST_WORDS: usize = 5;
 
 /// A node of the syntax tree, with its key path (such as `faults[2].at`) and its evaluation context.
 #[derive(Clone, Debug)]
@@ -422,7 +427,12 @@ impl<'a> SpannedValue<'a> {
             _ => "",
         };
         words.clone().into_iter().find(|word| *word == text).ok_or_else(|| {
-            let allowed: Vec<_> = words.clone().into_iter().map(quoted).collect();
+            let mut allowed: Vec<_> = words.clone().into_iter().map(quoted).collect();
+            if allowed.len() > LISTED_WORDS_MAX {
+                let further = format!("and {} more, which quorate list has", allowed.len() - NEAREST_WORDS);
+                allowed.compact_sort_by_key(|word| strsim::levenshtein(word.trim_matches('"'), text));
+                allowed.splice(NEAREST_WORDS.., [further]);
+            }
             let suggestion = did_you_mean(text, words);
             self.problem(format!("unknown {noun} {}{suggestion}", self.describe()))
                 .with_help(format!("allowed values: {}", allowed.join(", ")))

@@ -16,7 +16,7 @@ use serde_json::json;
 
 pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliError> {
     if let Some(asked) = &flags.outcomes {
-        return count_outcomes(ScenarioInput::new(loader, &flags.file, &flags.set), flags, asked);
+        return count_outcomes(loader, flags, asked);
     }
     let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.columns)?;
     if request.vary.is_empty() && flags.columns.is_empty() && matches!(flags.format, TableFormat::Text | TableFormat::Json) {

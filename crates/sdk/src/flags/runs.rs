@@ -37,7 +37,7 @@ pub(crate) struct RunFlags {
     #[arg(long, value_name = "MEASURES")]
     pub(crate) columns: Vec<String>,
     /// Count how often each value of this occurs: leader, a declared variable such as log or chosen.0, or a measure.
-    #[arg(long, value_name = "EXPR", conflicts_with_all = ["vary", "columns", "guided", "fail_fast", "full", "out", "record", "verify", "twice", "playground", "junit"])]
+    #[arg(long, value_name = "EXPR", conflicts_with_all = ["columns", "guided", "fail_fast", "full", "out", "record", "verify", "twice", "playground", "junit"])]
     pub(crate) outcomes: Option<String>,
     /// With --outcomes, read the nodes' states after every event. Default: only at the end of a run.
     #[arg(long, requires = "outcomes")]

@@ -7,16 +7,18 @@ use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput, programs};
 use crate::resources::parallel::run_jobs;
 use crate::running::repetition::warn_unless_repeating;
+use crate::sweeps::request::{SweepRequest, key_of};
+use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, Status, append_wrapped, labelled_command, print, print_json};
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_lab::describe::plan_to_toml;
 use quorate_lab::expect::{StoppingRule, VerdictStatus};
-use quorate_lab::internal::MARK;
 use quorate_lab::internal::{
     FoundOutcomes, FoundValue, MomentQuestion, Occurrence, OutcomeQuestion, RunRow, RunSummary, count_with_noun,
     describe_assumed_start, describe_steps_of_seed, warn_of_retry,
 };
+use quorate_lab::internal::{Grid, MARK};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::escape::one_line;
 use quorate_lab::run::RunFailure;
@@ -121,10 +123,54 @@ fn describe_retries(plan: &Plan, answers: &[Answer], results: &[RunRow]) -> Opti
     ))
 }
 
-pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, asked: &str) -> Result<Status, CliError> {
+/// The outcomes of one scenario, or of one point of a grid.
+struct Counted {
+    verdict: VerdictStatus,
+    /// The runs, the first seed and the value, as a table has them.
+    rows: Vec<[String; 3]>,
+    notes: Vec<String>,
+    text: String,
+    document: Value,
+}
+
+pub(crate) fn count_outcomes(loader: &Loader, flags: &RunFlags, asked: &str) -> Result<Status, CliError> {
     if !matches!(flags.format, TableFormat::Text | TableFormat::Json) {
         return Err(CliError::Input("--outcomes is printed as text or json".to_string()));
     }
+    let counted = match flags.vary.is_empty() {
+        true => count(ScenarioInput::new(loader, &flags.file, &flags.set), flags, asked)?,
+        false => count_over_grid(loader, flags, asked)?,
+    };
+    if flags.format == TableFormat::Json { print_json(&with_commit(counted.document)) } else { print(&counted.text) }?;
+    Ok(counted.verdict.into())
+}
+
+fn count_over_grid(loader: &Loader, flags: &RunFlags, asked: &str) -> Result<Counted, CliError> {
+    let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &[])?;
+    let keys = request.vary.iter().map(|axis| key_of(axis));
+    let mut grid = Grid::new(keys.chain([asked, "runs", "first seed", "verdict"]));
+    let (mut verdict, mut points, mut notes) = (VerdictStatus::Held, Vec::new(), Vec::new());
+    for sets in sets_of_points(&request)? {
+        let mut point = count(ScenarioInput::new(loader, &flags.file, &sets).with_texts(&request.texts), flags, asked)?;
+        let settings = &sets[flags.set.len()..];
+        for [runs, seed, value] in point.rows {
+            let values = settings.iter().filter_map(|set| Some(set.split_once('=')?.1.to_string()));
+            grid.add_row(values.chain([value, runs, seed, point.verdict.name().to_string()]));
+        }
+        notes.extend(point.notes.into_iter().map(|note| (settings.join(" "), note)));
+        verdict = verdict.max(point.verdict);
+        point.document["vary"] = settings.into();
+        points.push(point.document);
+    }
+    for (place, note) in &notes {
+        let is_everywhere = notes.iter().filter(|(_, other)| other == note).count() == points.len();
+        grid.add_note(if is_everywhere { note.clone() } else { format!("{place}: {note}") });
+    }
+    let document = json!({ "verdict": verdict.name(), "points": points });
+    Ok(Counted { verdict, rows: Vec::new(), notes: Vec::new(), text: grid.to_text(), document })
+}
+
+fn count(scenario: ScenarioInput<'_>, flags: &RunFlags, asked: &str) -> Result<Counted, CliError> {
     let plan = scenario.load()?;
     let question = Question::parse(asked, flags.any_moment, flags.after.as_deref(), &plan)?;
     let (first, count) = (flags.seed.unwrap_or(plan.seed), u64::from(flags.seeds.unwrap_or(1)));
@@ -156,35 +202,34 @@ pub(crate) fn count_outcomes(scenario: ScenarioInput<'_>, flags: &RunFlags, aske
     });
     let warnings = lack.into_iter().chain(unread).chain(describe_retries(&plan, &answers, &results));
     let notes = Vec::from_iter(warnings.chain(question.notes(&plan, first, rows.len(), true)).chain(steps));
-    if flags.format == TableFormat::Json {
-        let values = Vec::from_iter(rows.iter().map(|(value, (runs, seed, occurrence, _))| {
-            with_occurrence(json!({ "value": value, "runs": runs, "seed": seed }), *occurrence)
-        }));
-        print_json(&with_commit(
-            json!({ "seeds": count, "verdict": verdict.name(), "failed_seeds": failed, "notes": notes, "caveats": summary.caveats.to_json(), "outcomes": { "of": asked, "values": values, "any_moment": flags.any_moment, "after": flags.after } }),
-        ))?;
-    } else {
-        let mut text = String::new();
-        let (values, runs) = (count_with_noun(rows.len() as u64, "value"), count_with_noun(count, "run"));
-        append_wrapped(&mut text, "", &format!("{} took {values} in {runs}.", question.heading(&plan.name)));
-        text += "\n     runs  first seed  value\n";
-        for (value, (runs, seed, occurrence, _)) in rows.iter().take(ROWS_MAX) {
-            append_wrapped(&mut text, &format!("{runs:>9}  {seed:>10}  "), &describe_value(value, *occurrence, false));
-        }
-        text.extend(
-            (rows.len() > ROWS_MAX).then(|| format!("  and {} rarer values, which --format json has\n", rows.len() - ROWS_MAX)),
-        );
-        text += "\nSeeds show what is likely; explore --outcomes lists what is possible.\n";
-        notes.iter().for_each(|note| append_wrapped(&mut text, "", note));
-        summary.caveats.lines().iter().for_each(|line| append_wrapped(&mut text, &format!("{MARK} "), line));
-        if verdict != VerdictStatus::Held {
-            text.push('\n');
-            append_wrapped(&mut text, "", &format!("{}: {}", verdict.name().to_uppercase(), summary.overview().reason));
-            text += &labelled_command("Details", &Reproduction::of_seeds(first, count).command("run", scenario));
-        }
-        print(&text)?;
+    let values = Vec::from_iter(rows.iter().map(|(value, (runs, seed, occurrence, _))| {
+        with_occurrence(json!({ "value": value, "runs": runs, "seed": seed }), *occurrence)
+    }));
+    let document = json!({ "seeds": count, "verdict": verdict.name(), "failed_seeds": failed, "notes": notes, "caveats": summary.caveats.to_json(), "outcomes": { "of": asked, "values": values, "any_moment": flags.any_moment, "after": flags.after } });
+    let mut text = String::new();
+    let (values, runs) = (count_with_noun(rows.len() as u64, "value"), count_with_noun(count, "run"));
+    append_wrapped(&mut text, "", &format!("{} took {values} in {runs}.", question.heading(&plan.name)));
+    text += "\n     runs  first seed  value\n";
+    for (value, (runs, seed, occurrence, _)) in rows.iter().take(ROWS_MAX) {
+        append_wrapped(&mut text, &format!("{runs:>9}  {seed:>10}  "), &describe_value(value, *occurrence, false));
     }
-    Ok(verdict.into())
+    text.extend(
+        (rows.len() > ROWS_MAX).then(|| format!("  and {} rarer values, which --format json has\n", rows.len() - ROWS_MAX)),
+    );
+    text += "\nSeeds show what is likely; explore --outcomes lists what is possible.\n";
+    notes.iter().for_each(|note| append_wrapped(&mut text, "", note));
+    summary.caveats.lines().iter().for_each(|line| append_wrapped(&mut text, &format!("{MARK} "), line));
+    if verdict != VerdictStatus::Held {
+        text.push('\n');
+        append_wrapped(&mut text, "", &format!("{}: {}", verdict.name().to_uppercase(), summary.overview().reason));
+        text += &labelled_command("Details", &Reproduction::of_seeds(first, count).command("run", scenario));
+    }
+    let row = |(value, (runs, seed, occurrence, _)): &(&String, (u64, u64, _, _))| {
+        [runs.to_string(), seed.to_string(), describe_value(value, *occurrence, false)]
+    };
+    let rarer = (rows.len() > ROWS_MAX).then(|| format!("--format json has {} rarer values.", rows.len() - ROWS_MAX));
+    let notes = notes.into_iter().chain(rarer).chain(summary.caveats.lines()).collect();
+    Ok(Counted { verdict, rows: rows.iter().take(ROWS_MAX).map(row).collect(), notes, text, document })
 }
 
 /// Writes a scenario for each value into `folder`. Returns the report as text and as JSON.

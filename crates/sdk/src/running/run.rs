@@ -35,7 +35,7 @@ use quorate_lab::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
 use std::path::Path;
 
-const SCREEN_LINES: usize = 32;
+const SCREEN_LINES: usize = 24;
 /// A suggested command with a long path takes two lines.
 const COMMAND_LINES: usize = 2;
 
@@ -259,7 +259,7 @@ fn next_steps(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, verdic
         VerdictStatus::Failed if programs::repeats(plan) => {
             vec![("Replay", run_command(scenario, flags, runs)), ("Details", vec!["add --full".to_string()])]
         }
-        _ => vec![("Details", with(run_command(scenario, flags, runs), "--full"))],
+        _ => vec![("Details", vec!["add --full".to_string()])],
     };
     if entry_of(plan).capabilities.starts_programs && verdict == VerdictStatus::Held && flags.seeds.is_none() {
         steps.push(("More seeds", run_command(scenario, flags, &Reproduction::of_seeds(runs.seed, 20))));

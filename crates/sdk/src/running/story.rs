@@ -3,7 +3,7 @@
 use crate::terminal::append_wrapped;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::Trace;
-use quorate_lab::internal::describe_steps;
+use quorate_lab::internal::{Synopsis, describe_steps};
 use quorate_lab::report::escape;
 use quorate_lab::run::RunReport;
 pub(crate) use quorate_playground::internal::describe_run;
@@ -25,11 +25,15 @@ pub(crate) fn tell_run(trace: &Trace, run_info: &RunInfo, report: &RunReport<'_>
     let mut text = format!("{}, {}, seed {}: {}\n", run_info.protocol, run_info.name, run_info.seed, report.verdict.name());
     describe_steps(report.plan, &report.outcome).iter().for_each(|steps| append_wrapped(&mut text, "Steps: ", steps));
     text += &format!("\n{}", format_story(&narrate_steps(trace, run_info), ""));
+    let is_whole = trace.selection.until.0 >= report.plan.duration;
+    for (_, ending) in Synopsis::of(report).sentences.iter().filter(|(label, _)| *label == "Ending" && is_whole) {
+        text.push('\n');
+        append_wrapped(&mut text, "", ending);
+    }
     let states = describe_final_states(trace);
     if !states.is_empty() {
-        let until = trace.selection.until;
-        text +=
-            &format!("\nState at {}\n", if until.0 < report.plan.duration { until.to_string() } else { "the end".to_string() });
+        let moment = if is_whole { "the end".to_string() } else { trace.selection.until.to_string() };
+        text += &format!("\nState at {moment}\n");
         states.iter().for_each(|(nodes, state)| append_wrapped(&mut text, "  ", &format!("{nodes}: {state}")));
     }
     escape::log(&text).into_owned()

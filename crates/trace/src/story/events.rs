@@ -1,8 +1,8 @@
 //! Builds the clauses about the events of a trace: requests, changes of status and state, facts and messages.
 
 use super::states::StateHistory;
-use super::{Clause, find_operation, join_names};
-use crate::describe::{describe_content, describe_request, format_rounded_duration};
+use super::{Clause, find_operation, join_names, steps};
+use crate::describe::{describe_request, format_rounded_duration};
 use crate::evidence::violating_facts;
 use crate::excerpt::{end_of_handler, handler_of};
 use crate::facts::fact_statement;
@@ -40,7 +40,12 @@ pub(super) fn event_clauses(trace: &Trace, violation: Option<usize>) -> Vec<Clau
             *fact_counts.entry(trace.fact_story(fact)).or_default() += 1;
         }
     }
+    // A check that runs after the end judges the answers, so those take the place of the evidence.
+    let is_answer = |index: &usize| matches!(trace.events[*index].kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes);
+    let outcomes = if violation.is_some() { evidence.clone() } else { (0..trace.events.len()).filter(is_answer).collect() };
+    let causes: ChunkSet<usize> = outcomes.into_iter().flat_map(|outcome| handlers_before(trace, outcome)).collect();
     let mut narrator = Narrator {
+        causes: &causes,
         fact_counts,
         trace,
         end: violation.map_or(trace.ended, |violation| trace.events[violation].at),
@@ -64,20 +69,15 @@ pub(super) fn event_clauses(trace: &Trace, violation: Option<usize>) -> Vec<Clau
     for index in rest_of_handler.filter(|index| is_told(trace.events[*index].kind)) {
         clauses.extend(narrator.clause(index).map(|clause| Clause { is_routine: false, ..clause }));
     }
-    // A check that runs after the end judges the answers, so those take the place of the evidence.
-    let is_answer = |index: &usize| matches!(trace.events[*index].kind, TraceEventKind::Send { to, .. } if to.0 >= trace.nodes);
-    let outcomes = if violation.is_some() { evidence } else { (0..trace.events.len()).filter(is_answer).collect() };
-    let receives: ChunkSet<usize> = outcomes.into_iter().flat_map(|outcome| receives_before(trace, outcome)).collect();
-    let untold_receives = receives.difference(&narrator.told_handlers);
-    let message_clauses = untold_receives.filter_map(|receive| narrator.receive_clause(*receive));
-    clauses.extend(message_clauses.map(|clause| Clause { is_routine: violation.is_none(), ..clause }));
+    let untold_causes = causes.difference(&narrator.told_handlers).filter_map(|cause| narrator.handler_clause(*cause));
+    clauses.extend(untold_causes.map(|clause| Clause { is_routine: violation.is_none(), ..clause }));
     // No fact tells how the states came about, so the story has every handler.
     let is_silent = clauses.iter().all(|clause| !clause.is_routine) && trace.operations.is_empty();
     let handlers = (0..if is_global || is_silent { violation.unwrap_or(trace.events.len()) } else { 0 })
-        .filter(|index| !receives.contains(index));
+        .filter(|index| !causes.contains(index));
     let last_handler = violation.and_then(|violation| handler_of(trace, violation));
     for index in handlers.filter(|index| !narrator.told_handlers.contains(index) && trace.events[*index].node.0 < trace.nodes) {
-        let clause = narrator.receive_clause(index).or_else(|| narrator.timer_clause(index));
+        let clause = narrator.handler_clause(index);
         clauses.extend(clause.map(|clause| Clause { is_routine: Some(index) != last_handler, ..clause }));
     }
     clauses
@@ -89,15 +89,19 @@ fn concerns_all_nodes(trace: &Trace, violation: usize) -> bool {
     matches!(previous, Some(TraceEventKind::Fact(fact)) if trace.fact_story(fact) == Some("") && trace.fact_summary(fact).is_empty())
 }
 
-/// The receive events of the chain of messages that led to an event, latest first.
-fn receives_before(trace: &Trace, event: usize) -> impl Iterator<Item = usize> + '_ {
-    let previous = |receive: &usize| handler_of(trace, trace.events[*receive].cause? as usize);
-    let is_receive = |index: &usize| matches!(trace.events[*index].kind, TraceEventKind::Receive { .. });
-    std::iter::successors(handler_of(trace, event), previous).take_while(is_receive).take(CHAIN_LENGTH_MAX)
+/// The receive events of the chain of messages that led to an event, latest first, and the replica's timer that began it.
+fn handlers_before(trace: &Trace, event: usize) -> impl Iterator<Item = usize> + '_ {
+    let previous = |handler: &usize| match trace.events[*handler] {
+        TraceEvent { kind: TraceEventKind::Receive { .. }, cause, .. } => handler_of(trace, cause? as usize),
+        _ => None,
+    };
+    std::iter::successors(handler_of(trace, event), previous).take(CHAIN_LENGTH_MAX)
 }
 
 /// Remembers what the story has told so far.
 struct Narrator<'a> {
+    /// The handlers that led to the evidence. Only their messages have fields.
+    causes: &'a ChunkSet<usize>,
     /// By the story of a kind of fact.
     fact_counts: ChunkMap<Option<&'a str>, usize>,
     trace: &'a Trace,
@@ -173,26 +177,23 @@ impl Narrator<'_> {
     /// message, or if the story has just named it.
     fn describe_cause(&mut self, index: usize) -> String {
         let handler = handler_of(self.trace, index);
-        let Some((receive, message)) = handler.and_then(|handler| Some((handler, self.describe_receipt(handler)?))) else {
-            return String::new();
-        };
+        let describe = |handler| Some((handler, self.describe_receipt(handler, self.causes.contains(&handler))?));
+        let Some((receive, message)) = handler.and_then(describe) else { return String::new() };
         if self.told_handlers.insert(receive) { format!("After {message}, ") } else { String::new() }
     }
 
-    fn receive_clause(&self, receive: usize) -> Option<Clause> {
-        let event = &self.trace.events[receive];
-        let sentence = format!("{} receives {}", acting_name(self.trace, event), self.describe_receipt(receive)?);
-        Some(Clause::standalone(event.at, receive + 1, sentence))
-    }
-
-    fn timer_clause(&self, index: usize) -> Option<Clause> {
-        let event = Some(&self.trace.events[index]).filter(|event| matches!(event.kind, TraceEventKind::Timer(_)))?;
-        let sentence = format!("The timer {} of {} fires", one_line(self.trace.text(event)), acting_name(self.trace, event));
+    fn handler_clause(&self, index: usize) -> Option<Clause> {
+        let event = Some(&self.trace.events[index]).filter(|event| event.node.0 < self.trace.nodes)?;
+        let node = acting_name(self.trace, event);
+        let sentence = match event.kind {
+            TraceEventKind::Timer(_) => format!("The timer {} of {node} fires", one_line(self.trace.text(event))),
+            _ => format!("{node} receives {}", self.describe_receipt(index, true)?),
+        };
         Some(Clause::standalone(event.at, index + 1, sentence))
     }
 
     /// Describes the message of another replica that an event receives: `vote (term 2) from n1, sent 5 ms earlier`.
-    fn describe_receipt(&self, receive: usize) -> Option<String> {
+    fn describe_receipt(&self, receive: usize, has_fields: bool) -> Option<String> {
         let trace = self.trace;
         let (from, event) = (sender_of(trace, receive)?, &trace.events[receive]);
         let mut send = &trace.events[event.cause? as usize];
@@ -212,7 +213,9 @@ impl Narrator<'_> {
         let age = event.at.since(send.at);
         remarks.extend((age > self.late_threshold).then(|| format!("sent {} earlier", format_rounded_duration(age))));
         let remarks = if remarks.is_empty() { String::new() } else { format!(", {}", join_names(remarks.into_iter())) };
-        Some(format!("{} from {from}{remarks}", describe_message(trace, send)))
+        // A message with a remark may be the cause of it all.
+        let message = if has_fields || !remarks.is_empty() { describe_message(trace, send) } else { name_message(trace, send) };
+        Some(format!("{message} from {from}{remarks}"))
     }
 
     fn request_sentence(&mut self, event: &TraceEvent, to: NodeId) -> String {
@@ -234,15 +237,19 @@ fn sender_of(trace: &Trace, event: usize) -> Option<NodeId> {
     (from.0 < trace.nodes && from != trace.events[event].node).then_some(from)
 }
 
+fn name_message(trace: &Trace, send: &TraceEvent) -> String {
+    let TraceEventKind::Send { kind, .. } = send.kind else { return "a message".to_string() };
+    trace.kinds[usize::from(kind)].name.to_string()
+}
+
 /// Describes a message by its kind and content: `prepare (ballot 3 of n1)`.
 fn describe_message(trace: &Trace, send: &TraceEvent) -> String {
-    let TraceEventKind::Send { kind, .. } = send.kind else { return "a message".to_string() };
-    let (kind, content) = (trace.kinds[usize::from(kind)].name, describe_content(trace, send, CONTENT_LENGTH_MAX));
-    if content.is_empty() { kind.to_string() } else { format!("{kind} ({content})") }
+    let (name, content) = (name_message(trace, send), steps::describe_message(trace, send, CONTENT_LENGTH_MAX));
+    if content.is_empty() { name } else { format!("{name} ({content})") }
 }
 
 /// The median delay of the delivered messages between replicas.
-fn median_delay(trace: &Trace) -> Nanos {
+pub(super) fn median_delay(trace: &Trace) -> Nanos {
     let delay = |event: &TraceEvent| match &event.kind {
         TraceEventKind::Send { to, fate: Ok(arrives), .. } if to.0.max(event.node.0) < trace.nodes && event.node != *to => {
             Some(arrives.since(event.at))

@@ -4,6 +4,7 @@
 mod abridge;
 mod events;
 pub(crate) mod faults;
+mod opening;
 mod overview;
 mod program_messages;
 mod programs;
@@ -22,6 +23,7 @@ pub use overview::narrate_overview;
 use programs::program_clauses;
 use quorate_check::visible::one_line;
 use quorate_engine::collections::CompactSort;
+use quorate_engine::internal::events_before_fault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::{Trace, TraceEventKind, TracedOperation};
 use quorate_engine::{NodeId, OpId, Time};
@@ -55,12 +57,18 @@ fn tell(
     disagreement: Option<String>,
 ) -> Vec<Sentence> {
     let end = violation.map_or(trace.ended, |(at, _)| at);
-    clauses.extend(trace.faults.iter().filter_map(|(at, fault)| Some(Clause::standalone(*at, 0, fault_sentence(trace, fault)?))));
+    clauses.extend(trace.faults.iter().filter_map(|timed @ (at, fault)| {
+        let order = if has_programs(trace) { 0 } else { events_before_fault(trace, timed) };
+        Some(Clause::standalone(*at, order, fault_sentence(trace, fault)?))
+    }));
     if !has_programs(trace) {
         clauses.extend(trace.operations.iter().filter_map(|operation| result_clause(trace, operation)));
     }
     clauses.retain(|clause| clause.at <= end);
     clauses.compact_sort_by_key(|clause| (clause.at, clause.order));
+    if !has_programs(trace) {
+        opening::shorten(trace, &mut clauses);
+    }
     let mut conclusions: Vec<String> = disagreement.into_iter().collect();
     conclusions.extend(describe_unanswered(trace).filter(|_| violation.is_none()));
     for (property, evidence) in &run_info.failures {
@@ -99,7 +107,7 @@ fn tell(
 /// A statement in the story. Clauses are merged before they become sentences.
 struct Clause {
     at: Time,
-    /// Breaks ties within an instant: faults come first, then events by index, then the results of operations.
+    /// Breaks ties within an instant: the number of events up to this one. The results of operations come last.
     order: usize,
     /// An opening phrase that names the triggering message, such as `After vote from n1, `. May be empty.
     cause: String,

@@ -11,7 +11,7 @@ use crate::words::{decisive_field, fields_of, omits_fields, without_debug_text};
 use crate::{RunInfo, node_name};
 use quorate_engine::actor::MessagePurpose;
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_engine::internal::state_log;
+use quorate_engine::internal::{events_before_fault, state_log};
 use quorate_engine::ledger::DropCause;
 use quorate_engine::state::State;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind as Kind};
@@ -41,16 +41,22 @@ pub fn narrate_steps(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
     let mut story = Vec::from_iter(
         at_start.into_iter().map(|(nodes, state)| sentence(trace.selection.from, format!("State of {nodes}: {state}"))),
     );
-    story.extend(trace.faults.iter().filter_map(|(at, fault)| Some(sentence(*at, fault_sentence(trace, fault)?))));
+    let (mut faults, mut position) = (trace.faults.iter().peekable(), 0);
+    let describe_fault = |(at, fault): &(Time, _)| Some(sentence(*at, fault_sentence(trace, fault)?));
     let is_told = choose_told(trace, &steps);
     let ends_told_exchange = |step: &Step<'_>| step.cause.is_some_and(|cause| is_told[cause]) && step.ends_exchange(trace);
     let marked = Vec::from_iter(steps.iter().zip(&is_told).map(|(step, is_told)| (step, *is_told || ends_told_exchange(step))));
     for run in marked.chunk_by(|one, next| !one.1 && !next.1) {
+        while let Some(fault) = faults.next_if(|fault| events_before_fault(trace, fault) <= position) {
+            story.extend(describe_fault(fault));
+        }
+        position += run.iter().map(|(step, _)| step.events.len()).sum::<usize>();
         story.extend(match run {
             [(step, true)] => step.describe(trace).map(|text| sentence(step.events[0].at, text)),
             _ => fold(trace, run.iter().flat_map(|(step, _)| step.events)),
         });
     }
+    story.extend(faults.filter_map(describe_fault));
     story.extend(trace.operations.iter().filter_map(|operation| Some(result_clause(trace, operation)?.to_sentence())));
     let cut = trace.events.last().filter(|_| trace.omitted_events > 0).map_or(Time::NEVER, |last| last.at + 1);
     story.retain(|sentence| (trace.selection.from..trace.selection.until.min(cut)).contains(&sentence.at));

@@ -1,6 +1,7 @@
 //! The checks of the clients' history, the metrics and the closed form.
 
 use super::replica::Replica;
+use quorate::internal::{counted, describe_leftovers, report_ending, with_exception};
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::mean_of;
@@ -19,6 +20,7 @@ pub(super) enum Measure {
 }
 
 pub(super) fn report(run: &RunView<'_, Replica>, report: &mut Report) {
+    report_ending(run, report, || describe_instances(run));
     report.judge_all(judge::consistency_findings(run.options.object, run, report));
     let commit_count = Cases::Facts(COMMITS).count(run.job, &report.outcome);
     let fast_count = Cases::Facts(&["fast-commit"]).count(run.job, &report.outcome);
@@ -52,4 +54,17 @@ fn measure(run: &RunView<'_, Replica>, report: &Report, fast_share: Option<f64>)
     /// The most instances that a live replica has stored but not executed when the run ends
     count!("epaxos.unexecuted", unexecuted.max().unwrap_or(0));
     shared!(UNANSWERED_OPERATIONS, liveness::unanswered_metric(run, report).1);
+}
+
+fn describe_instances(run: &RunView<'_, Replica>) -> Option<String> {
+    let count_at_each =
+        |count: fn(&Replica) -> usize| run.live().map(move |(id, replica)| (quorate_engine::NodeId(id), count(replica)));
+    let committed = || count_at_each(|replica| replica.instances.committed.len()).map(|(_, count)| count);
+    let most = committed().max()?;
+    let knowers = if committed().all(|count| count == most) { "each live node knows" } else { "a live node knows up to" };
+    let open = count_at_each(|replica| replica.instances.open.len());
+    let unexecuted = count_at_each(|replica| replica.executor.unexecuted().count());
+    let exception = describe_leftovers(unexecuted, ["cannot execute"; 2], ["yet"; 2])
+        .or_else(|| describe_leftovers(open, ["holds", "hold"], ["without its commit", "without their commits"]));
+    Some(with_exception(format!("{knowers} {}", counted(most, ["committed instance", "committed instances"])), exception))
 }

@@ -6,6 +6,7 @@ use super::monitor::Fact;
 use super::server::Raft;
 use super::server::Role;
 use quorate::internal::after_last_fault;
+use quorate::internal::{counted, describe_leftovers, report_ending, with_exception};
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::Request;
@@ -56,6 +57,26 @@ pub(super) fn report(run: &RunView<'_, Raft>, report: &mut Report) {
     report.add_metrics(measure(run, report, &elections, committed_count));
     report.set_closed_form(closed_form(run, committed_count));
     report.evidence = run.details_if_requested(|| evidence(run, report, &elections, committed_count));
+    report_ending(run, report, || describe_logs(run, committed_count));
+}
+
+fn describe_logs(run: &RunView<'_, Raft>, committed_count: u64) -> Option<String> {
+    let (_, furthest) = run.live().max_by_key(|(_, server)| server.commit_index)?;
+    let count_uncommitted = |server: &Raft| {
+        let is_replaced = |index| {
+            index <= furthest.commit_index && furthest.log.term(index).is_some_and(|term| Some(term) != server.log.term(index))
+        };
+        (server.commit_index.max(server.log.base().index) + 1..=server.log.last_index())
+            .filter(|index| *index > committed_count || is_replaced(*index))
+            .count()
+    };
+    let counts = run.live().map(|(id, server)| (NodeId(id), count_uncommitted(server)));
+    let stored = describe_leftovers(counts, ["stores", "store"], ["entry that is not", "entries that are not"]);
+    let mut committed = counted(committed_count as usize, ["log entry is committed", "log entries are committed"]);
+    if committed_count > 0 && run.live().all(|(_, server)| server.last_applied == committed_count) {
+        committed += " and applied on all live nodes";
+    }
+    Some(with_exception(committed, stored))
 }
 
 /// An append and its response for each follower. If the membership changes, any node may be one.

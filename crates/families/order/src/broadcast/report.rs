@@ -17,6 +17,7 @@ pub(super) const VALIDITY_CHECK: CheckInfo =
     CheckInfo::new("validity", "every correct process delivers every message that a correct process broadcasts");
 
 pub(super) fn report(run: &RunView<'_, Process>, report: &mut Report) {
+    crate::state::report_deliveries(run, report);
     checks::add_to_report(run, report);
     let options = run.options;
     if options.guarantee == Guarantee::BestEffort {

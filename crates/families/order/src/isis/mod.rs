@@ -62,6 +62,7 @@ impl Declaration for Isis {
     }
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
+        crate::state::report_deliveries(run, report);
         checks::add_to_report(run, report);
         if run.replicas.iter().any(|process| process.as_ref().is_none_or(Process::has_withdrawn)) {
             let reason = Some("each message needs a proposal of every process, and one is down at the end or has lost its disk");

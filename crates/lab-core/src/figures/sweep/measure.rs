@@ -242,7 +242,7 @@ pub(super) fn describe_methods<'e>(estimates: impl Iterator<Item = &'e Estimate>
     {
         0 => None,
         count if count == total => Some(name.to_string()),
-        count => Some(format!("{count} by {name}")),
+        count => Some(format!("{count} of {total} by {name}")),
     };
     let methods = [
         (MeanMethod::Student, "Student's t"),

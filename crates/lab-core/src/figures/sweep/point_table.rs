@@ -20,6 +20,8 @@ use serde_json::{Map, Value, json};
 
 /// With more footnotes, those of all points are pooled.
 const FOOTNOTES_MAX: usize = 12;
+/// A default table loses its last columns beyond this width.
+const DEFAULT_WIDTH_MAX: usize = 100;
 
 pub(super) type Column = (Shown, Vec<Estimate>);
 
@@ -33,6 +35,10 @@ pub struct PointTable {
     pub(super) released_count: usize,
     /// The `measures` that a table for people has, by index.
     pub(super) order: Vec<usize>,
+    /// They follow those of `order`. CSV and JSON lack them.
+    pub(super) of_protocols: Vec<Column>,
+    /// Says which options differ between the protocols.
+    pub(super) note_on_options: Option<String>,
     /// What to say beside a cost.
     pub(super) unlike_notes: Vec<String>,
     /// Whether the user has chosen no measures.
@@ -46,7 +52,7 @@ pub struct PointTable {
 
 impl PointTable {
     pub(super) fn shown_columns(&self) -> Vec<&Column> {
-        self.order.iter().map(|index| &self.measures[*index]).collect()
+        self.order.iter().map(|index| &self.measures[*index]).chain(&self.of_protocols).collect()
     }
 
     fn points(&self) -> std::ops::Range<usize> {
@@ -86,18 +92,17 @@ impl PointTable {
         judged.into_iter().flat_map(culprits).map(|finding| finding.expectation.name.as_str()).collect::<Vec<_>>().join(", ")
     }
 
-    fn describe_verdict(&self, point: usize) -> String {
-        let verdict = self.verdicts.get(point).map(|judged| match self.culprits(point) {
+    fn describe_verdict(&self, point: usize) -> Option<String> {
+        self.verdicts.get(point).map(|judged| match self.culprits(point) {
             names if names.is_empty() => judged.verdict.name().to_string(),
             names => format!("{}: {names}", judged.verdict.name()),
-        });
-        verdict.into_iter().chain(self.remarks(point)).collect::<Vec<_>>().join("; ")
+        })
     }
 
     fn cells(estimates: &[Estimate]) -> Vec<String> {
-        let width_of = |estimate: &Estimate| estimate.value_text(|value| estimate.format(value)).chars().count();
-        let width = estimates.iter().map(width_of).max().unwrap_or(0);
-        estimates.iter().map(|estimate| " ".repeat(width - width_of(estimate)) + &estimate.text_with_interval()).collect()
+        let texts = Vec::from_iter(estimates.iter().map(Estimate::rounded_text));
+        let width = texts.iter().map(|[value, _]| value.chars().count()).max().unwrap_or(0);
+        texts.iter().map(|[value, rest]| format!("{value:>width$}{rest}")).collect()
     }
 
     /// The lines that explain the marks of these columns.
@@ -122,26 +127,48 @@ impl PointTable {
 
     pub fn grid(&self) -> Grid {
         let measures = self.shown_columns();
+        let narrower = (1..=measures.len()).rev().map(|count| self.grid_of(&measures[..count], false));
+        let mut grids = std::iter::once(self.grid_of(&measures, true)).chain(narrower).peekable();
+        loop {
+            let grid = grids.next().expect("the last grid is taken");
+            if !self.is_default || grid.width() <= DEFAULT_WIDTH_MAX || grids.peek().is_none() {
+                return grid;
+            }
+        }
+    }
+
+    /// Unless it `is_roomy`, the remarks on the points are notes, and a column in which all held is one too.
+    fn grid_of(&self, measures: &[&Column], is_roomy: bool) -> Grid {
         let headings = self.keys().chain(measures.iter().map(|(shown, _)| shown.heading()));
         let mut grid = Grid::new(headings.chain(["verdict".to_string()]));
         let columns: Vec<Vec<String>> = measures.iter().map(|(_, estimates)| PointTable::cells(estimates)).collect();
+        let has_verdicts = is_roomy || self.verdicts.iter().any(|judged| judged.verdict != VerdictStatus::Held);
+        let mut remarks = Footnotes::default();
         for point in self.points() {
+            let mut verdict = Vec::from_iter(self.describe_verdict(point).filter(|_| has_verdicts));
+            match is_roomy {
+                true => verdict.extend(self.remarks(point)),
+                false => self
+                    .remarks(point)
+                    .into_iter()
+                    .for_each(|remark| remarks.add(&place_of(&self.manifest, point as u64), remark)),
+            }
             let cells = self.settings(point).chain(columns.iter().map(|column| column[point].clone()));
-            grid.add_row(cells.chain([self.describe_verdict(point)]));
+            grid.add_row(cells.chain([verdict.join("; ")]));
         }
-        grid.add_footnotes(self.footnotes(&measures));
+        let all_held = (!has_verdicts && !self.verdicts.is_empty()).then(|| "All rows held.".to_string());
+        all_held.into_iter().chain(remarks.lines()).for_each(|note| grid.add_note(note));
+        grid.add_footnotes(self.footnotes(measures));
         if self.manifest.seeds > 1 {
             let methods = describe_methods(measures.iter().flat_map(|(_, estimates)| estimates));
-            grid.add_note(format!(
-                "A metric stands for its mean over the runs. Brackets hold 95 % confidence intervals{methods}."
-            ));
+            grid.add_note(format!("Metrics are means, with 95 % confidence intervals{methods}."));
         }
         let mut intervals = measures.iter().flat_map(|(_, estimates)| estimates).filter_map(Estimate::error_bar);
         if intervals.any(|(low, high)| !low.is_finite() || !high.is_finite()) {
             grid.add_note("… in brackets: too few runs have a value to bound that end; try more --seeds.".to_string());
         }
         let notes = measures.iter().flat_map(|(shown, _)| self.notes_on(shown));
-        let notes = notes.chain(crate::sweep::not_applied_note(&self.verdicts));
+        let notes = notes.chain(self.note_on_options.clone()).chain(crate::sweep::not_applied_note(&self.verdicts));
         notes.chain(missing_evidence_note(&self.verdicts).map(str::to_string)).for_each(|note| grid.add_note(note));
         grid.without_empty_columns()
     }

@@ -22,6 +22,9 @@ const REPLICA_MEASURES: &[&str] = &["convergence.time", "messages.total", "bytes
 /// The default columns that come first for people, and last in CSV and JSON. Of each group, the first with a value is shown.
 const HEADLINE_COLUMNS: [&[&str]; 3] = [&[COST_MESSAGES, IDLE_MESSAGES], &[PROPAGATION_P50], &[FAILOVER_TIME, FAILOVER_LEADER]];
 
+/// What coordination costs. People get these for a table of protocols, after the bounded values.
+const PROTOCOL_COLUMNS: [&str; 5] = [COST_MESSAGES, "cost.syncs", "op.latency_p50", PROPAGATION_P50, FAILOVER_TIME];
+
 /// The plan of a sweep's table.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SweepTable {
@@ -33,6 +36,8 @@ pub struct SweepTable {
     pub(crate) probes: Vec<Expectation>,
     /// What to say beside a cost.
     unlike_notes: Vec<String>,
+    compares_protocols: bool,
+    note_on_options: Option<String>,
 }
 
 impl SweepTable {
@@ -53,7 +58,10 @@ impl SweepTable {
         if chosen.iter().any(Shown::has_bytes) {
             unlike_notes.extend(unlike::notes_on_bytes(source));
         }
+        let protocols = unlike::protocols(source);
         Ok(SweepTable {
+            compares_protocols: protocols.len() > 1,
+            note_on_options: unlike::note_on_options(source.manifest, &protocols),
             manifest: source.manifest.clone(),
             chosen,
             expectations: source.expectations.to_vec(),
@@ -79,7 +87,8 @@ impl SweepTable {
         let (manifest, is_default) = (self.manifest.clone(), self.chosen.is_empty());
         let mut candidates = if is_default { self.default_measures(read)? } else { self.chosen.clone() };
         let released_count = candidates.len();
-        let headlines = HEADLINE_COLUMNS.iter().copied().flatten().filter(|_| is_default);
+        let of_protocols = PROTOCOL_COLUMNS.iter().filter(|_| self.compares_protocols);
+        let headlines = HEADLINE_COLUMNS.iter().copied().flatten().chain(of_protocols).filter(|_| is_default);
         candidates
             .extend(headlines.filter_map(|name| SweepMeasure::of_column(&manifest, name)).map(|it| Shown::Measure(Box::new(it))));
         let values = Values::read(&manifest, &Vec::from_iter(&candidates), manifest.points() as usize, verdicts, read)?;
@@ -93,7 +102,12 @@ impl SweepTable {
             measures.truncate(DEFAULT_COLUMNS_MAX);
         }
         let released_count = measures.len();
-        let order = self.add_headlines(&mut measures, headlines);
+        let mut of_protocols = self.columns_of_protocols(&headlines);
+        let mut order = self.add_headlines(&mut measures, headlines);
+        if !of_protocols.is_empty() {
+            order.retain(|index| self.is_bounded(&measures[*index].0));
+            of_protocols.retain(|(shown, _)| order.iter().all(|index| measures[*index].0.label() != shown.label()));
+        }
         if measures.iter().all(|(shown, _)| shown.latency_metric().is_none()) {
             unanswered.clear();
         }
@@ -104,6 +118,8 @@ impl SweepTable {
             measures,
             released_count,
             order,
+            of_protocols,
+            note_on_options: self.note_on_options.clone(),
             is_default,
             verdicts,
             overloaded,
@@ -111,6 +127,21 @@ impl SweepTable {
             refused,
             unlike_notes,
         })
+    }
+
+    /// Empty unless the rows have several protocols, and a cost.
+    fn columns_of_protocols(&self, candidates: &[Column]) -> Vec<Column> {
+        let says_something =
+            |estimates: &[Estimate]| estimates.iter().any(|it| it.statistics.value.is_some_and(|value| value != 0.0));
+        let column =
+            |name: &str| candidates.iter().find(|(shown, estimates)| shown.metric() == Some(name) && says_something(estimates));
+        let is_comparison = self.compares_protocols && column(COST_MESSAGES).is_some();
+        PROTOCOL_COLUMNS.into_iter().filter(|_| is_comparison).filter_map(column).cloned().collect()
+    }
+
+    fn is_bounded(&self, shown: &Shown) -> bool {
+        let bounds = |expectation: &Expectation| Shown::of_subject(&self.manifest, expectation).label() == shown.label();
+        self.expectations.iter().filter(|expectation| comparison(expectation).is_some()).any(bounds)
     }
 
     /// Appends the headline columns that say something. Returns the indices of the columns that people get, in their order.
@@ -124,11 +155,7 @@ impl SweepTable {
             let added = first.filter(is_new).cloned();
             measures.extend(added);
         }
-        let is_bounded = |index: &usize| {
-            let bounds =
-                |expectation: &Expectation| Shown::of_subject(&self.manifest, expectation).label() == measures[*index].0.label();
-            self.expectations.iter().filter(|expectation| comparison(expectation).is_some()).any(bounds)
-        };
+        let is_bounded = |index: &usize| self.is_bounded(&measures[*index].0);
         let has_cost = measures.iter().any(|(shown, _)| shown.metric() == Some(COST_MESSAGES)) && self.chosen.is_empty();
         let is_replaced =
             |index: &usize| has_cost && measures[*index].0.metric().is_some_and(|name| REPLICA_MEASURES.contains(&name));

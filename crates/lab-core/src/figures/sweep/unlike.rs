@@ -2,12 +2,15 @@
 
 use super::keys::unquoted;
 use super::source::SweepSource;
+use crate::describe::option_text;
 use crate::methods::*;
 use crate::plan::Plan;
+use crate::sweep::Manifest;
 use crate::sweep::print::place_of;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{Access, Mix};
 use quorate_harness::internal::narrower_updates;
-use quorate_harness::options::OptionValue;
+use quorate_harness::options::{OptionValue, Value};
 
 /// Reading a plan takes a while, so a larger sweep is judged by the first points alone.
 const POINTS_MAX: u64 = 64;
@@ -107,4 +110,39 @@ pub(super) fn notes(source: SweepSource<'_>) -> Vec<String> {
         Some(format!("The rows are not alike. In {}, {}.", places.join(", "), clause?))
     };
     groups.into_iter().filter_map(sentence).collect()
+}
+
+/// The first plan of each protocol among the rows.
+pub(super) fn protocols(source: SweepSource<'_>) -> Vec<Plan> {
+    let manifest = source.manifest;
+    let Some(axis) = manifest.axes.iter().position(|axis| selects_protocol(&axis.key)) else { return Vec::new() };
+    let stride: usize = manifest.axes[axis + 1..].iter().map(|later| later.values.len()).product();
+    let points = (0..manifest.points()).step_by(stride).take(manifest.axes[axis].values.len().min(POINTS_MAX as usize));
+    let mut plans: Vec<Plan> = Vec::new();
+    for plan in points.filter_map(source.plan_at) {
+        if plans.iter().all(|known| known.protocol.name != plan.protocol.name) {
+            plans.push(plan);
+        }
+    }
+    plans
+}
+
+/// Names the counts and times that several protocols have, with other values.
+pub(super) fn note_on_options(manifest: &Manifest, plans: &[Plan]) -> Option<String> {
+    let mut values: ChunkMap<&str, Vec<(&str, String)>> = ChunkMap::new();
+    for plan in plans {
+        let is_varied = |name: &str| manifest.axes.iter().any(|axis| axis.key.rsplit('.').next() == Some(name));
+        for (name, value) in plan.options.iter_all().filter(|(name, _)| !is_varied(name)) {
+            if matches!(value, OptionValue::Basic(Value::Integer(_) | Value::Duration(_))) {
+                values.entry(name).or_default().push((plan.protocol.name, option_text(&value)));
+            }
+        }
+    }
+    let differs = |(_, values): &(&str, Vec<(&str, String)>)| values.iter().any(|(_, value)| *value != values[0].1);
+    let describe = |(name, values): (&str, Vec<(&str, String)>)| {
+        let values = Vec::from_iter(values.iter().map(|(protocol, value)| format!("{value} in {protocol}")));
+        format!("{name} is {}", values.join(", "))
+    };
+    let clauses = Vec::from_iter(values.into_iter().filter(differs).map(describe));
+    (!clauses.is_empty()).then(|| format!("The options differ: {}.", clauses.join("; ")))
 }

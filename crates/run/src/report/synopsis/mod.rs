@@ -1,10 +1,10 @@
 //! Says what happened in a run, in one sentence each for safety and for progress. Unlike the verdict, these sentences describe the
 //! system, whatever the scenario expects: a commit that blocks may be expected, and a replica that is cut off may be at no fault.
 
-mod change;
+mod course;
 mod progress;
 
-pub use change::describe_change;
+pub use course::describe_world;
 
 use crate::expect::VerdictStatus;
 use crate::expect::checks::ANSWERED;
@@ -57,16 +57,19 @@ pub struct Synopsis {
     pub progress: Statement,
     /// Whether the run fails only because its scenario expects progress that the protocol does not promise in it.
     pub is_failure_excused: bool,
-    /// Whether `progress` names nodes that wait, which no other line of the short report does.
-    pub(crate) has_waiting_nodes: bool,
+    /// What was done to the system, what the clients got, and how it ended. Each is a sentence with a label.
+    pub sentences: Vec<(&'static str, String)>,
 }
 
 impl Synopsis {
     pub fn of(run: &RunReport<'_>) -> Synopsis {
         let findings = Vec::from_iter(run.findings());
-        let (progress, has_waiting_nodes) = progress::describe(run, &findings);
+        let (progress, ending) = progress::describe(run, &findings);
+        let sentences =
+            [("Run", Some(course::describe_run(run))), ("Clients", course::describe_answers(run)), ("Ending", ending)];
+        let sentences = sentences.into_iter().filter_map(|(label, text)| Some((label, text? + "."))).collect();
         let is_failure_excused = run.verdict == VerdictStatus::Failed && are_all_failures_excused(run, &findings);
-        Synopsis { safety: describe_safety(run, &findings), progress, is_failure_excused, has_waiting_nodes }
+        Synopsis { safety: describe_safety(run, &findings), progress, is_failure_excused, sentences }
     }
 }
 

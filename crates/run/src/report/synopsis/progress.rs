@@ -10,34 +10,46 @@ use quorate_engine::fault::timeline::{FaultTimeline, Impairment};
 use quorate_engine::internal::{Doubt, HasAdditions, Lag, is_long_wait};
 use quorate_engine::outcome::{OperationStatus, Outcome, StopReason};
 use quorate_engine::{NodeSet, Time};
+use quorate_harness::internal::{join_with_and, name_nodes, nodes_with_verb};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::run::CONVERGES;
 
 const CLAUSES_MAX: usize = 3;
-const NAMED_MAX: u64 = 3;
 
-/// The sentence, with the worst clause first, and whether it is about nodes that wait.
-pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement, bool) {
+/// The sentence on progress, with the worst clause first, and the one on how the run has ended.
+pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement, Option<String>) {
     let (outcome, ending) = (&run.outcome, run.ending());
     if let Some(check) = ending.violated {
-        return (Statement::new(Grade::NotJudged, format!("the violation of {check} ended the run"), Some(ending.at)), false);
+        return (Statement::new(Grade::NotJudged, format!("the violation of {check} ended the run"), Some(ending.at)), None);
     }
     if ending.cut_short.is_some() {
-        return (Statement::new(Grade::NotJudged, crate::expect::checks::CUT_SHORT.to_string(), Some(ending.at)), false);
+        return (Statement::new(Grade::NotJudged, crate::expect::checks::CUT_SHORT.to_string(), Some(ending.at)), None);
     }
     if down_nodes(outcome.faults()).len() == u64::from(outcome.faults().node_count()) {
         let last_crash = outcome.faults().lasting(Impairment::DOWN).map(|episode| episode.period.from).max();
-        return (Statement::new(Grade::Failed, "every node is down at the end".to_string(), last_crash), false);
+        return (
+            Statement::new(Grade::Failed, "every node is down at the end".to_string(), last_crash),
+            Some("In the end, every node is down".to_string()),
+        );
     }
     let stalls = findings.iter().filter(|finding| is_about_progress(finding) && !finding.evidence.is_empty());
     let mut stall = stalls.min_by_key(|finding| grade_of(finding));
-    let mut replicas = describe_replicas(outcome).filter(|_| !run.plan.entry().capabilities.is_opaque);
+    let mut replicas = describe_replicas(outcome).filter(|_| {
+        !run.plan.entry().capabilities.is_opaque || run.plan.has_repeated_reads() && outcome.convergence.since.is_some()
+    });
     // The clause on the replicas has plainer words than the checks that they fail.
     if let Some(replicas) = replicas.as_mut().filter(|_| outcome.convergence.since.is_none()) {
         let covered = stall.take_if(|finding| finding.check == CONVERGES.name || grade_of(finding) == Grade::Limited);
         replicas.grade = replicas.grade.min(covered.map_or(Grade::Held, grade_of));
     }
-    let of_nodes = [describe_doubts(outcome), describe_leader(outcome), replicas];
+    // What the family says about the states replaces the news that they have converged. Its terms presuppose safety.
+    let of_family = outcome.additions().ending.clone().filter(|_| outcome.violations.is_empty()).map(|text| {
+        let converged = replicas.take_if(|replicas| replicas.grade == Grade::Held && outcome.convergence.since.is_some());
+        Statement::new(Grade::Held, text, converged.and_then(|converged| converged.at))
+    });
+    let leader = describe_leader(outcome, replicas.as_ref().is_none_or(|replicas| replicas.grade == Grade::Held));
+    let of_nodes = [of_family, describe_doubts(outcome), replicas, leader];
+    let final_state = describe_final_state(outcome, &of_nodes);
     let has_waiting_nodes = of_nodes.iter().flatten().any(|clause| clause.grade < Grade::Held);
     let mut operations = describe_operations(outcome);
     if let Some(clause) = operations.as_mut().filter(|clause| clause.grade < Grade::Held && !has_waiting_nodes) {
@@ -52,10 +64,23 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
     }
     let Some(worst) = clauses.first() else {
         let text = "no client made a request, and no check found a stall".to_string();
-        return (Statement::new(Grade::NotJudged, text, None), false);
+        return (Statement::new(Grade::NotJudged, text, None), Some(final_state));
     };
     let texts = Vec::from_iter(clauses.iter().take(CLAUSES_MAX).map(|clause| clause.text.as_str()));
-    (Statement::new(worst.grade, texts.join("; "), worst.at), has_waiting_nodes)
+    (Statement::new(worst.grade, texts.join("; "), worst.at), Some(final_state))
+}
+
+/// A change of leader belongs to the course of the run, and not to its end.
+fn describe_final_state(outcome: &Outcome, [of_family, doubts, replicas, leader]: &[Option<Statement>; 4]) -> String {
+    let lacking_leader = leader.as_ref().filter(|leader| leader.grade < Grade::Held);
+    let clauses = of_family.iter().chain(replicas).chain(lacking_leader).chain(doubts);
+    let clauses = Vec::from_iter(clauses.map(|clause| clause.text.as_str()));
+    let general = || match (describe_lasting_faults(outcome.faults(), &NodeSet::default()), outcome.stopped) {
+        (Some(faults), _) => faults,
+        (None, StopReason::Quiet) => "no message or timer is pending".to_string(),
+        (None, _) => "no node is down or cut off".to_string(),
+    };
+    format!("In the end, {}", if clauses.is_empty() { general() } else { clauses.join("; ") })
 }
 
 fn grade_of(stall: &Finding) -> Grade {
@@ -104,15 +129,17 @@ fn describe_doubts(outcome: &Outcome) -> Option<Statement> {
     }
     // Without a fault or a loss, a wait is long only in comparison with a short run.
     let longest = longest.filter(|_| outcome.faults().last_fault().is_some() || outcome.ledger.between_replicas().lost() > 0)?;
-    state(Grade::Limited, &Vec::from_iter(all), ["was", "were"], &format!(" in doubt for up to {}", format_nanos(longest)))
+    state(Grade::Limited, &Vec::from_iter(all), ["had been"; 2], &format!(" blocked for up to {}", format_nanos(longest)))
 }
 
-fn describe_leader(outcome: &Outcome) -> Option<Statement> {
+/// `names_faults` is false if another clause does.
+fn describe_leader(outcome: &Outcome, names_faults: bool) -> Option<Statement> {
     let additions = outcome.additions();
     let last_loss = additions.headlines.as_ref().and_then(|headlines| headlines.leader_losses.last());
     if let Some(loss) = last_loss.filter(|loss| loss.until.is_none() && outcome.leaderless.recovery.is_none()) {
         let grade = if is_overdue(outcome, loss.from) { Grade::Failed } else { Grade::Limited };
-        let fault = blame_lasting_faults(outcome, "; ", &NodeSet::default(), Some(loss.from));
+        let fault =
+            if names_faults { blame_lasting_faults(outcome, "; ", &NodeSet::default(), Some(loss.from)) } else { String::new() };
         let text = format!("no leader has been available since {}{fault}", format_nanos(loss.from.0));
         return Some(Statement::new(grade, text, Some(loss.from)));
     }
@@ -132,9 +159,14 @@ fn describe_replicas(outcome: &Outcome) -> Option<Statement> {
         };
         return Some(Statement::new(grade, text, convergence.since));
     }
+    // A partition is no reason why a node on the larger side lacks a recent update.
+    let is_recent = |lag: &Lag| {
+        cut_off_nodes(outcome.faults()).is_some_and(|nodes| !nodes.contains(lag.node)) && !is_overdue(outcome, lag.since)
+    };
+    let (recent, lags): (Vec<Lag>, Vec<Lag>) = lags.iter().partition(|lag| is_recent(lag) && !lags.iter().all(is_recent));
     let lagging = NodeSet::from_iter(lags.iter().map(|lag| lag.node));
     let mut text = match convergence.states {
-        _ if !lags.is_empty() => describe_lags(outcome, lags, &lagging),
+        _ if !lags.is_empty() => describe_lags(outcome, &lags),
         _ if convergence.missing > 0 => format!("the live replicas do not all hold {missing}"),
         0 | 1 => "the live replicas have not converged".to_string(),
         states => format!("the live replicas are in {states} different states"),
@@ -152,11 +184,15 @@ fn describe_replicas(outcome: &Outcome) -> Option<Statement> {
         _ => (Grade::Limited, " when the run ends"),
     };
     text += circumstance;
+    if !recent.is_empty() {
+        text += &format!(", and {} so far", describe_lags(outcome, &recent));
+    }
     Some(Statement::new(grade, text, Some(since)))
 }
 
 /// The lags leave out overwritten updates, which a replica may have missed too.
-fn describe_lags(outcome: &Outcome, lags: &[Lag], nodes: &NodeSet) -> String {
+fn describe_lags(outcome: &Outcome, lags: &[Lag]) -> String {
+    let nodes = &NodeSet::from_iter(lags.iter().map(|lag| lag.node));
     let fewest = lags.iter().map(|lag| lag.update_count).min().unwrap_or(0);
     let has_overwrites = outcome.convergence.updates.iter().any(|update| update.superseded || update.lost);
     let bound = if has_overwrites || lags.iter().any(|lag| lag.update_count > fewest) { "at least " } else { "" };
@@ -223,7 +259,7 @@ fn describe_lasting_faults(faults: &FaultTimeline, subject: &NodeSet) -> Option<
     let state = |nodes: &NodeSet, state: &str| match (nodes == subject, nodes.len()) {
         (true, 1) => format!("it is {state}"),
         (true, _) => format!("they are {state}"),
-        (false, count) => format!("{} {} {state}", name_nodes(nodes), if count == 1 { "is" } else { "are" }),
+        (false, _) => format!("{} {state}", nodes_with_verb(nodes, ["is", "are"])),
     };
     let obstacle = match faults.obstacle_among(&[Impairment::Partitioned]) {
         Some(_) => Some(cut_off_nodes(faults).map_or_else(|| "a partition lasts".to_string(), |nodes| state(nodes, "cut off"))),
@@ -234,25 +270,16 @@ fn describe_lasting_faults(faults: &FaultTimeline, subject: &NodeSet) -> Option<
     (!clauses.is_empty()).then(|| join_with_and(&clauses))
 }
 
-/// The smaller side, if the only lasting partition splits all nodes in two.
 fn cut_off_nodes(faults: &FaultTimeline) -> Option<&NodeSet> {
     let mut partitions = faults.partitions(Time::NEVER);
-    let (Some(Partition::Groups(groups)), None) = (partitions.next(), partitions.next()) else { return None };
+    let (Some(partition), None) = (partitions.next(), partitions.next()) else { return None };
+    cut_off_by(partition, faults.node_count())
+}
+
+/// The smaller side, if the partition splits all nodes in two.
+pub(super) fn cut_off_by(partition: &Partition, node_count: u32) -> Option<&NodeSet> {
+    let Partition::Groups(groups) = partition else { return None };
     let [one, other] = &groups[..] else { return None };
-    let is_split = NodeSet::range(0, faults.node_count()).without(one) == *other;
+    let is_split = NodeSet::range(0, node_count).without(one) == *other;
     is_split.then_some(if one.len() <= other.len() { one } else { other })
-}
-
-fn name_nodes(nodes: &NodeSet) -> String {
-    match nodes.len() {
-        ..=NAMED_MAX => join_with_and(&Vec::from_iter(nodes.iter().map(|node| node.to_string()))),
-        count => count_with_noun(count, "node"),
-    }
-}
-
-fn join_with_and(phrases: &[String]) -> String {
-    match phrases {
-        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
-        _ => phrases.concat(),
-    }
 }

@@ -6,7 +6,6 @@ use quorate_engine::time::Nanos;
 
 const BAR_COLUMNS: u64 = 44;
 const ROWS_MAX: usize = 20;
-const BARS_MAX: usize = 6;
 
 /// Selects the last acknowledged update that was not superseded and is still on a live replica. Falls back to the last update.
 pub fn update_to_show(convergence: &ConvergenceOutcome) -> Option<&UpdateCoverage> {
@@ -32,16 +31,6 @@ pub(super) fn full_chart(update: &UpdateCoverage, node_count: u32, round_length:
     text
 }
 
-/// Draws a compact version of [`full_chart`] with at most [`BARS_MAX`] rows: time, number of holders and bar.
-pub(super) fn compact_chart(update: &UpdateCoverage, node_count: u32, round_length: Nanos) -> String {
-    let row = |round: usize| {
-        let holders = update.by_round[round];
-        let at = format_nanos((update.at + round_length * round as u64).0);
-        format!("  {at:>8}  {:>5}  {}\n", format_count(u64::from(holders)), bar(holders, node_count))
-    };
-    rounds_to_show(&update.by_round, BARS_MAX).into_iter().map(row).collect()
-}
-
 /// Draws a bar proportional to the fraction of replicas that hold the update. A nonzero fraction gets at least one column.
 fn bar(holders: u32, node_count: u32) -> String {
     let columns = u64::from(holders) * BAR_COLUMNS / u64::from(node_count.max(1));
@@ -50,7 +39,7 @@ fn bar(holders: u32, node_count: u32) -> String {
 
 /// Selects the first round, the last round, and every round in which the number of holders changed. If that gives more than
 /// `rows_max` rounds, returns an evenly spaced sample of them.
-pub(super) fn rounds_to_show(by_round: &[u32], rows_max: usize) -> Vec<usize> {
+fn rounds_to_show(by_round: &[u32], rows_max: usize) -> Vec<usize> {
     let last = by_round.len().saturating_sub(1);
     let is_candidate = |&index: &usize| index == 0 || index == last || by_round[index] != by_round[index - 1];
     let candidates: Vec<usize> = (0..by_round.len()).filter(is_candidate).collect();

@@ -18,8 +18,6 @@ use quorate_engine::{FactKind, Time};
 
 /// The maximum number of faults that a section lists one by one.
 const FAULTS_LISTED_MAX: usize = 24;
-/// The maximum number of faults and repairs that the short report lists individually.
-const SUMMARY_FAULTS_MAX: usize = 4;
 
 /// Returns the section "Faults injected" and, if needed, the section "Faults without effect".
 pub(super) fn sections(plan: &Plan, outcome: &Outcome) -> Vec<Section> {
@@ -44,33 +42,10 @@ pub(super) fn sections(plan: &Plan, outcome: &Outcome) -> Vec<Section> {
     [section].into_iter().chain(ineffective_section(plan, outcome, &ineffective)).collect()
 }
 
-/// Summarises the faults in one sentence for the short report. Returns `None` if there were no faults.
-pub(super) fn summary(plan: &Plan, outcome: &Outcome) -> Option<String> {
-    let (effective, ineffective) = split_by_effect(outcome);
-    let mut changes = network_changes(plan, outcome);
-    let merged_faults = merge_equal_faults(&effective, outcome.ended, plan.protocol.facts);
-    let fits_summary = merged_faults.len() + changes.len() <= SUMMARY_FAULTS_MAX;
-    let injected: Vec<String> = if fits_summary && merged_faults.iter().all(|(_, totals, _)| totals.injections == 1) {
-        changes.extend(merged_faults.iter().map(|(_, totals, record)| {
-            // Drop the trigger, whose description is too long for the summary.
-            let mut record = FaultRecord::clone(record);
-            record.planned.trigger = None;
-            (totals.first.unwrap_or(Time::ZERO), fault_text::describe_injected(&record, plan.protocol.facts))
-        }));
-        changes.compact_sort_by_key(|(at, _)| *at);
-        changes.into_iter().map(|(at, text)| format!("at {} {text}", format_time(at))).collect()
-    } else {
-        let starts = effective.iter().copied().filter(|record| !ends_another_fault(&record.planned.fault));
-        let kinds = totals_by_kind(starts, outcome.ended);
-        let kinds = kinds.iter().map(|(kind, totals)| format!("{}x {kind}", format_count(totals.injections)));
-        kinds.chain((!changes.is_empty()).then(|| format!("{}x network change", changes.len()))).collect()
-    };
-    let mut totals = FaultTotals::default();
-    effective.iter().for_each(|record| totals.add(record, outcome.ended));
-    let mut parts: Vec<String> = (!injected.is_empty()).then(|| injected.join(", ")).into_iter().collect();
-    parts.extend(message_and_record_effects(&totals));
-    parts.extend(side_effects(outcome));
-    parts.extend(cautions(plan, outcome));
+/// What the faults did beyond, or short of, what a reader would assume.
+pub(super) fn remarks(plan: &Plan, outcome: &Outcome) -> Option<String> {
+    let (_, ineffective) = split_by_effect(outcome);
+    let mut parts = [side_effects(outcome), cautions(plan, outcome)].concat();
     let ineffective_count = ineffective.iter().filter(|record| !ends_another_fault(&record.planned.fault)).count();
     if ineffective_count > 0 {
         parts.push(format!("{} without effect", count_with_noun(ineffective_count as u64, "fault")));

@@ -19,6 +19,10 @@ impl Marks {
         self.0.iter().filter(move |(name, _)| **name == *metric).map(|(_, remark)| remark)
     }
 
+    pub(super) fn notes_on(&self, metric: &str) -> Vec<String> {
+        self.remarks(metric).cloned().collect()
+    }
+
     /// What follows the value of this metric.
     pub(super) fn of(&self, metric: &str) -> &'static str {
         if self.remarks(metric).next().is_some() { MARK } else { "" }

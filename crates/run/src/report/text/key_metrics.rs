@@ -1,8 +1,6 @@
 //! Selects the metrics for the short report: metrics referenced by expectations, a few protocol-specific metrics, and the common
 //! metrics that are informative for this run.
 
-use super::footnotes::Marks;
-use super::layout::WIDTH;
 use crate::expect::MetricRef;
 use crate::methods::*;
 use crate::metrics::Trait;
@@ -87,10 +85,8 @@ pub(super) fn key_metrics(
         *unreferenced_count += usize::from(!is_referenced(&metric.name));
         is_referenced(&metric.name) || *unreferenced_count <= PROTOCOL_METRICS_MAX
     });
-    // The headline measures say most of what there is to say about built-in replication.
-    let is_covered = value_of(PROPAGATION_P50).is_some() && !plan.entry().capabilities.has_outside_code;
     let referenced_count = protocol_metrics.iter().filter(|metric| is_referenced(&metric.name)).count();
-    let count_max = if is_covered { PROTOCOL_METRICS_MAX.max(referenced_count) } else { METRICS_MAX };
+    let count_max = if is_covered(plan, &value_of) { PROTOCOL_METRICS_MAX.max(referenced_count) } else { METRICS_MAX };
     while protocol_metrics.len() > count_max.min(METRICS_MAX - COMMON_SLOTS_RESERVED) {
         let unreferenced = protocol_metrics.iter().rposition(|metric| !is_referenced(&metric.name));
         protocol_metrics.remove(unreferenced.unwrap_or(protocol_metrics.len() - 1));
@@ -131,6 +127,11 @@ pub(super) fn key_metrics(
     protocol_metrics.into_iter().chain(common_metrics).collect()
 }
 
+/// The headline measures say most of what there is to say about built-in replication.
+pub(super) fn is_covered(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
+    value_of(PROPAGATION_P50).is_some() && !plan.entry().capabilities.has_outside_code
+}
+
 /// Whether a metric is a statistic of an observed quantity that the short report can do without. The mean and the 99th percentile
 /// suffice, and the table of the protocol's parts says more than values that pool them.
 fn is_minor_statistic(plan: &Plan, parts: &PartTables<'_>, name: &str) -> bool {
@@ -169,9 +170,14 @@ pub(super) fn harm_fact(
     let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm() && applies(metric.name));
     let harms = harms.filter_map(|metric| {
         let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());
-        Some(format!("{name} {}", describe(&name, Unit::of_metric(metric))?))
+        Some(format!("{name} is {}: {}", describe(&name, Unit::of_metric(metric))?, lowercase_start(metric.summary)))
     });
-    Some(("Harm", harms.collect::<Vec<_>>().join(", "))).filter(|(_, sentence)| !sentence.is_empty())
+    Some(("Observed", harms.collect::<Vec<_>>().join(". "))).filter(|(_, sentence)| !sentence.is_empty())
+}
+
+fn lowercase_start(text: &str) -> String {
+    let mut characters = text.chars();
+    characters.next().into_iter().flat_map(char::to_lowercase).chain(characters).collect()
 }
 
 /// Warns of the metrics that expectations name, and that a reader would take for headline measures.
@@ -193,12 +199,20 @@ const TWIN_FACTOR_MIN: f64 = 2.0;
 /// The short report lists at most this many derived metrics.
 const MEASURES_MAX: usize = 8;
 
-/// Lists the named measures and the expressions that are expected. `text_of` gives the value of one.
-pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<String>) -> Option<(&'static str, String)> {
+/// The named measures, and the expressions that are expected.
+fn all_measures(plan: &Plan) -> impl Iterator<Item = &MetricRef> {
     let is_named = |metric: &MetricRef| plan.additions().measures.iter().any(|measure| *measure.name == *metric.name);
+    plan.slices.iter().filter(move |metric| metric.is_derived() && (is_named(metric) || !metric.is_condition()))
+}
+
+pub(super) fn shown_measures(plan: &Plan) -> impl Iterator<Item = &MetricRef> {
+    all_measures(plan).take(MEASURES_MAX)
+}
+
+/// Lists them. `text_of` gives the value of one.
+pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<String>) -> Option<(&'static str, String)> {
     let describe = |metric: &MetricRef| format!("{} {}", metric.name, text_of(metric).as_deref().unwrap_or("has no value"));
-    let shown = plan.slices.iter().filter(|metric| metric.is_derived() && (is_named(metric) || !metric.is_condition()));
-    let mut items: Vec<String> = shown.map(describe).collect();
+    let mut items: Vec<String> = all_measures(plan).map(describe).collect();
     if items.len() > MEASURES_MAX {
         let further = items.split_off(MEASURES_MAX).len();
         items.push(format!("and {further} more"));
@@ -212,28 +226,6 @@ pub(super) fn without_harm(plan: &Plan, metrics: &[KeyMetric]) -> Vec<KeyMetric>
     metrics.iter().filter(|metric| !is_harm(&metric.name)).cloned().collect()
 }
 
-/// Formats the metrics in two columns, filled top to bottom, or in one column if two do not fit.
-pub(super) fn grid(metrics: &[KeyMetric], marks: &Marks) -> String {
-    let cells: Vec<(&str, String)> = metrics
-        .iter()
-        .map(|metric| (&*metric.name, numbers::format_value(metric.value, metric.unit) + marks.of(&metric.name)))
-        .collect();
-    let column = |cells: &[(&str, String)]| -> Vec<String> {
-        let name_width = cells.iter().map(|(name, _)| name.chars().count()).max().unwrap_or(0);
-        let value_width = cells.iter().map(|(_, value)| value.chars().count()).max().unwrap_or(0);
-        cells.iter().map(|(name, value)| format!("{name:name_width$}  {value:>value_width$}")).collect()
-    };
-    let (left, right) = cells.split_at(cells.len().div_ceil(2));
-    let (left, right) = (column(left), column(right));
-    let width = |column: &[String]| column.first().map_or(0, |line| line.chars().count());
-    // Each line has an indent of 2 and a gap of 4 between the columns.
-    if 6 + width(&left) + width(&right) > WIDTH {
-        return super::layout::table(&Vec::from_iter(cells.iter().map(|(name, value)| vec![name.to_string(), value.clone()])));
-    }
-    let right = right.iter().map(String::as_str).chain(std::iter::repeat(""));
-    left.iter().zip(right).map(|(left, right)| format!("{}\n", format!("  {left}    {right}").trim_end())).collect()
-}
-
 /// Whether a metric measures a feature that the run did not use, such as queues, relays or disk faults. Text reports omit such
 /// metrics.
 pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
@@ -243,19 +235,5 @@ pub(super) fn is_unused_feature(metric: &str, value: Option<f64>) -> bool {
             Trait::Minor.is_of(metric) || Trait::MinorIfMissing.is_of(metric) || is_headline(metric) || follows_window(metric)
         }
         Some(value) => value == 0.0 && Trait::Minor.is_of(metric),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn grid_uses_two_columns_if_they_fit() {
-        let metric = |name: &str, value: f64| KeyMetric { name: name.to_string(), unit: Unit::Count, value };
-        let narrow = [metric("raft.terms", 66.0), metric("a", 1.5), metric("messages.total", 1_000.0)];
-        assert_eq!(grid(&narrow, &Marks::default()), "  raft.terms   66    messages.total  1,000\n  a           1.5\n");
-        let wide = [metric(&"x".repeat(50), 1.0), metric(&"y".repeat(30), 2.0)];
-        assert_eq!(grid(&wide, &Marks::default()).lines().count(), 2);
     }
 }

@@ -21,6 +21,7 @@ pub use crate::numbers::format_value;
 pub use key_metrics::KeyMetric;
 pub use layout::Style;
 pub use summary::Overview;
+pub(crate) use summary::describe_tested;
 pub use summary::{describe_protocol, paragraph_with_label};
 
 use crate::escape::{escape_hidden, one_line};

@@ -42,6 +42,8 @@ impl RunReport<'_> {
         let mut text = qualified_headline(style, self.verdict, self.caveat(), &subject, &self.reason());
         text += &scenario_lines(self.plan, Some(self.seed));
         text.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| paragraph("Steps: ", &line)));
+        let first_leader = self.outcome.additions().first_leader;
+        text.extend(first_leader.map(|(node, _)| paragraph("First leader: ", &super::summary::locate(self.plan, node))));
         let Synopsis { safety, progress, .. } = Synopsis::of(self);
         text += &paragraph("Safety: ", &safety.text);
         text += &paragraph("Progress: ", &progress.text);

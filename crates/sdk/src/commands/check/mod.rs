@@ -49,7 +49,7 @@ pub(crate) fn check_scenarios(loader: &Loader, flags: &CheckFlags) -> Result<Sta
         print::overviews(&checked).map(|overview| format(&overview.table)).collect::<Vec<_>>().join("\n")
     };
     match flags.format {
-        TableFormat::Text => print(&(print::text(&checked, &counts) + &score_text))?,
+        TableFormat::Text => print(&(print::text(&checked, &counts, score.is_some()) + &score_text))?,
         TableFormat::Json => {
             let mut document = print::json(&checked, &counts);
             if let Some(score) = &score {

@@ -1,5 +1,6 @@
 //! What the points of an experiment show together: their table, and their comparisons.
 
+use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{ComparisonVerdict, GATE_ERROR_RATE, Grid, PointTable, count_with_noun};
 use serde_json::{Value, json};
 
@@ -37,7 +38,10 @@ impl Overview {
 
     pub(crate) fn format(&self, format: fn(&Grid) -> String) -> String {
         let table = self.shows_table.then(|| self.table.grid());
-        let comparisons = (!self.comparisons.is_empty()).then(|| ComparisonVerdict::tabulate(&self.comparisons));
+        let mut rows = self.comparisons.clone();
+        // Against a base, a failure has a line of its own above the table.
+        rows.retain(|row| self.base.is_none() || row.verdict != VerdictStatus::Failed);
+        let comparisons = (!rows.is_empty()).then(|| ComparisonVerdict::tabulate(&rows));
         table.iter().chain(&comparisons).map(format).collect::<Vec<_>>().join("\n")
     }
 

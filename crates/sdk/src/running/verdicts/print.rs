@@ -4,12 +4,13 @@ use super::overview::Overview;
 use super::{CheckedCase, CheckedFile, VerdictCounts};
 use crate::built_in::version::with_commit;
 use crate::terminal::{PathText, uses_colour};
-use quorate_engine::collections::ChunkSet;
+use quorate_engine::collections::{ChunkSet, CompactSort};
 use quorate_engine::internal::abridge;
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{Estimate, Grid, NotApplied};
+use quorate_lab::internal::{Estimate, Grid, NotApplied, count_with_noun};
 use quorate_lab::report::escape::{self, one_line};
 use serde_json::{Value, json};
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 fn status_word(status: VerdictStatus) -> &'static str {
@@ -59,13 +60,42 @@ fn differences(points: &[CheckedFile]) -> Vec<String> {
     lines
 }
 
-/// The tables of an experiment, followed by its findings.
+/// The tables of an experiment, followed by its findings. Against a base, the findings come first, and have the failed rows.
 pub(crate) fn experiment(points: &[CheckedFile], lists_held: bool) -> String {
-    let tables =
-        overviews(points).map(|overview| format!("{}\n\n{}", one_line(&overview.heading()), overview.format(Grid::to_text)));
     let findings = findings(points, lists_held, uses_colour(&std::io::stdout()));
     let differences = differences(points).iter().map(|line| format!("  {}\n", one_line(line))).collect();
-    tables.chain([differences, findings].into_iter().filter(|text: &String| !text.is_empty())).collect::<Vec<_>>().join("\n")
+    let tables =
+        overviews(points).map(|overview| format!("{}\n\n{}", one_line(&overview.heading()), overview.format(Grid::to_text)));
+    let mut parts = Vec::from_iter(tables.chain([differences]));
+    parts.insert(if has_failed_against_base(points) { 0 } else { parts.len() }, findings);
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n")
+}
+
+fn has_failed_against_base(points: &[CheckedFile]) -> bool {
+    overviews(points).any(|overview| overview.base.is_some()) && points.iter().any(|point| point.verdict == VerdictStatus::Failed)
+}
+
+/// The cases of a file, the worst first. Built-in checks that held are only counted.
+fn listed_cases(file: &CheckedFile) -> (Vec<&CheckedCase>, Option<String>) {
+    let is_counted = |checked: &&CheckedCase| checked.case.standing == VerdictStatus::Held && checked.case.expectation.is_none();
+    let (counted, mut listed): (Vec<&CheckedCase>, Vec<&CheckedCase>) = file.cases.iter().partition(is_counted);
+    // That a check has newly failed is no further news.
+    let has_failed = |checked: &CheckedCase| checked.case.standing == VerdictStatus::Failed;
+    if listed.iter().any(|checked| has_failed(checked) && checked.seeds.is_none()) {
+        listed.retain(|checked| !has_failed(checked) || checked.seeds.is_none() || checked.case.expectation.is_some());
+    }
+    listed.compact_sort_by_key(|checked| {
+        (Reverse(checked.case.standing), checked.seeds.is_some() && checked.case.expectation.is_some())
+    });
+    (listed, (!counted.is_empty()).then(|| count_with_noun(counted.len() as u64, "built-in check")))
+}
+
+fn case_lines(file: &CheckedFile, checked_case: &CheckedCase, is_coloured: bool) -> String {
+    let standing = checked_case.case.standing;
+    let first = format!("  {} {}\n", coloured(status_word(standing), standing, is_coloured), observation(file, checked_case));
+    let further = explanation_lines(checked_case).into_iter().chain(way_to_failure(file, checked_case));
+    further.fold(first, |text, line| format!("{text}       {line}\n"))
 }
 
 /// One line for each case, below its file or point. A note that all of several points have stands once. Without
@@ -80,13 +110,19 @@ pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: b
     let mut shared = checked.get(1).map(notes_of).unwrap_or_default();
     shared.retain(|note| checked.iter().all(|file| notes_of(file).contains(note)));
     let mut text = shared.concat();
+    let pass = coloured(status_word(VerdictStatus::Held), VerdictStatus::Held, is_coloured);
     for file in checked {
-        let mut lines = String::new();
-        for checked_case in file.cases.iter().filter(|checked| lists_held || checked.case.standing != VerdictStatus::Held) {
-            let standing = checked_case.case.standing;
-            lines += &format!("  {} {}\n", coloured(status_word(standing), standing, is_coloured), line(file, checked_case));
-            lines.extend(explanation_lines(checked_case).iter().map(|line| format!("       {line}\n")));
+        let (mut lines, mut bounds) = (String::new(), ChunkSet::new());
+        let (listed, counted) = listed_cases(file);
+        for checked_case in listed.into_iter().filter(|checked| lists_held || checked.case.standing != VerdictStatus::Held) {
+            let case = &checked_case.case;
+            let is_bound_on_failures = case.standing == VerdictStatus::Held && checked_case.estimate.is_none();
+            lines += &match is_bound_on_failures && !bounds.insert(&case.observed) {
+                true => format!("  {pass} {}  seeds {}\n", one_line(&case.text), seeds(file)),
+                false => case_lines(file, checked_case, is_coloured),
+            };
         }
+        lines.extend(counted.filter(|_| lists_held).map(|checks| format!("  {pass} {checks}  seeds {}\n", seeds(file))));
         let repeated: Vec<String> =
             file.not_applied.iter().filter(|entry| !lists_held && !skipped.insert(&entry.name)).map(skip_line).collect();
         lines.extend(notes_of(file).into_iter().filter(|note| !shared.contains(note) && !repeated.contains(note)));
@@ -97,13 +133,29 @@ pub(crate) fn findings(checked: &[CheckedFile], lists_held: bool, is_coloured: b
     text
 }
 
-/// Formats the verdicts for a terminal, grouped by file, followed by the totals.
-pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts) -> String {
+/// The files that did not hold come first.
+fn groups_by_verdict(checked: &[CheckedFile]) -> Vec<&[CheckedFile]> {
+    let mut groups = Vec::from_iter(groups(checked));
+    groups.compact_sort_by_key(|group| Reverse(group.iter().map(|file| file.verdict).max()));
+    groups
+}
+
+/// Formats the verdicts for a terminal, grouped by file, followed by the totals. Beside a table of points, one failure is enough.
+pub(crate) fn text(checked: &[CheckedFile], counts: &VerdictCounts, is_graded: bool) -> String {
+    let is_coloured = uses_colour(&std::io::stdout());
     let group_text = |group: &[CheckedFile]| match group[0].overview {
         Some(_) => experiment(group, false) + "\n",
-        None => findings(group, true, uses_colour(&std::io::stdout())),
+        None => findings(group, true, is_coloured),
     };
-    let text: String = groups(checked).map(group_text).collect();
+    let first_failure = || {
+        let (file, case) = checked.iter().find_map(|file| super::score::gravest_case(&[file]))?;
+        Some(format!("{}\n{}", file_heading(file), case_lines(file, case, is_coloured)))
+    };
+    let text: String = if is_graded {
+        first_failure().unwrap_or_default()
+    } else {
+        groups_by_verdict(checked).into_iter().map(group_text).collect()
+    };
     let mut failures = checked.iter().flat_map(|file| &file.cases).filter_map(|checked_case| checked_case.failure.as_ref());
     let shrink = failures.find_map(|failure| failure.shrink.as_ref());
     let hint = shrink.map_or_else(String::new, |shrink| format!("Reduce the first failure to a small scenario: {shrink}\n"));
@@ -129,16 +181,25 @@ fn file_heading(file: &CheckedFile) -> String {
 
 /// Formats a case as one line: the expectation, the observed value, and the command that replays a failure.
 pub(super) fn line(file: &CheckedFile, checked_case: &CheckedCase) -> String {
-    let text = one_line(&checked_case.case.text);
+    let way = way_to_failure(file, checked_case).map_or_else(String::new, |way| format!("  {way}"));
+    observation(file, checked_case) + &way
+}
+
+/// With fewer, a bound on the rate of failures exceeds a half.
+const BOUNDING_SEEDS_MIN: u64 = 5;
+
+fn observation(file: &CheckedFile, checked_case: &CheckedCase) -> String {
     let seeds = checked_case.seeds.map_or_else(|| seeds(file), |seeds| seeds.to_string());
-    let mut line = format!("{text}  observed {}  seeds {seeds}", shorten(&checked_case.case.observed));
-    if let Some(culprit) = culprit(file, checked_case) {
-        line += &format!("  {culprit}");
+    if checked_case.case.standing == VerdictStatus::Held && checked_case.estimate.is_none() && file.seeds < BOUNDING_SEEDS_MIN {
+        return format!("{}  seeds {seeds}", one_line(&checked_case.case.text));
     }
-    if let Some(failure) = &checked_case.failure {
-        line += &format!("  worst seed {}  replay: {}", failure.seed, failure.replay);
-    }
-    line
+    format!("{}  observed {}  seeds {seeds}", one_line(&checked_case.case.text), shorten(&checked_case.case.observed))
+}
+
+fn way_to_failure(file: &CheckedFile, checked_case: &CheckedCase) -> Option<String> {
+    let replay = checked_case.failure.as_ref().map(|failure| format!("worst seed {}  replay: {}", failure.seed, failure.replay));
+    let parts = Vec::from_iter(culprit(file, checked_case).into_iter().chain(replay));
+    (!parts.is_empty()).then(|| parts.join("  "))
 }
 
 /// Names an expectation that did not hold, and says how many runs missed its bound: `expectation soon: 12 of 40 runs missed`.
@@ -199,9 +260,7 @@ fn explanation_lines(checked_case: &CheckedCase) -> Vec<String> {
 /// Formats one Markdown table per file, failing files first. Files are omitted once the text would exceed `bytes_max`.
 pub(crate) fn markdown(checked: &[CheckedFile], counts: &VerdictCounts, bytes_max: usize) -> String {
     let mut text = format!("## quorate check: {}\n", counts.describe());
-    let has_held = |group: &&[CheckedFile]| group.iter().all(|file| file.verdict == VerdictStatus::Held);
-    let files: Vec<&[CheckedFile]> =
-        groups(checked).filter(|group| !has_held(group)).chain(groups(checked).filter(has_held)).collect();
+    let files = groups_by_verdict(checked);
     for (index, file) in files.iter().enumerate() {
         let omission_note = format!(
             "\n{} more files are omitted because the summary is too long; `--summary FILE` writes all of them.\n",
@@ -222,20 +281,25 @@ fn markdown_of_group(group: &[CheckedFile]) -> String {
         overviews(group).map(|it| format!("\n### {}\n\n{}", escape::markdown(&it.heading()), it.format(Grid::to_markdown)));
     let listed = group.iter().filter(|file| group.len() == 1 || file.verdict != VerdictStatus::Held || !file.notes().is_empty());
     let differences = differences(group).into_iter().map(|line| format!("\n{}\n", escape::markdown(&line)));
-    tables.chain(differences).chain(listed.map(markdown_section)).collect()
+    let [tables, sections]: [String; 2] = [tables.chain(differences).collect(), listed.map(markdown_section).collect()];
+    if has_failed_against_base(group) { sections + &tables } else { tables + &sections }
 }
 
 /// Formats the table of one file, followed by the commands that replay its failures.
 fn markdown_section(file: &CheckedFile) -> String {
     let mut text = format!("\n### {} ({} seeds)\n\n", escape::markdown(&file_heading(file)), seeds(file));
     text += "| | expectation | observed | worst seed |\n|---|---|---|---|\n";
-    for checked_case in &file.cases {
+    let (listed, counted) = listed_cases(file);
+    // The table of comparisons has those that held.
+    let is_in_table = |checked: &&CheckedCase| checked.seeds.is_some() && checked.case.standing == VerdictStatus::Held;
+    for checked_case in listed.into_iter().filter(|checked| !is_in_table(checked)) {
         let seed = checked_case.failure.as_ref().map_or_else(String::new, |failure| failure.seed.to_string());
         let culprit = culprit(file, checked_case).map_or_else(String::new, |culprit| format!("; {culprit}"));
         let observed = escape::markdown(&(shorten(&checked_case.case.observed) + &culprit));
         let expectation = escape::markdown_code(&checked_case.case.text);
         text += &format!("| {} | {expectation} | {observed} | {seed} |\n", status_word(checked_case.case.standing));
     }
+    text.extend(counted.map(|checks| format!("| PASS | {checks} | | |\n")));
     for NotApplied { text: claim, reason, .. } in &file.not_applied {
         text += &format!("| SKIP | {} | not applied: {} | |\n", escape::markdown_code(claim), escape::markdown(reason));
     }

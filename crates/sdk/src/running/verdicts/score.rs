@@ -102,7 +102,7 @@ impl Grade {
 }
 
 /// An exception or a storm explains all other results of its run, and a violated check says more than a missed bound.
-fn gravest_case<'a>(results: &[&'a CheckedFile]) -> Option<(&'a CheckedFile, &'a CheckedCase)> {
+pub(super) fn gravest_case<'a>(results: &[&'a CheckedFile]) -> Option<(&'a CheckedFile, &'a CheckedCase)> {
     let cases = results.iter().flat_map(|&result| result.cases.iter().map(move |checked| (result, checked)));
     cases.filter(|(_, checked)| checked.case.standing != VerdictStatus::Held).min_by_key(|(_, checked)| {
         let is_conduct = checked.case.text == NO_STORM || PYTHON_CONDUCT.iter().any(|check| check.name == checked.case.text);

@@ -6,6 +6,7 @@ use super::server::MultiPaxos;
 use crate::paxos::monitor::AGREEMENT;
 use crate::paxos::monitor::ONE_VALUE_PER_BALLOT;
 use crate::paxos::monitor::VALIDITY;
+use quorate::internal::{counted, describe_leftovers, report_ending, with_exception};
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::Measurements;
@@ -19,6 +20,7 @@ use serde_json::{Map, Value, json};
 const BALLOTS_LISTED_MAX: usize = 100;
 
 pub(super) fn report(run: &RunView<'_, MultiPaxos>, report: &mut Report) {
+    report_ending(run, report, || describe_slots(run));
     let object = run.options.object;
     report.judge_all(judge::consistency_findings(object, run, report));
     let count_facts = |is_counted: fn(&Fact) -> bool| run.facts.iter().filter(|(_, _, fact)| is_counted(fact)).count();
@@ -90,4 +92,14 @@ fn measure(run: &RunView<'_, MultiPaxos>, report: &Report, election_count: usize
     /// Length of the longest log at the end of the run, excluding compacted slots
     number!("multi-paxos.log_held", run.live().map(|(_, server)| server.commit_index - server.compacted_upto).max().unwrap_or(0));
     shared!(UNANSWERED_OPERATIONS, liveness::unanswered_metric(run, report).1);
+}
+
+fn describe_slots(run: &RunView<'_, MultiPaxos>) -> Option<String> {
+    let learned = run.live().map(|(_, server)| server.commit_index).max()?;
+    let count_open = |server: &MultiPaxos| server.acceptor.accepted_in_range(learned + 1.., None).count();
+    let counts = run.live().map(|(id, server)| (quorate_engine::NodeId(id), count_open(server)));
+    let accepted = describe_leftovers(counts, ["has accepted", "have accepted"], ["further value", "further values"]);
+    let knowers =
+        if run.live().all(|(_, server)| server.commit_index == learned) { "all live nodes know" } else { "some live node knows" };
+    Some(with_exception(format!("{knowers} {}", counted(learned as usize, ["chosen slot", "chosen slots"])), accepted))
 }

@@ -81,7 +81,8 @@ pub enum Fact {
     /// A proposer abandoned its ballot because of a higher ballot.
     #[story("abandoned its ballot because of a higher one")]
     Preempted(Ballot),
-    /// A proposer learned that its value was chosen.
+    /// A proposer's ballot chose a value, which it may have adopted from an earlier one.
+    #[story("had the value of its ballot chosen for key {key}")]
     Decided { key: u32 },
     /// A node restarted after losing all or part of its disk, and no longer participates.
     #[fact("damaged")]

@@ -1,22 +1,30 @@
 //! Builds the report of a single-decree Paxos run: checks on the client history, metrics, and a JSON summary (`evidence`).
 
 use super::node::{Fact, Paxos};
+use crate::paxos::state::value_of;
 use quorate::internal::unless_measuring;
+use quorate::internal::{counted, describe_leftovers, nodes_with_verb, report_ending, with_exception};
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
-use quorate::machine::Object;
+use quorate::machine::{Object, Request};
 use quorate::measurements::Measurements;
 use quorate::prelude::ClosedForm;
-use quorate::registry::Report;
+use quorate::registry::{Report, ReportDetail};
 use quorate::run::RunView;
 use quorate_derive::metrics;
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::internal::Writes;
+use quorate_engine::state::Datum;
 use quorate_engine::workload::ClientOperation;
+use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::registry::Job;
 use serde_json::{Value, json};
 
 pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
+    let is_read = run.job.keep >= ReportDetail::Evidence;
+    let adoption = is_read.then(|| describe_adoption(run, report)).flatten();
+    report_ending(run, report, || Some(describe_choices(run) + &adoption.unwrap_or_default()));
     let history = judge::history(Object::Kv, run, report);
     report.judge(judge::LINEARIZABLE, unless_measuring(run.job, || judge::judge_linearizable(&history)));
     report.judge(judge::READS_WERE_WRITTEN, judge::judge_written(Object::Kv, &history));
@@ -54,6 +62,51 @@ pub(super) fn report(run: &RunView<'_, Paxos>, report: &mut Report) {
             },
         })
     });
+}
+
+fn describe_choices(run: &RunView<'_, Paxos>) -> String {
+    let chosen =
+        ChunkMap::from_iter(run.live().flat_map(|(_, node)| node.chosen_values.iter().map(|(key, command)| (*key, command))));
+    let learned = match chosen.values().next() {
+        None => "no live node knows of a chosen value".to_string(),
+        Some(command) if chosen.len() == 1 => format!("{} is chosen", value_of(command)),
+        Some(_) => format!("{} a chosen value", counted(chosen.len(), ["key has", "keys have"])),
+    };
+    let unaware = run.live().filter(|(_, node)| node.chosen_values.len() < chosen.len());
+    let unaware = NodeSet::from_iter(unaware.map(|(id, _)| NodeId(id)));
+    if !unaware.is_empty() {
+        let object = if chosen.len() == 1 { "it" } else { "them all" };
+        return format!("{learned}, but {} not learned {object}", nodes_with_verb(&unaware, ["has", "have"]));
+    }
+    let count_open = |node: &Paxos| {
+        let accepted = node.acceptors.iter().filter(|(_, acceptor)| acceptor.accepted_proposal(()).is_some());
+        accepted.filter(|(key, _)| !chosen.contains_key(*key)).count()
+    };
+    let counts = run.live().map(|(id, node)| (NodeId(id), count_open(node)));
+    let things = if chosen.is_empty() { ["value", "values"] } else { ["further value", "further values"] };
+    let learned = if chosen.is_empty() { learned } else { learned + ", as all live nodes know" };
+    with_exception(learned, describe_leftovers(counts, ["has accepted", "have accepted"], things))
+}
+
+/// With a single key, names a proposer whose ballot chose a value although its client had asked for another.
+fn describe_adoption(run: &RunView<'_, Paxos>, report: &Report) -> Option<String> {
+    let is_decision = |(_, _, fact): &&(Time, NodeId, Fact)| matches!(fact, Fact::Decided { .. });
+    let &(decided, proposer, _) = run.facts.iter().rfind(is_decision)?;
+    let values = &run.replicas[proposer.index()].as_ref()?.chosen_values;
+    let (key, chosen) = values.iter().next().filter(|_| values.len() == 1)?;
+    let is_start =
+        |(at, node, fact): &&(Time, NodeId, Fact)| *at <= decided && *node == proposer && matches!(fact, Fact::BallotStarted(_));
+    let &(started, ..) = run.facts.iter().rfind(is_start)?;
+    let waiting = report.outcome.operations.iter().zip(run.client_calls).filter(|(operation, _)| {
+        operation.to == proposer && operation.invoked() <= Some(started) && operation.completed() >= Some(decided)
+    });
+    let mut wanted = waiting.filter_map(|(_, (request, _))| match *request {
+        Request::Cas { key: other, value, .. } | Request::Write(other, value) if other == *key => Some(Datum::from(value)),
+        _ => None,
+    });
+    let (own, chosen) = (wanted.next()?, value_of(chosen));
+    let is_adopted = own != chosen && wanted.all(|value| value != chosen);
+    is_adopted.then(|| format!("; {proposer} proposed {chosen} in place of its own {own}"))
 }
 
 /// Two round trips, and the announcement of the chosen value.

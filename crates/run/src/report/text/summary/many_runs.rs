@@ -2,8 +2,9 @@
 
 use super::headlines::gloss;
 use super::{
-    Cause, FURTHER_EVIDENCE_CHARS_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol,
-    describe_status, expectation_finding, latency_fact, lines_max, locate, refusals_fact, unpromised_fact,
+    Cause, FURTHER_EVIDENCE_CHARS_MAX, FURTHER_FAILURES_MAX, LINES_MAX, Overview, default_part_fact, describe_evidence,
+    describe_findings, describe_status, expectation_finding, latency_fact, paragraph_with_label, refusals_fact, sentence_lines,
+    unpromised_fact,
 };
 use crate::escape::one_line;
 use crate::expect::{IN_THE_FIRST, VerdictStatus};
@@ -15,10 +16,10 @@ use crate::numbers;
 use crate::report::grid::Footnotes;
 use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{
-    CommonMetrics, KeyMetric, harm_fact, key_metrics, measures_fact, shorten, twin_fact, without_harm,
+    CommonMetrics, KeyMetric, harm_fact, is_bounded, is_covered, key_metrics, measures_fact, shorten, twin_fact, without_harm,
 };
 use crate::report::text::layout::{Style, paragraph, table, wrap_after};
-use crate::report::text::{describe_held, describe_held_counts, hosted, verdict_mark};
+use crate::report::text::{describe_held, describe_held_counts, hosted, qualified_headline, verdict_mark};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
 use numbers::format_count;
 use quorate_engine::collections::CompactSort;
@@ -28,7 +29,10 @@ const EXPECTATIONS_MAX: usize = 7;
 const EXPECTATIONS_BESIDE_DRAWS_MAX: usize = 4;
 /// The tables of parts leave room for this many metrics of several runs, if they can.
 const METRIC_ROWS_RESERVED: usize = 4;
-const METRIC_ROWS_MIN: usize = 2;
+const METRIC_ROWS_MIN: usize = 4;
+/// A higher bound on the probability of a failure says nothing.
+const FAILURE_BOUND_MAX: f64 = 0.5;
+const SENTENCES: [&str; 3] = ["Run", "Clients", "Checks"];
 
 impl MultiRunReport<'_> {
     /// Renders the short report, which fits on one screen.
@@ -60,13 +64,18 @@ impl RunSummary<'_> {
     pub fn short_text(&self, style: Style) -> String {
         let parts = self.part_tables();
         let mut overview = self.overview_beside(&parts);
-
         overview.facts.extend(self.marks.fact().filter(|_| self.plan.nemesis.is_some()));
         // The list of expectations would only repeat why several are undecided.
         if self.verdict == VerdictStatus::Undecided && matches!(self.causes()[..], [Cause { check: None, .. }, _, ..]) {
             overview.evidence.clear();
         }
-        let mut text = overview.to_text(style, self.verdict, self.caveat(), &self.subject());
+        let (sentences, remarks): (Vec<_>, Vec<_>) =
+            overview.facts.iter().cloned().partition(|(label, _)| SENTENCES.contains(label));
+        let mut text = qualified_headline(style, self.verdict, self.caveat(), &self.subject(), &overview.reason);
+        text += &overview.evidence;
+        text += &sentence_lines(&sentences);
+        text.extend((!remarks.is_empty()).then_some("\n"));
+        text.extend(remarks.iter().map(|(label, content)| paragraph_with_label(label, content)));
         text += &self.expectation_lines(style);
         let is_headline = |name: &str| headlines::of_protocol(self.plan.protocol.0).any(|headline| headline.name == name);
         let row = |metric: &KeyMetric| {
@@ -86,16 +95,16 @@ impl RunSummary<'_> {
             Some([label + &scope].into_iter().chain(values).collect())
         };
         let mut metrics = without_harm(self.plan, &overview.metrics);
+        if is_covered(self.plan, |name| self.summary_of(name).map(|summary| summary.p50)) {
+            let is_own = |name: &str| self.plan.protocol.metrics.iter().any(|own| name.starts_with(own.name));
+            metrics.retain(|metric| !is_own(&metric.name) || is_bounded(self.plan, &metric.name));
+        }
         self.add_unfinished_headlines(&mut metrics);
         // The table of metrics also has an empty line and a heading.
         let note_lines = self.notes_on(&metrics).lines().count();
-        let room = |text: &str| lines_max(self.verdict).saturating_sub(text.lines().count() + 2 + note_lines);
+        let room = |text: &str| LINES_MAX.saturating_sub(text.lines().count() + 2 + note_lines);
         text += &parts.to_text(room(&text).saturating_sub(metrics.len().min(METRIC_ROWS_RESERVED)));
         shorten(self.plan, &mut metrics, room(&text).max(METRIC_ROWS_MIN));
-        let remaining_note_lines = self.notes_on(&metrics).lines().count();
-        if remaining_note_lines > 0 && text.lines().count() + 2 + metrics.len() + remaining_note_lines > lines_max(self.verdict) {
-            shorten(self.plan, &mut metrics, 1);
-        }
         metrics.compact_sort_by_key(|metric| {
             (!is_headline(&metric.name), self.plan.protocol.metrics.iter().any(|own| metric.name.starts_with(own.name)))
         });
@@ -141,14 +150,16 @@ impl RunSummary<'_> {
         let promised = self.checks.iter().filter(|check| check.unpromised_violation().is_none());
         let bounds: Vec<f64> = promised.filter_map(|check| check.failures_below).collect();
         let highest_below = |limit: f64| bounds.iter().copied().filter(|bound| *bound <= limit).reduce(f64::max);
-        let percent = |bound: f64| numbers::format_number(libm::ceil(bound * 1e4) / 100.0);
-        // A check that few runs have judged must not hide what is known of the others.
-        let usual = highest_below(4.0 * bounds.iter().copied().reduce(f64::min)?)?;
-        let scope = match bounds.iter().filter(|bound| **bound > usual).count() {
-            0 => "each".to_string(),
-            count => format!("each, or {}% for {count} that few runs judged", percent(highest_below(1.0)?)),
+        let percent = |bound: f64| {
+            numbers::format_number(if bound < 0.1 { libm::ceil(bound * 1e4) / 100.0 } else { libm::ceil(bound * 100.0) })
         };
-        Some(format!("{} never failed: failure probability below {}% {scope} (95% confidence)", bounds.len(), percent(usual)))
+        // A check that few runs have judged must not hide what is known of the others.
+        let usual = highest_below(4.0 * bounds.iter().copied().reduce(f64::min)?).filter(|bound| *bound <= FAILURE_BOUND_MAX)?;
+        let scope = match bounds.iter().filter(|bound| **bound > usual).count() {
+            0 => String::new(),
+            count => format!(", or {} % for {count} that few runs judged", percent(highest_below(1.0)?)),
+        };
+        Some(format!("A check that held fails in under {} % of all runs{scope} (95 % confidence).", percent(usual)))
     }
 
     fn overview_beside(&self, parts: &PartTables<'_>) -> Overview {
@@ -156,11 +167,16 @@ impl RunSummary<'_> {
         let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
             describe_held(self.plan, self.seeds, &describe_held_counts(&self.expectations, &self.check_results(), self.caveat()))
         });
-        let placed = self.plan.settings().first_leader;
-        let placed = placed.map_or_else(String::new, |node| format!("; first leader placed on {}", locate(self.plan, node)));
-        let mut facts = vec![("Protocol", describe_protocol(self.plan) + &placed)];
+        let faults = if self.plan.nemesis.is_some() {
+            ", under random faults"
+        } else if self.plan.timeline.is_empty() && self.plan.faults.is_empty() {
+            ""
+        } else {
+            ", under faults"
+        };
+        let mut facts = vec![("Run", format!("{}{faults}.", crate::report::synopsis::describe_world(self.plan)))];
+        facts.extend(self.describe_operations().map(|content| ("Clients", content)));
         facts.extend(self.draws_fact());
-        facts.extend(crate::report::workload::describe_workload(self.plan).map(|line| ("Workload", line)));
         facts.extend(super::order_fact(self.plan, &self.check_results()));
         if self.caveats.only(CaveatKind::StepWithoutEffect).is_empty() {
             facts.extend(crate::report::steps::describe_steps_of_seed(self.plan, self.first_seed).map(|line| ("Steps", line)));
@@ -170,7 +186,6 @@ impl RunSummary<'_> {
         facts.extend(self.describe_bounds_on_failures().map(|content| ("Checks", content)));
         facts.extend(super::not_applied_fact(self.plan));
         facts.extend(unpromised_fact(self.checks.iter().filter_map(CheckSummary::unpromised_violation)));
-        facts.extend(self.describe_operations().map(|content| ("Operations", content)));
         let is_still_spreading =
             self.checks.iter().any(|check| check.name == "converges" && check.standing == VerdictStatus::Undecided);
         facts.extend(harm_fact(self.plan, parts, |name, unit| {
@@ -213,31 +228,22 @@ impl RunSummary<'_> {
         Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
     }
 
-    /// Describes the operations of the mean run by their status. Returns `None` if each run had at most one, and none failed.
+    /// Describes the operations of the mean run by their status.
     fn describe_operations(&self) -> Option<String> {
-        let [ok, refused, unknown] =
-            ["ops.ok", "ops.refused", "ops.unknown"].map(|name| self.summary_of(name).map_or(0.0, |summary| summary.mean));
-        let (total, unsuccessful) = (ok + refused + unknown, refused + unknown);
-        let format = numbers::format_number;
-        if unsuccessful == 0.0 {
-            return (total > 1.0).then(|| format!("{} a run, all ok", format(total)));
-        }
-        let statuses = [(refused, "refused"), (unknown, "unknown")].into_iter().filter(|(count, _)| *count > 0.0);
-        let statuses: Vec<String> = statuses.map(|(count, status)| format!("{} {status}", format(count))).collect();
-        let availability = self.summary_of("availability")?;
-        let worst = Some(availability.min).filter(|min| *min < availability.max);
-        // Rounded down like the share of unanswered operations, so that 100 % means all.
-        let permille = unsuccessful / total * 1e3;
-        let percent = if permille < 1.0 { permille } else { libm::floor(permille + 1e-9) } / 10.0;
-        Some(format!(
-            "{} a run, {} ({} %) not ok: {}; availability {}{}",
-            format(total),
-            format(unsuccessful),
-            format(percent),
-            statuses.join(", "),
-            format(availability.mean),
-            worst.map_or_else(String::new, |worst| format!(", in the worst run {}", format(worst))),
-        ))
+        let statuses = [("ops.ok", "succeeded"), ("ops.refused", "got a refusal"), ("ops.unknown", "got no answer")];
+        let means = statuses.iter().filter_map(|(name, words)| Some((self.summary_of(name)?.mean, words)));
+        let clause = |(index, (mean, words)): (usize, (f64, &&str))| {
+            let noun = if index > 0 {
+                ""
+            } else if mean == 1.0 {
+                " operation"
+            } else {
+                " operations"
+            };
+            format!("{}{noun} {words}", numbers::format_number(mean))
+        };
+        let clauses = Vec::from_iter(means.filter(|(mean, _)| *mean > 0.0).enumerate().map(clause));
+        (!clauses.is_empty()).then(|| format!("In the mean run, {}.", quorate_harness::internal::join_with_and(&clauses)))
     }
 
     /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is
@@ -271,17 +277,18 @@ impl RunSummary<'_> {
         findings
     }
 
-    /// Lists the verdict of each expectation. If the list must be truncated, failed and undecided expectations come first.
+    /// Lists the expectations that did not hold, unless the evidence has told of them, and then the statistics that did.
     fn expectation_lines(&self, style: Style) -> String {
-        if self.expectations.is_empty() {
-            return String::new();
-        }
         let shown_max = if self.plan.draws().is_some() { EXPECTATIONS_BESIDE_DRAWS_MAX } else { EXPECTATIONS_MAX };
         let mut ordered: Vec<_> = self.plan.expectations.iter().zip(&self.expectations).collect();
-        if ordered.len() > shown_max {
-            ordered.compact_sort_by_key(|(_, result)| result.standing == VerdictStatus::Held);
-        }
-        let mut text = "\n  Expectations\n".to_string();
+        ordered.retain(|(expectation, result)| result.standing != VerdictStatus::Held || !expectation.claim.binds_each_run());
+        let told = Vec::from_iter(self.causes().iter().take(1 + FURTHER_FAILURES_MAX).filter_map(|cause| cause.check));
+        ordered.retain(|(expectation, result)| {
+            let check = expectation.claim.check().filter(|_| expectation.claim.binds_each_run());
+            result.standing != self.verdict || check.is_none_or(|check| !told.contains(&check))
+        });
+        ordered.compact_sort_by_key(|(_, result)| result.standing == VerdictStatus::Held);
+        let mut text = if ordered.is_empty() { String::new() } else { "\n".to_string() };
         for (expectation, result) in ordered.iter().take(shown_max) {
             let observation = match (result.standing, &expectation.claim) {
                 (_, claim) if claim.event_rate().is_some() => Some(result.observed.clone()),

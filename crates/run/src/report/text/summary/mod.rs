@@ -1,14 +1,15 @@
-//! Renders the short report, which fits one screen: the verdict, the failures with their evidence, convergence, faults and key
-//! metrics. `to_text` renders the full report.
+//! Renders the short report: the verdict, the failures with their evidence, up to three sentences, a table of measures, and any
+//! warnings. `to_text` renders the full report.
 
+mod after_heal;
 pub(super) mod headlines;
 mod many_runs;
 mod one_run;
-mod updates;
+mod rows;
 
 use super::key_metrics::KeyMetric;
-use super::layout::{Style, WIDTH, paragraph};
-use super::{CheckResult, hosted, qualified_headline};
+use super::layout::{WIDTH, paragraph};
+use super::{CheckResult, hosted};
 use crate::escape::{escape_hidden, one_line};
 use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use crate::measure::Estimate;
@@ -16,8 +17,8 @@ use crate::methods::*;
 use crate::numbers;
 use crate::plan::Plan;
 use crate::report::parts::PartTables;
+use crate::run::Unanswered;
 use crate::run::refused_percent;
-use crate::run::{Caveat, Unanswered};
 use numbers::count_with_noun;
 use quorate_engine::id::NodeId;
 use quorate_engine::internal::abridge;
@@ -76,20 +77,13 @@ pub struct Overview {
     pub reason: String,
     /// The evidence of the failures, as indented lines. Empty if there is none.
     pub evidence: String,
-    /// One `(label, sentence)` pair each for the protocol, the headline measures, convergence, operations, harm, omissions from the latency, an
-    /// overload, the measurement window, faults, and each alert.
+    /// One `(label, text)` pair for each sentence, headline measure and warning.
     pub facts: Vec<(&'static str, String)>,
     /// The most informative metrics. For several runs, the values are medians.
     pub metrics: Vec<KeyMetric>,
 }
 
 impl Overview {
-    /// Renders the headline, the evidence and the facts, but not the metrics.
-    fn to_text(&self, style: Style, verdict: VerdictStatus, caveat: Option<Caveat>, subject: &str) -> String {
-        let facts: String = self.facts.iter().map(|(label, content)| paragraph_with_label(label, content)).collect();
-        format!("{}{}\n{facts}", qualified_headline(style, verdict, caveat, subject, &self.reason), self.evidence)
-    }
-
     fn with_worst_part(mut self, parts: &PartTables<'_>, value_of: impl Fn(&str) -> Option<f64>) -> Overview {
         let worst = parts.worst_metrics(value_of);
         self.metrics.retain(|metric| worst.iter().all(|other| other.name != metric.name));
@@ -118,9 +112,12 @@ fn not_applied_fact(plan: &Plan) -> Option<(&'static str, String)> {
     (!list.is_empty()).then(|| ("Expected", format!("not applied: {}", crate::escape::one_line(&list))))
 }
 
-/// Tables lose rows beyond this length. The suggested commands need the rest of a screen of 32 lines.
-fn lines_max(verdict: VerdictStatus) -> usize {
-    if verdict == VerdictStatus::Failed { 24 } else { 27 }
+/// With the suggested commands, a report then has 20 lines.
+const LINES_MAX: usize = 16;
+
+/// Each sentence begins a line.
+fn sentence_lines(sentences: &[(&'static str, String)]) -> String {
+    sentences.iter().fold("\n".to_string(), |text, (_, sentence)| text + &paragraph("  ", sentence))
 }
 
 /// Warns of the first expectation that judges only one of several parts, although it names none.
@@ -240,17 +237,22 @@ fn format_drawing_line(line: &str) -> String {
     if line.chars().count() + 2 > WIDTH { paragraph("    ", line.trim_start()) } else { format!("  {}\n", escape_hidden(line)) }
 }
 
-/// Describes the protocol, its planted (deliberate) mistake if any, and the size of the run. The correct variant is "right".
-pub fn describe_protocol(plan: &Plan) -> String {
+/// The protocol or program, with any planted (deliberate) mistake. The correct variant is "right".
+pub(crate) fn describe_tested(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
-    let nodes = count_with_noun(plan.nodes.into(), "node");
     let name =
         if plan.entry().capabilities.starts_programs { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
-    format!("{name}{variant}, {nodes}, {} simulated", super::describe_duration(plan))
+    name + &variant
+}
+
+/// Adds the size of the run.
+pub fn describe_protocol(plan: &Plan) -> String {
+    let nodes = count_with_noun(plan.nodes.into(), "node");
+    format!("{}, {nodes}, {} simulated", describe_tested(plan), super::describe_duration(plan))
 }
 
 /// Names a node and the region in which it starts.
-fn locate(plan: &Plan, node: NodeId) -> String {
+pub(super) fn locate(plan: &Plan, node: NodeId) -> String {
     let region = plan.regions.iter().find(|region| region.nodes.contains(node));
     region.map_or_else(|| node.to_string(), |region| format!("{node} in {}", region.name))
 }

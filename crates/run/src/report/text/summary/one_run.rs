@@ -1,80 +1,73 @@
 //! The short report of one run.
 
 use super::headlines::HeadlineText;
+use super::rows::{Row, table};
 use super::{
-    Cause, Overview, default_part_fact, describe_evidence, describe_findings, describe_protocol, describe_status,
-    expectation_finding, latency_fact, lines_max, locate, refusals_fact, unpromised_fact,
+    Cause, LINES_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_status, expectation_finding,
+    locate, paragraph_with_label, refusals_fact, sentence_lines, unpromised_fact,
 };
 use crate::expect::checks::{has_status, is_assertion, premature_metric_reason};
-use crate::expect::{RunResults, VerdictStatus};
-use crate::measure::{CaveatKind, MARK};
+use crate::expect::{Expectation, RunResults, VerdictStatus};
+use crate::measure::CaveatKind;
 use crate::methods::*;
-use crate::metrics::headlines::PROPAGATION_MAX;
-use crate::numbers;
+use crate::metrics::headlines::is_headline;
+use crate::numbers::{self, format_nanos};
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
 use crate::report::synopsis::Synopsis;
 use crate::report::text::footnotes::Marks;
 use crate::report::text::key_metrics::{
-    CommonMetrics, grid, harm_fact, is_bounded, key_metrics, measures_fact, twin_fact, without_harm,
+    CommonMetrics, KeyMetric, harm_fact, is_bounded, key_metrics, shown_measures, twin_fact, without_harm,
 };
-use crate::report::text::layout::{Style, paragraph};
-use crate::report::text::{availability, curve, describe_held, describe_held_counts, draws, faults, hosted, monitoring};
+use crate::report::text::layout::Style;
+use crate::report::text::{describe_held, describe_held_counts, draws, faults, hosted, monitoring, qualified_headline};
 use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
-use numbers::{count_with_noun, format_count, format_nanos};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::fault::Fault;
 use quorate_engine::internal::{HasAdditions, Limit, Omission};
 use quorate_engine::monitor::UNIQUE_UPDATES;
-use quorate_engine::outcome::FaultRecord;
-use quorate_engine::outcome::OperationStatus;
-use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::judge::Status;
 use quorate_harness::run::CONVERGES;
 
-/// A chart with fewer points would add nothing to the sentence about convergence.
-const CURVE_POINTS_MIN: usize = 4;
+/// Warnings displace no more rows than leave so many.
+const ROWS_MIN: usize = 2;
+/// The tables of a protocol's parts are its main result.
+const PART_LINES_MIN: usize = 8;
+
+type Fact = (&'static str, String);
 
 impl RunReport<'_> {
-    /// Renders the short report, which fits on one screen. If it would not, it loses what matters least.
+    /// Renders the short report. If it has too many lines, it loses the last rows that no expectation names, but no warning.
     pub fn to_summary(&self, style: Style) -> String {
         if let Some(result) = self.as_drawn(|run| run.to_summary(style)) {
             return result;
         }
-        let parts = self.part_tables();
-        let mut overview = self.overview_beside(&parts);
-        let is_too_long = |overview: &Overview| self.lay_out(overview, &parts, style).lines().count() > lines_max(self.verdict);
-        let drop_lines = |overview: &mut Overview, labels: [&str; 2]| {
-            for label in labels {
-                if is_too_long(overview) {
-                    overview.facts.retain(|(other, _)| *other != label);
-                }
-            }
-        };
-        drop_lines(&mut overview, ["Idle", "Catch-up"]);
-        if is_too_long(&overview) {
-            overview.metrics.retain(|metric| is_bounded(self.plan, &metric.name));
+        let (parts, causes) = (self.part_tables(), self.causes());
+        let subject = format!("{}, seed {}", self.plan.name, self.seed);
+        let mut head = qualified_headline(style, self.verdict, self.caveat(), &subject, &self.short_reason(&causes));
+        head += &describe_evidence(&causes, self.verdict);
+        head += &sentence_lines(&Synopsis::of(self).sentences);
+        let remarks = self.remarks(&parts, &causes);
+        let tail: String = remarks.iter().map(|(label, text)| paragraph_with_label(label, text)).collect();
+        let tail = if tail.is_empty() { tail } else { format!("\n{tail}") };
+        let room = LINES_MAX.saturating_sub(head.lines().count() + tail.lines().count());
+        let mut rows = self.rows();
+        let rows_min = if self.verdict == VerdictStatus::Failed { 0 } else { ROWS_MIN };
+        rows.extend(self.rows_of_metrics(&self.key_metrics(&parts)));
+        while rows.len() > rows_min && table(&rows).lines().count() > room {
+            let is_optional = |row: &Row| {
+                !is_bounded(self.plan, &row.label) && shown_measures(self.plan).all(|metric| *metric.name != *row.label)
+            };
+            let idle = rows
+                .iter()
+                .position(|row| row.name == "idle.*")
+                .filter(|_| rows.iter().all(|row| !is_optional(row) || row.fact().is_some()));
+            let Some(index) = idle.or(rows.iter().rposition(is_optional)) else { break };
+            rows.remove(index);
         }
-        drop_lines(&mut overview, ["Failover", "Propagation"]);
-        let synopsis = Synopsis::of(self);
-        if synopsis.has_waiting_nodes {
-            overview.facts.splice(..0, [("Safety", synopsis.safety.text), ("Progress", synopsis.progress.text)]);
-            drop_lines(&mut overview, ["Safety", "Progress"]);
-        }
-        self.lay_out(&overview, &parts, style)
-    }
-
-    fn lay_out(&self, overview: &Overview, parts: &PartTables<'_>, style: Style) -> String {
-        let mut text = overview.to_text(style, self.verdict, self.caveat(), &format!("{}, seed {}", self.plan.name, self.seed));
-        text += &self.spread_chart();
-        let metrics = without_harm(self.plan, &overview.metrics);
-        let marks = Marks::of_run(self);
-        let remarks = marks.explain(metrics.iter().map(|metric| &*metric.name));
-        let remarks: String = remarks.iter().map(|remark| paragraph(&format!("  {MARK} "), remark)).collect();
-        let metrics = if metrics.is_empty() { String::new() } else { format!("\n{}{remarks}", grid(&metrics, &marks)) };
-        text += &parts.to_text(lines_max(self.verdict).saturating_sub(text.lines().count() + metrics.lines().count()));
-        text + &metrics
+        let rows = table(&rows);
+        let parts = parts.to_text(room.saturating_sub(rows.lines().count()).max(PART_LINES_MIN));
+        head + &rows + &parts + &tail
     }
 
     /// Collects the content of the short report without laying it out.
@@ -82,74 +75,109 @@ impl RunReport<'_> {
         if let Some(result) = self.as_drawn(|run| run.overview()) {
             return result;
         }
-        let parts = self.part_tables();
-        self.overview_beside(&parts).with_worst_part(&parts, |name| self.metric(name))
+        let (parts, causes) = (self.part_tables(), self.causes());
+        let mut facts = Synopsis::of(self).sentences;
+        facts.extend(self.rows().iter().filter_map(Row::fact));
+        facts.extend(self.remarks(&parts, &causes));
+        let measures = Vec::from_iter(self.rows_of_measures().map(|row| format!("{} {}", row.label, row.value)));
+        facts.extend((!measures.is_empty()).then(|| ("Measures", measures.join(", "))));
+        let (reason, evidence) = (self.short_reason(&causes), describe_evidence(&causes, self.verdict));
+        let overview = Overview { reason, evidence, facts, metrics: self.key_metrics(&parts) };
+        overview.with_worst_part(&parts, |name| self.metric(name))
     }
 
-    fn overview_beside(&self, parts: &PartTables<'_>) -> Overview {
-        let findings = self.causes();
-        let reason = describe_findings(&findings, self.verdict).unwrap_or_else(|| {
+    fn short_reason(&self, causes: &[Cause]) -> String {
+        describe_findings(causes, self.verdict).unwrap_or_else(|| {
             describe_held(self.plan, 1, &describe_held_counts(&self.expectations, &self.check_results(), self.caveat()))
-        });
-        let mut facts = vec![("Protocol", describe_protocol(self.plan) + &self.describe_first_leader())];
-        facts.extend(draws::fact(self.plan));
-        facts.extend(crate::report::workload::describe_workload(self.plan).map(|line| ("Workload", line)));
+        })
+    }
+
+    fn key_metrics(&self, parts: &PartTables<'_>) -> Vec<KeyMetric> {
+        let has_cost = self.metric(crate::metrics::headlines::COST_MESSAGES).is_some();
+        let common = if has_cost { CommonMetrics::None } else { CommonMetrics::Totals };
+        key_metrics(self.plan, parts, common, |name| self.metric(name))
+    }
+
+    /// The headline measures, with the latency after the costs.
+    fn rows(&self) -> Vec<Row> {
+        let mut rows = HeadlineText::of(self).map(|headlines| headlines.rows()).unwrap_or_default();
+        let position = rows.iter().take_while(|row| matches!(row.name, "cost.*" | "idle.*")).count();
+        rows.splice(position..position, self.latency_row());
+        rows
+    }
+
+    /// Without a success, the times would be those of refusals.
+    fn latency_row(&self) -> Option<Row> {
+        let counts = Some(OperationCounts::of(&self.outcome.operations)).filter(|counts| counts.ok > 0)?;
+        let (median, p99) = self.metric("op.latency_p50").zip(self.metric("op.latency_p99")).filter(|(_, p99)| *p99 > 0.0)?;
+        let value = match [median, p99].map(numbers::format_seconds) {
+            [median, p99] if median == p99 => median,
+            [median, p99] => format!("median {median}, p99 {p99}"),
+        };
+        let is_partial = self.unanswered().is_some();
+        let refusals = refusals_fact(counts.ok as f64, counts.refused as f64).map(|(_, note)| note);
+        let label = if is_partial { "latency of answers" } else { "latency" };
+        Some(Row { label: label.into(), value, name: "op.latency_*", notes: Vec::from_iter(refusals) })
+    }
+
+    fn rows_of_measures(&self) -> impl Iterator<Item = Row> {
+        shown_measures(self.plan).map(|metric| {
+            let value = self.metric(&metric.name).map_or_else(|| "has no value".to_string(), |value| metric.format(value));
+            Row { label: metric.name.to_string().into(), value, name: "", notes: Vec::new() }
+        })
+    }
+
+    /// The scenario's own measures, and then its protocol's. With an ending of its own, the headline measures say enough.
+    fn rows_of_metrics(&self, metrics: &[KeyMetric]) -> Vec<Row> {
+        let marks = Marks::of_run(self);
+        let says_enough = self.outcome.additions().ending.is_some();
+        let is_shown = |metric: &KeyMetric| !is_headline(&metric.name) && (!says_enough || is_bounded(self.plan, &metric.name));
+        let row = |metric: KeyMetric| Row {
+            value: numbers::format_value(metric.value, metric.unit),
+            notes: marks.notes_on(&metric.name),
+            label: metric.name.into(),
+            name: "",
+        };
+        self.rows_of_measures().chain(without_harm(self.plan, metrics).into_iter().filter(is_shown).map(row)).collect()
+    }
+
+    /// What a reader must know beside the sentences and the table.
+    fn remarks(&self, parts: &PartTables<'_>, causes: &[Cause]) -> Vec<Fact> {
+        let mut facts = Vec::from_iter(draws::fact(self.plan));
+        facts.extend(self.describe_misplaced_leader().map(|line| ("Leader", line)));
         facts.extend(super::order_fact(self.plan, &self.check_results()));
         facts.extend(crate::report::steps::describe_steps(self.plan, &self.outcome).map(|line| ("Steps", line)));
-        facts.extend(self.outcome.additions().state_difference.clone().map(|line| ("Difference", line)));
+        let difference = self.outcome.additions().state_difference.clone().filter(|_| self.verdict != VerdictStatus::Held);
+        facts.extend(difference.map(|line| ("Difference", line)));
         facts.extend(crate::report::data_files::facts(self.plan));
         facts.extend(hosted::course_facts(self.plan, &self.outcome));
         facts.extend(super::not_applied_fact(self.plan));
-        facts.extend(unpromised_fact(self.findings().filter(|finding| finding.status == Status::Unpromised)));
+        let is_opaque = self.plan.entry().capabilities.is_opaque;
+        // The ending says who lacks what.
+        let unpromised = self.findings().filter(|finding| finding.status == Status::Unpromised);
+        facts.extend(unpromised_fact(
+            unpromised.filter(|finding| is_opaque || finding.check != CONVERGES.name || !finding.is_liveness),
+        ));
         facts.extend(self.obstacle_of_bound().map(|obstacle| ("Obstacle", obstacle + ", which may be why")));
-        // If `converges` failed, its evidence already describes the replicas' states in more detail.
-        let is_convergence_violated = findings.iter().any(|finding| finding.check == Some("converges"));
-        let mut convergence = self.describe_convergence().filter(|_| !is_convergence_violated);
-        let has_convergence = convergence.is_some();
-        let headlines = HeadlineText::of(self);
-        let counts = OperationCounts::of(&self.outcome.operations);
-        let cost = headlines.as_ref().and_then(HeadlineText::cost);
-        let has_cost = cost.is_some();
-        facts.extend(cost);
-        facts.extend(headlines.as_ref().and_then(HeadlineText::idle));
-        facts.extend(self.describe_latency(&counts, headlines.is_some()).map(|content| ("Latency", content)));
-        if let Some(headlines) = &headlines {
-            let is_repeated = self.convergence_since_request().is_some_and(|time| headlines.has_only_propagation(seconds(time)));
-            match convergence.as_mut().filter(|_| is_repeated) {
-                Some(sentence) => *sentence += &format!(" ({PROPAGATION_MAX})"),
-                None => facts.extend(headlines.propagation().filter(|_| !is_convergence_violated)),
-            }
-            facts.extend(headlines.failover());
-            facts.extend(headlines.catch_up().filter(|_| !is_convergence_violated));
-        }
-        facts.extend(convergence.map(|content| ("Convergence", content)));
         facts.extend(self.describe_limits_of_after_heal().map(|content| ("Note", content)));
-        if has_convergence && findings.iter().any(|finding| finding.check == Some(UNIQUE_UPDATES)) {
+        let is_violated = |check: &str| causes.iter().any(|cause| cause.check == Some(check));
+        if is_violated(UNIQUE_UPDATES) {
             facts.push(("Note", "convergence and propagation ignore the updates whose ids were already in use".to_string()));
         }
-        let redirected = self.outcome.operations.iter().filter(|operation| operation.redirects > 0).count() as u64;
-        if counts.total > 1 || counts.ok < counts.total || redirected > 0 {
-            let redirects = if redirected > 0 { format!("; {} redirected", format_count(redirected)) } else { String::new() };
-            facts.push(("Operations", availability::operation_counts(&counts) + &redirects));
+        if self.plan.entry().capabilities.hides_updates
+            && self.outcome.convergence.since.is_some()
+            && self.outcome.convergence.last_update.is_some()
+            && self.metric("updates.lost").is_none()
+        {
+            facts.push(("Note", "a crash may have lost an update, which only applied_requests can tell".to_string()));
         }
-        facts.extend(self.outage().map(|outage| {
-            let period = outage.until.map_or_else(|| "the end".to_string(), |until| format_nanos(until.0));
-            ("Outage", format!("no {} succeeded from {} to {period}", outage.of, format_nanos(outage.from.0)))
-        }));
-        let is_still_spreading = has_status(self, CONVERGES.name, Status::TooShort);
-        facts.extend(harm_fact(self.plan, parts, |name, unit| {
-            let is_premature = premature_metric_reason(name, self).is_some() || is_still_spreading && name == "updates.lost";
-            let value = self.metric(name).filter(|value| *value > 0.0 && !is_premature)?;
-            let is_held_back = self.omissions().any(|omission| omission == (name, Omission::Limit(Limit::HeldBack)));
-            let remark = if is_held_back { " (or only held up by a fault that lasts until the end)" } else { "" };
-            Some(numbers::format_value(value, unit) + remark)
-        }));
+        facts.extend(self.harm(parts));
         // Without any answer, the checks that held are probably not those that the user has in mind. A program has no others.
         let idle = self.findings().filter(|finding| finding.status == Status::NothingSeen).map(|finding| finding.check);
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
-        let has_raised = PYTHON_CONDUCT.iter().any(|conduct| findings.iter().any(|finding| finding.check == Some(conduct.name)));
-        let has_ended_early = has_raised || self.ending().cut_short.is_some();
-        if (counts.ok == 0 || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_ended_early {
+        let has_ended_early = PYTHON_CONDUCT.iter().any(|conduct| is_violated(conduct.name)) || self.ending().cut_short.is_some();
+        let lacks_success = OperationCounts::of(&self.outcome.operations).ok == 0;
+        if (lacks_success || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_ended_early {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
         facts.extend(assertions::fact(
@@ -158,7 +186,7 @@ impl RunReport<'_> {
         facts.extend(hosted::facts(self.plan, |name| self.metric(name)));
         facts.extend(self.window_facts());
         facts.extend(self.diagnoses().iter().filter(|diagnosis| !diagnosis.is_expected).map(Diagnosis::fact));
-        facts.extend(faults::summary(self.plan, &self.outcome).map(|content| ("Faults", content)));
+        facts.extend(faults::remarks(self.plan, &self.outcome).map(|content| ("Faults", content)));
         // The lines on faults and steps, and the evidence of a violation, have the other caveats.
         for kind in [
             CaveatKind::CutShort,
@@ -170,12 +198,22 @@ impl RunReport<'_> {
             facts.extend(self.caveats().only(kind).lines().into_iter().map(|line| ("Caveat", line)));
         }
         facts.extend(monitoring::alert_facts(self.sampled()));
-        facts.extend(measures_fact(self.plan, |metric| Some(metric.format(self.metric(&metric.name)?))));
         facts.extend(default_part_fact(self.plan, parts));
         facts.extend(twin_fact(self.plan, |name| self.metric(name)));
-        let common = if has_cost { CommonMetrics::None } else { CommonMetrics::Totals };
-        let metrics = key_metrics(self.plan, parts, common, |name| self.metric(name));
-        Overview { reason, evidence: describe_evidence(&findings, self.verdict), facts, metrics }
+        facts
+    }
+
+    /// Leaves out what is only held up: by the end of the run, by a lasting fault, or by participants that the ending names.
+    fn harm(&self, parts: &PartTables<'_>) -> Option<Fact> {
+        let is_spreading = has_status(self, CONVERGES.name, Status::TooShort) || self.outcome.faults().obstacle().is_some();
+        let has_blocked = self.outcome.additions().doubts.iter().any(|doubt| doubt.until.is_none());
+        harm_fact(self.plan, parts, |name, unit| {
+            let is_premature = premature_metric_reason(name, self).is_some() || is_spreading && name == "updates.lost";
+            let is_held_back = self.omissions().any(|omission| omission == (name, Omission::Limit(Limit::HeldBack)));
+            let is_told = has_blocked && ["commit.undecided", "commit.locked"].contains(&name);
+            let value = self.metric(name).filter(|value| *value > 0.0 && !is_premature && !is_held_back && !is_told)?;
+            Some(numbers::format_value(value, unit))
+        })
     }
 
     /// Returns the causes of the verdict in this order: checks other than `converges`, then `converges`, then expectations.
@@ -196,9 +234,13 @@ impl RunReport<'_> {
         let expectation_results = expectation_results.filter(|(expectation, result)| {
             result.standing == self.verdict && !expectation.claim.check().is_some_and(|name| names.contains(&name))
         });
-        check_findings
-            .chain(expectation_results.map(|(expectation, result)| expectation_finding(expectation, result, None)))
-            .collect()
+        let cause = |(expectation, result): (&Expectation, _)| match expectation.claim.needs_several_runs() {
+            Some(_) => {
+                Cause::new(None, format!("{} needs several runs: add --seeds 100", expectation.text.trim()), String::new())
+            }
+            None => expectation_finding(expectation, result, None),
+        };
+        check_findings.chain(expectation_results.map(cause)).collect()
     }
 
     /// The last change of leader before a violation. One of liveness happens at the end of the run.
@@ -214,112 +256,10 @@ impl RunReport<'_> {
         Some(format!("the last change of leader until then: from {old} to {new} at {}", format_nanos(since.0)))
     }
 
-    /// Says where the first leader was, and whether the scenario wanted it elsewhere.
-    fn describe_first_leader(&self) -> String {
+    fn describe_misplaced_leader(&self) -> Option<String> {
         let first = self.outcome.additions().first_leader.map(|(node, _)| node);
-        let missed = self.plan.settings().first_leader.filter(|placed| Some(*placed) != first);
-        match (first.map(|node| locate(self.plan, node)), missed.map(|node| locate(self.plan, node))) {
-            (Some(first), None) => format!("; first leader {first}"),
-            (Some(first), Some(placed)) => format!("; first leader {first}, although first-leader names {placed}"),
-            (None, Some(placed)) => format!("; no leader, although first-leader names {placed}"),
-            (None, None) => String::new(),
-        }
-    }
-
-    /// The median and the 99th percentile, if the line `has_values`, and what the latencies omit or include.
-    fn describe_latency(&self, counts: &OperationCounts, has_values: bool) -> Option<String> {
-        let quantiles =
-            self.metric("op.latency_p50").zip(self.metric("op.latency_p99")).filter(|(_, p99)| has_values && *p99 > 0.0);
-        let values = quantiles.map(|(median, p99)| match [median, p99].map(numbers::format_seconds) {
-            [median, p99] if median == p99 => format!("{median} (op.latency_p99)"),
-            [median, p99] => format!("median {median}, p99 {p99} (op.latency_p99)"),
-        });
-        let unanswered = self.unanswered().filter(|_| counts.ok + counts.refused > 0).map(latency_fact);
-        let remarks = unanswered.into_iter().chain(refusals_fact(counts.ok as f64, counts.refused as f64));
-        let clauses: Vec<String> = values.into_iter().chain(remarks.map(|(_, remark)| remark)).collect();
-        (!clauses.is_empty()).then(|| clauses.join("; "))
-    }
-
-    /// The latest request of an operation that made an update.
-    fn last_update_request(&self) -> Option<Time> {
-        let updates = self.outcome.convergence.updates.iter();
-        updates.filter_map(|update| self.outcome.operations.get(update.operation.index())?.invoked()).max()
-    }
-
-    fn convergence_since_request(&self) -> Option<Nanos> {
-        let convergence = &self.outcome.convergence;
-        Some(convergence.since?.since(self.last_update_request().or(convergence.last_update)?))
-    }
-
-    /// Describes when the replicas converged. Returns `None` if the run had no replicated state or no updates.
-    fn describe_convergence(&self) -> Option<String> {
-        let convergence = &self.outcome.convergence;
-        let last_update = convergence.last_update.filter(|_| convergence.replicated)?;
-        let last_request = self.last_update_request().unwrap_or(last_update);
-        if self.plan.entry().capabilities.is_opaque && !self.plan.has_repeated_reads() {
-            return None;
-        }
-        let live_replicas = count_with_noun(convergence.live.into(), "live replica");
-        let Some(time) = self.convergence_since_request() else {
-            let never = self.describe_non_convergence();
-            let missing = count_with_noun(convergence.missing.into(), "acknowledged update");
-            return Some(match convergence.states {
-                1 if convergence.missing == 0 && self.plan.has_probes() => format!("{never}: {live_replicas} had not settled"),
-                _ if convergence.live == 0 => "never: no replica is live at the end".to_string(),
-                1 if convergence.missing == 0 && self.plan.entry().capabilities.is_opaque => {
-                    format!("{never}: {live_replicas} ended with more than the updates add up to")
-                }
-                1 if convergence.missing == 0 => match self.describe_missing_successors() {
-                    Some(updates) => format!("{never}: {live_replicas} ended without {updates}"),
-                    None => format!("{never}: {live_replicas} did not all report the same updates and state"),
-                },
-                0 | 1 => format!("{never}: {live_replicas} ended without {missing}"),
-                states => format!("{never}: {live_replicas} ended in {states} different states"),
-            });
-        };
-        if self.plan.entry().capabilities.is_opaque {
-            return Some(format!(
-                "{} show that {live_replicas} agreed at most {} after the last update's request",
-                if self.plan.has_probes() { "probes" } else { "reads" },
-                format_nanos(time)
-            ));
-        }
-        let mut unanswered = self.outcome.operations.iter().filter(|operation| operation.status == OperationStatus::Unknown);
-        let request = match unanswered.any(|operation| operation.invoked() > convergence.since) {
-            true => "the last applied update's request",
-            false => "the last update's request",
-        };
-        let mut text = format!("{live_replicas} agreed {} after {request}", format_nanos(time));
-        if let (Some(after_heal), Some(healed_at)) =
-            (convergence.after_heal, convergence.last_heal.filter(|healed_at| *healed_at > last_request))
-        {
-            let ends_outage = |fault: &Fault| matches!(fault, Fault::Heal(_) | Fault::Restart(_) | Fault::Resume(_));
-            let was_last_heal = |record: &&FaultRecord| {
-                ends_outage(&record.planned.fault) && record.instants.iter().any(|(at, _)| *at == healed_at)
-            };
-            if after_heal > 0 {
-                let last_heal = self.outcome.strikes.iter().rfind(was_last_heal);
-                let name = last_heal.map_or("repair", |record| record.planned.fault.name());
-                text += &format!(", {} after the last {name}", format_nanos(after_heal));
-            }
-        }
-        if convergence.missing + convergence.gone > 0 {
-            text +=
-                &format!(", without {}", count_with_noun((convergence.missing + convergence.gone).into(), "acknowledged update"));
-        }
-        let unseen = self.plan.entry().capabilities.hides_updates && self.metric("updates.lost").is_none();
-        text.extend(unseen.then_some("; a crash may have lost an update, which only applied_requests can tell"));
-        Some(text)
-    }
-
-    /// Charts how the last update spread. Returns an empty string if it spread within very few rounds.
-    fn spread_chart(&self) -> String {
-        let Some(update) = curve::update_to_show(&self.outcome.convergence) else { return String::new() };
-        if curve::rounds_to_show(&update.by_round, usize::MAX).len() < CURVE_POINTS_MIN {
-            return String::new();
-        }
-        let update_name = if self.outcome.convergence.updates.len() == 1 { "the update" } else { "the last update" };
-        let bars = curve::compact_chart(update, self.plan.nodes, self.plan.round_length(self.seed));
-        format!("\n  Replicas that hold {update_name}:\n{bars}")
+        let placed = locate(self.plan, self.plan.settings().first_leader.filter(|placed| Some(*placed) != first)?);
+        let first = first.map_or_else(|| "no leader".to_string(), |node| format!("first leader {}", locate(self.plan, node)));
+        Some(format!("{first}, although first-leader names {placed}"))
     }
 }
