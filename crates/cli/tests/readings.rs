@@ -48,7 +48,10 @@ workload.updates = { at = "1s", from = 2 }"#,
 #[test]
 fn an_update_that_a_cut_off_replica_lacks_is_not_simply_called_lost() {
     let lasting = text(&scenario(CUT_OFF_LEADER), "run s.toml --set faults=[{at='1s',partition={isolate=4}}]");
-    assert!(lasting.contains("n4 lacks at least 1 update while it is cut off") && !lasting.contains("lost"), "{lasting}");
+    assert!(
+        lasting.contains("n4 has not applied at least 1 update while it is cut off") && !lasting.contains("lost"),
+        "{lasting}"
+    );
     let healed = text(&scenario(DEPOSED_PRIMARY), "run s.toml");
     assert!(healed.contains("updates.lost") && !healed.contains("held up"), "{healed}");
 }

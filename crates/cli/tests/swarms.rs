@@ -17,7 +17,7 @@ fn nodes_that_full_disks_have_stopped_excuse_a_lack_of_progress() {
     let majority = "duration = '12s'\nnodes = 3\nprotocol.multi-paxos.snapshot-every = 20\nnetwork.latency = '2ms'
         disks = { sync = '1ms', capacity = '5KB' }
         workload.clients = [{ count = 2, at = '1s', until = '10s', rate = '100/s', mix = { updates = 1 } }]";
-    check_report(&run_scenario(majority, ""), 0, &["n1 lacks at least 1 update while n0 and n2 are down"]);
+    check_report(&run_scenario(majority, ""), 0, &["n1 has not applied at least 1 update while n0 and n2 are down"]);
     check_report(
         &run_scenario(majority, "--set expect.agree=converges"),
         1,

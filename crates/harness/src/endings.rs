@@ -71,7 +71,7 @@ pub fn describe_reads(values: Vec<(NodeId, Datum)>) -> Option<String> {
         |((nodes, _), text): (&(NodeSet, Datum), &String)| format!("{} {text}", nodes_with_verb(nodes, ["reads", "read"]));
     match &groups[..] {
         [] => None,
-        [(nodes, _)] if nodes.len() > 1 => Some(format!("all {} live replicas read {}", nodes.len(), texts[0])),
+        [(nodes, _)] if nodes.len() > 2 => Some(format!("all {} live replicas read {}", nodes.len(), texts[0])),
         _ => Some(Vec::from_iter(groups.iter().zip(&texts).map(clause)).join(", while ")),
     }
 }

@@ -243,7 +243,7 @@ fn progress_names_who_waits() {
     for (set, expected, at_ms) in [
         (
             "faults=[{at='200ms',partition.isolate=2}]",
-            "limited: n2 lacks 1 update while it is cut off; 2 log entries are committed",
+            "limited: n2 has not applied 1 update while it is cut off; 2 log entries are committed",
             500..521,
         ),
         ("faults=[{at='200ms',crash=2}]", "held: 2 log entries are committed and applied on all live nodes", 520..600),

@@ -92,7 +92,9 @@ impl Attempts {
         let from = unserved[0].requested.max(last_success);
         let tried = unserved.iter().map(|attempt| attempt.ended.min(end).since(from));
         let length = tried.chain(longest.map(|longest| longest.length)).max()?;
-        Some(Outage { from, length, is_final: true, is_coarse: false })
+        // A repair may have brought the service back while nobody asked.
+        let is_untested = |repair: &Time| unserved.iter().all(|attempt| attempt.requested < *repair && attempt.ended < end);
+        Some(Outage { from, length, is_final: true, is_coarse: repairs.last().is_some_and(is_untested) })
     }
 
     /// `unserved` are the updates after the last successful one, and `fault` is the first after its request.

@@ -61,7 +61,7 @@ fn reports_describe_the_effects_of_a_lasting_partition() {
     assert_eq!(verdict(&report, "specified"), "ok: ", "every read must match the operations that its replica has seen");
     assert_eq!(
         finding(&report, "nothing-lost"),
-        "unpromised: the partition {0..2} | {2..5} at 1s lasts until the end: n2 is missing \
+        "unpromised: the partition 0-1 | 2-4 at 1s lasts until the end: n2 is missing \
          operation n0#1, which was acknowledged to a client"
     );
 }

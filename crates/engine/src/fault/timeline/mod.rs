@@ -138,7 +138,7 @@ impl fmt::Display for Obstacle {
                 write!(f, "a cut lasts until the end, since the relay {node} is down and has dropped messages from {since} on")
             }
             (_, Some(node), _) => write!(f, "the fault \"{name}\" of {node} at {since} lasts until the end"),
-            (_, None, Some(partition @ Fault::Partition(..))) => write!(f, "the {partition} at {since} lasts until the end"),
+            (_, None, Some(partition @ Fault::Partition(..))) => write!(f, "the {partition:#} at {since} lasts until the end"),
             _ => write!(f, "the fault \"{name}\" at {since} lasts until the end"),
         }
     }

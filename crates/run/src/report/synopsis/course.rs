@@ -9,6 +9,7 @@ use crate::report::fault_totals::{FaultResult, totals_by_kind};
 use crate::report::text::describe_tested;
 use crate::run::RunReport;
 use quorate_engine::clock::Spread;
+use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::Fault;
 use quorate_engine::fault::timeline::{Episode, Impairment};
 use quorate_engine::internal::HasAdditions;
@@ -59,7 +60,8 @@ fn describe_faults(run: &RunReport<'_>) -> Option<String> {
     let effective = outcome.strikes.iter().filter(|record| FaultResult::of(record, outcome.ended) == FaultResult::Effective);
     let kinds = totals_by_kind(effective.filter(|record| !ends_another_fault(&record.planned.fault)), outcome.ended);
     let change_count = run.plan.network.changes.iter().filter(|change| change.at < outcome.ended).count() as u64;
-    let episodes = outcome.faults().episodes();
+    let mut episodes = outcome.faults().episodes().to_vec();
+    episodes.compact_sort_by_key(|episode| (episode.period.from, episode.period.until));
     let has_only_episodes = kinds.iter().all(|(kind, _)| episodes.iter().any(|episode| episode.impairment.name() == *kind));
     let groups = Vec::from_iter(
         episodes

@@ -64,14 +64,14 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
     }
     let Some(worst) = clauses.first() else {
         let text = "no client made a request, and no check found a stall".to_string();
-        return (Statement::new(Grade::NotJudged, text, None), Some(final_state));
+        return (Statement::new(Grade::NotJudged, text, None), final_state);
     };
     let texts = Vec::from_iter(clauses.iter().take(CLAUSES_MAX).map(|clause| clause.text.as_str()));
-    (Statement::new(worst.grade, texts.join("; "), worst.at), Some(final_state))
+    (Statement::new(worst.grade, texts.join("; "), worst.at), final_state)
 }
 
 /// A change of leader belongs to the course of the run, and not to its end.
-fn describe_final_state(outcome: &Outcome, [of_family, doubts, replicas, leader]: &[Option<Statement>; 4]) -> String {
+fn describe_final_state(outcome: &Outcome, [of_family, doubts, replicas, leader]: &[Option<Statement>; 4]) -> Option<String> {
     let lacking_leader = leader.as_ref().filter(|leader| leader.grade < Grade::Held);
     let clauses = of_family.iter().chain(replicas).chain(lacking_leader).chain(doubts);
     let clauses = Vec::from_iter(clauses.map(|clause| clause.text.as_str()));
@@ -80,7 +80,9 @@ fn describe_final_state(outcome: &Outcome, [of_family, doubts, replicas, leader]
         (None, StopReason::Quiet) => "no message or timer is pending".to_string(),
         (None, _) => "no node is down or cut off".to_string(),
     };
-    format!("In the end, {}", if clauses.is_empty() { general() } else { clauses.join("; ") })
+    // After a violation, the general sentence would sound as if all were well.
+    let state = if clauses.is_empty() { outcome.violations.is_empty().then(general)? } else { clauses.join("; ") };
+    Some(format!("In the end, {state}"))
 }
 
 fn grade_of(stall: &Finding) -> Grade {
@@ -196,7 +198,10 @@ fn describe_lags(outcome: &Outcome, lags: &[Lag]) -> String {
     let fewest = lags.iter().map(|lag| lag.update_count).min().unwrap_or(0);
     let has_overwrites = outcome.convergence.updates.iter().any(|update| update.superseded || update.lost);
     let bound = if has_overwrites || lags.iter().any(|lag| lag.update_count > fewest) { "at least " } else { "" };
-    let verb = if lags.len() == 1 { "lacks" } else { "each lack" };
+    // A follower may well store an update that it has not applied.
+    let verbs =
+        if outcome.additions().first_leader.is_some() { ["has not applied", "have not applied"] } else { ["lacks", "each lack"] };
+    let verb = verbs[usize::from(lags.len() > 1)];
     format!("{} {verb} {bound}{}", name_nodes(nodes), count_with_noun(fewest.into(), "update"))
 }
 

@@ -170,7 +170,9 @@ pub(super) fn harm_fact(
     let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm() && applies(metric.name));
     let harms = harms.filter_map(|metric| {
         let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());
-        Some(format!("{name} is {}: {}", describe(&name, Unit::of_metric(metric))?, lowercase_start(metric.summary)))
+        // `describe` has the details.
+        let meaning = metric.summary.split("; ").flat_map(|part| part.split(". ")).next()?;
+        Some(format!("{name} is {}: {}", describe(&name, Unit::of_metric(metric))?, lowercase_start(meaning)))
     });
     Some(("Observed", harms.collect::<Vec<_>>().join(". "))).filter(|(_, sentence)| !sentence.is_empty())
 }

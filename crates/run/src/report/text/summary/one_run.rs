@@ -47,14 +47,19 @@ impl RunReport<'_> {
         let mut head = qualified_headline(style, self.verdict, self.caveat(), &subject, &self.short_reason(&causes));
         head += &describe_evidence(&causes, self.verdict);
         head += &sentence_lines(&Synopsis::of(self).sentences);
-        let remarks = self.remarks(&parts, &causes);
-        let tail: String = remarks.iter().map(|(label, text)| paragraph_with_label(label, text)).collect();
-        let tail = if tail.is_empty() { tail } else { format!("\n{tail}") };
-        let room = LINES_MAX.saturating_sub(head.lines().count() + tail.lines().count());
         let mut rows = self.rows();
         let rows_min = if self.verdict == VerdictStatus::Failed { 0 } else { ROWS_MIN };
         rows.extend(self.rows_of_metrics(&self.key_metrics(&parts)));
-        while rows.len() > rows_min && table(&rows).lines().count() > room {
+        let part_lines = parts.to_text(PART_LINES_MIN).lines().count();
+        let mut remarks = self.remarks(&parts, &causes);
+        // A table of parts shows what was made of the data files.
+        remarks.retain(|(label, _)| {
+            *label != "Data" || part_lines == 0 || head.lines().count() + part_lines + rows.len() < LINES_MAX
+        });
+        let tail: String = remarks.iter().map(|(label, text)| paragraph_with_label(label, text)).collect();
+        let tail = if tail.is_empty() { tail } else { format!("\n{tail}") };
+        let room = LINES_MAX.saturating_sub(head.lines().count() + tail.lines().count());
+        while rows.len() > rows_min && table(&rows).lines().count() + part_lines > room {
             let is_optional = |row: &Row| {
                 !is_bounded(self.plan, &row.label) && shown_measures(self.plan).all(|metric| *metric.name != *row.label)
             };
