@@ -19,7 +19,7 @@ NOISE = {"cost.messages": 0.5, "cost.bytes": 20, "idle.messages": 0.5, "idle.byt
 
 def drawn(protocol: Protocol) -> Iterator[tuple[str, Random, Json]]:
     """Scenarios with the protocol's defaults, and with one client that only updates."""
-    clients = protocol.steady["workload"].get("clients") if protocol.info["family"] in FAMILIES else None
+    clients = protocol.steady["workload"].get("clients", []) if protocol.info["family"] in FAMILIES else []
     for number in range(DRAWS if clients else 0):
         random = Random(f"{protocol.name} {number}")
         low = random.choice([1, 5, 15])

@@ -6,7 +6,7 @@ from enum import Enum, auto
 
 from .connectivity import Connectivity
 from .outstanding import Phase, phases
-from .tables import MISSING, Message, Sync, Tables
+from .tables import MISSING, Fault, Message, State, Sync, Tables
 
 UNITS = ("messages", "bytes", "syncs")
 # For each node, the depth after which a chain is no work if nothing is outstanding.
@@ -46,7 +46,8 @@ def state_changes(tables: Tables) -> list[tuple[int, int]]:
     digests: dict[int, str] = {}
     changes = []
     excluded = {node.node for node in tables.nodes if not node.keeps_state}
-    for row in sorted([*tables.states, *tables.faults], key=lambda row: row.seq):
+    rows: list[State | Fault] = [*tables.states, *tables.faults]
+    for row in sorted(rows, key=lambda row: row.seq):
         if getattr(row, "kind", "") == "byzantine":
             excluded.add(row.node)
         elif getattr(row, "kind", "") == "crash" or getattr(row, "event", "publish") != "publish":

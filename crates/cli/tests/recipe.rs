@@ -44,7 +44,7 @@ impl Repository {
     }
 
     fn compare(&self, line: &str) -> Output {
-        self.compare_with(&["--quorate", &executable().to_string()], line)
+        self.compare_with(&["--quorate", executable()], line)
     }
 }
 

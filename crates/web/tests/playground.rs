@@ -248,7 +248,7 @@ fn progress_names_who_waits() {
         ),
         ("faults=[{at='200ms',crash=2}]", "held: 2 log entries are committed and applied on all live nodes", 520..600),
         ("faults=[{at='200ms',crash='0..2'}]", "failed: no leader has been available since 200ms; n0 and n1 are down", 200..201),
-        ("duration=530ms", "limited: n1 and n2 each lack 1 update when the run ends", 500..521),
+        ("duration=530ms", "limited: n1 and n2 have not applied 1 update when the run ends", 500..521),
     ] {
         assert!(at_ms.contains(&(check_mark("progress", "raft/by-hand", &[set], expected).unwrap() / 1_000_000)), "{set}");
     }
