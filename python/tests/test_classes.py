@@ -297,7 +297,7 @@ class Results(InFolder):
         """
         self.write(source, workload={"updates": {"at": "100ms", "from": 0, "count": 2, "every": "100ms"}})
         self.assertIsNone(self.report()["metrics"]["updates.lost"])
-        self.assertIn("Progress the live replicas are in 2 different states", self.call("run", status=1))
+        self.assertIn("In the end, the live replicas are in 2 different states", self.call("run", status=1))
 
     def test_a_restart_is_no_lost_update(self) -> None:
         self.write_ordered(workload={"updates": {"at": "0s", "from": 0}}, faults=[{"at": "500ms", "for": "1ms", "crash": 0}])

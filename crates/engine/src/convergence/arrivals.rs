@@ -3,6 +3,7 @@
 
 use super::blur::{Blur, Bounds, Unseen, first_after, is_blurred};
 use super::holdings::{CutOff, HolderCounts, Holdings};
+use super::overwrites::Overwrites;
 use crate::collections::{ChunkMap, ChunkSet};
 use crate::events::{EventValues, Query, WaitEnd};
 use crate::id::{NodeId, NodeSet, OpId};
@@ -66,6 +67,8 @@ pub(super) struct Arrivals {
     pub(super) keeps_headline_waits: bool,
     /// `None` if the replicas report the updates that they get.
     pub(super) blur: Option<Blur>,
+    pub(super) overwrites: Overwrites,
+    node_count: u32,
 }
 
 /// The state of one query.
@@ -132,6 +135,8 @@ impl Arrivals {
             steps_max,
             keeps_headline_waits: false,
             blur: compares_states.then(Blur::default),
+            overwrites: Overwrites::default(),
+            node_count: nodes,
         })
     }
 
@@ -153,12 +158,35 @@ impl Arrivals {
                 self.published_at = now;
                 self.holdings.set_digest(node, Some(digest));
             }
-            Input::Joined(node) => self.holdings.join(node),
-            Input::Left(node) => self.holdings.leave(node),
+            Input::Joined(node) => {
+                self.holdings.join(node);
+                self.note_live_count();
+            }
+            Input::Left(node) => {
+                self.holdings.leave(node);
+                self.note_live_count();
+            }
             Input::Connected(node, is_connected) => self.holdings.set_connected(node, is_connected),
             Input::CatchUp(query_index) => self.start_catch_up(query_index),
         }
         self.count_changes();
+    }
+
+    fn note_live_count(&mut self) {
+        if self.blur.is_some() {
+            self.overwrites.note_live_count(self.now, self.holdings.counts.live_count);
+        }
+    }
+
+    /// Ends the last instant, and dates back the updates that were seen to be overwritten.
+    fn close(&mut self) {
+        self.advance(Time::NEVER);
+        for watcher in self.watchers.iter_mut().filter(|watcher| watcher.own.is_none() && self.blur.is_some()) {
+            let Goal::Spread(spread) = &mut watcher.goal else { continue };
+            for (update, end) in (0..).zip(&mut spread.ends) {
+                *end = end.map(|end| self.overwrites.first_held(update, end, &self.starts, self.node_count).unwrap_or(end));
+            }
+        }
     }
 
     fn start_catch_up(&mut self, query_index: usize) {
@@ -182,7 +210,7 @@ impl Arrivals {
 
     /// Fills in the answers to the queries about updates.
     pub(super) fn finish(&mut self, answers: &mut [EventValues], operations: &[OperationOutcome]) {
-        self.advance(Time::NEVER);
+        self.close();
         for watcher in &self.watchers {
             if let Some(answer) = answers.get_mut(watcher.query_index) {
                 self.answer(watcher, answer, operations);
@@ -191,7 +219,7 @@ impl Arrivals {
     }
 
     pub(super) fn finish_headlines(&mut self, operations: &[OperationOutcome], end: Time) -> HeadlineWaits {
-        self.advance(Time::NEVER);
+        self.close();
         // The states are equal only because all have forgotten the updates.
         if self.blur.is_some() && self.starts.first().is_some_and(|first| *first > self.published_at) {
             let headline = self.watchers.iter_mut().find(|watcher| watcher.query_index == HEADLINE_SPREAD);

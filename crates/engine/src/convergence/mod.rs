@@ -13,6 +13,7 @@ mod curves;
 mod holdings;
 mod lag;
 mod outcome;
+mod overwrites;
 #[cfg(test)]
 mod tests;
 mod updates;
@@ -133,10 +134,12 @@ impl Convergence {
     /// A sighting times an update, but counts for no check, and so changes no run.
     pub(crate) fn note_sighting(&mut self, now: Time, Sighting { node, operation, replaces }: Sighting) {
         let Some(new) = self.updates.last_update_of(operation) else { return };
-        if let Some(old) = replaces.and_then(|operation| self.updates.last_update_of(operation)) {
+        let replaced = replaces.and_then(|operation| self.updates.last_update_of(operation));
+        if let Some(old) = replaced {
             self.tell_arrivals(now, || Input::Replaced { old, new });
         }
         self.tell_arrivals(now, || Input::Applied(node, new));
+        self.arrivals.iter_mut().for_each(|arrivals| arrivals.overwrites.note_sighting(now, node, new, replaced));
     }
 
     #[inline(always)]

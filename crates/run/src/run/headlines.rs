@@ -68,12 +68,16 @@ pub(crate) struct HeadlineRun<'r> {
     pub(crate) data: &'r Headlines,
     pub(crate) end: Time,
     declined_updates: &'r [Time],
+    /// Whether the replicas sent messages, and none arrived.
+    is_deaf: bool,
 }
 
 impl<'r> HeadlineRun<'r> {
     pub(crate) fn of(outcome: &'r Outcome) -> Option<HeadlineRun<'r>> {
         let data = outcome.additions().headlines.as_deref()?;
-        Some(HeadlineRun { data, end: outcome.end(), declined_updates: quorate_engine::internal::declined_updates(outcome) })
+        let (declined_updates, messages) =
+            (quorate_engine::internal::declined_updates(outcome), outcome.ledger.between_replicas());
+        Some(HeadlineRun { data, end: outcome.end(), declined_updates, is_deaf: messages.sent > 0 && messages.delivered == 0 })
     }
 
     pub(crate) fn value(&self, name: &str) -> HeadlineValue {
@@ -111,6 +115,11 @@ impl<'r> HeadlineRun<'r> {
         }
     }
 
+    /// Whether the work for updates is still to come, because no replica has reached another.
+    pub(crate) fn has_not_begun(&self) -> bool {
+        self.is_deaf && self.work().0.messages == 0
+    }
+
     fn cost(&self, part: fn(Amount) -> u64) -> HeadlineValue {
         let ((work, count), traffic) = (self.work(), &self.data.traffic);
         if count == 0 {
@@ -121,7 +130,7 @@ impl<'r> HeadlineRun<'r> {
         let is_unfinished = self.data.is_busy_at_end && since_last_request >= self.data.busy_time / NOTABLE_SHARE_DIVISOR;
         let timed = part(traffic.unrequested + traffic.idle - traffic.heartbeats);
         let limits = [
-            (is_unfinished, Limit::LowerBound),
+            (is_unfinished || self.has_not_begun(), Limit::LowerBound),
             (is_notable(part(traffic.unobserved.late)) && self.estimate_idle_rate(part).1, Limit::RarelyIdle),
             (self.data.outside_view.is_some() && traffic.idle.messages > 0 && is_notable(timed), Limit::UnknownCauses),
         ];

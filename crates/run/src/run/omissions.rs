@@ -1,6 +1,7 @@
 //! Says what the general metrics of a run leave out, where they are right by their descriptions but would mislead.
 
 use super::RunReport;
+use super::headlines::HeadlineRun;
 use super::measure::{answered_operations, count_with_status, operations};
 use crate::methods::*;
 use quorate_engine::internal::{HasAdditions, Initial, Limit, Omission, ShareKind};
@@ -47,6 +48,9 @@ impl RunReport<'_> {
             "window.latency" | "window.latency_p50" | "window.latency_p90" | "window.latency_p99" => without_success(None),
             "messages.to_convergence" => with_idle(true),
             "messages.vs_formula" if !outcome.operations.is_empty() && self.idle_share(false).is_none() => without_success(None),
+            "messages.vs_formula" if HeadlineRun::of(outcome).is_some_and(|run| run.has_not_begun()) => {
+                limit(Limit::LowerBound, true)
+            }
             "messages.own" | "messages.vs_formula" => with_idle(false),
             "ops.throughput" | "hosts.busy_max" => until_last_event(value, outcome),
             "updates.lost" => loss(value, outcome),
