@@ -26,7 +26,7 @@ impl DurableState<Process> for OnDisk {
     fn check_message(&self, _: &Options, _: NodeId, _: NodeId, message: &Message) -> PromiseResult {
         match message {
             Message::Data(envelope) => require_durable(self.proposed.contains_key(&envelope.id), "that message"),
-            Message::Propose { id, number } => require_durable(self.proposed.get(id) == Some(number), "that proposal"),
+            Message::Propose { id, number, .. } => require_durable(self.proposed.get(id) == Some(number), "that proposal"),
             Message::Agreed { id, priority } => require_durable(self.agreed.get(id) == Some(priority), "that number"),
         }
     }

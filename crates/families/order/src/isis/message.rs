@@ -30,8 +30,17 @@ impl fmt::Display for Priority {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 pub(super) enum Message {
     Data(Envelope),
-    Propose { id: MessageId, number: u64 },
-    Agreed { id: MessageId, priority: Priority },
+    Propose {
+        id: MessageId,
+        number: u64,
+        /// Whether it answers no copy, so that a sender that measures round trips must not time it. The bit fits into the tag.
+        #[wire(skip)]
+        is_reminder: bool,
+    },
+    Agreed {
+        id: MessageId,
+        priority: Priority,
+    },
 }
 
 /// Deliveries need no records, because they follow from these.

@@ -10,7 +10,7 @@ use crate::request::{Request, Response};
 use crate::state::{DELIVERED, WAITING};
 use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::{ResendTimer, Resends};
+use quorate::retransmission::{ADAPTIVE_RESEND, ResendTimer, Resends};
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 
@@ -56,6 +56,16 @@ enum Deferred {
     Deliver(Envelope),
 }
 
+/// Why a process sends its request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Occasion {
+    First,
+    /// The sender has repeated its message.
+    FurtherCopy,
+    /// After a timeout or a restart.
+    Reminder,
+}
+
 type Ctx<'a> = Context<'a, Process>;
 
 impl Open {
@@ -73,12 +83,13 @@ impl Open {
         ctx.others().iter().filter(|peer| asks_all || !self.proposers.contains(peer)).collect()
     }
 
-    fn ask(&self, ctx: &mut Ctx<'_>, peers: Vec<NodeId>) {
+    fn ask(&self, ctx: &mut Ctx<'_>, peers: Vec<NodeId>, is_reminder: bool) {
         let id = self.envelope.id;
         if id.origin == ctx.node() {
             ctx.multicast(peers, Message::Data(self.envelope));
         } else if !peers.is_empty() {
-            ctx.send(id.origin, Message::Propose { id, number: self.highest.number });
+            let is_reminder = is_reminder && ADAPTIVE_RESEND.added_value(ctx) != 0;
+            ctx.send(id.origin, Message::Propose { id, number: self.highest.number, is_reminder });
         }
     }
 }
@@ -97,7 +108,8 @@ impl Process {
     }
 
     /// Sends the request of an open message to all that owe an answer.
-    fn ask(&mut self, ctx: &mut Ctx<'_>, id: MessageId, is_repeat: bool) {
+    fn ask(&mut self, ctx: &mut Ctx<'_>, id: MessageId, occasion: Occasion) {
+        let is_repeat = occasion != Occasion::First;
         let open = self.open.get_mut(&id).expect("the message is open");
         open.skipped_ticks = 0;
         let peers = open.awaited(ctx);
@@ -105,7 +117,7 @@ impl Process {
         for peer in &peers {
             note(self.resends(ctx, id), ctx, *peer, id, ctx.options().resend_interval);
         }
-        ctx.repeating_if(is_repeat, |ctx| self.open[&id].ask(ctx, peers));
+        ctx.repeating_if(is_repeat, |ctx| self.open[&id].ask(ctx, peers, occasion == Occasion::Reminder));
     }
 
     fn repeat_if_overdue(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
@@ -116,9 +128,9 @@ impl Process {
         let is_skipped = peers.is_empty() && id.origin != ctx.node();
         open.skipped_ticks = if is_skipped { open.skipped_ticks + 1 } else { 0 };
         if is_skipped && waited >= self.longest_agreement(ctx) {
-            return self.ask(ctx, id, true);
+            return self.ask(ctx, id, Occasion::Reminder);
         }
-        ctx.repeating(|ctx| self.open[&id].ask(ctx, peers));
+        ctx.repeating(|ctx| self.open[&id].ask(ctx, peers, true));
     }
 
     /// An agreed number also waits for nodes that are down, which would make the links seem slow for long after. Without faults, it
@@ -153,7 +165,7 @@ impl Process {
             ctx.fact(Fact::Broadcast(envelope.id));
         }
         self.open.insert(envelope.id, Open::new(envelope, proposal));
-        self.ask(ctx, envelope.id, false);
+        self.ask(ctx, envelope.id, Occasion::First);
         self.agree_if_all_proposed(ctx, envelope.id);
     }
 
@@ -290,7 +302,7 @@ impl Actor for Process {
         records.iter().for_each(|record| self.replay(ctx, *record));
         ctx.report_digest(self.digest);
         for id in Vec::from_iter(self.open.keys().copied()) {
-            self.ask(ctx, id, true);
+            self.ask(ctx, id, Occasion::Reminder);
             // A process without peers has nobody to wait for.
             self.agree_if_all_proposed(ctx, id);
         }
@@ -315,9 +327,14 @@ impl Actor for Process {
             // Only a byzantine process sends the message of another.
             Message::Data(envelope) if envelope.id.origin != from => {}
             Message::Data(envelope) if self.queue.status(envelope.id).is_none() => self.propose(ctx, envelope),
-            Message::Data(envelope) if self.open.contains_key(&envelope.id) => self.ask(ctx, envelope.id, true),
+            Message::Data(envelope) if self.open.contains_key(&envelope.id) => self.ask(ctx, envelope.id, Occasion::FurtherCopy),
             Message::Data(_) => {}
-            Message::Propose { id, number } => self.handle_proposal(ctx, id, Priority { number, by: from }),
+            Message::Propose { id, number, is_reminder } => {
+                if is_reminder {
+                    self.copies.forget(from, id);
+                }
+                self.handle_proposal(ctx, id, Priority { number, by: from });
+            }
             Message::Agreed { id, priority } => self.agree(ctx, id, priority),
         }
         self.make_progress(ctx);
