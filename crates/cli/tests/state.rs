@@ -39,7 +39,11 @@ fn the_manual_and_the_exercises_show_the_actual_outcomes_and_reports() {
     {
         let (folder, written) = (TestFolder::new(), std::fs::read_to_string(&page).unwrap());
         files.captures_iter(&written).for_each(|file| folder.write(&file[1], &file[2]));
-        let run = |found: &Captures<'_>| found[1].to_string() + &folder.run_line(&found[2]).stdout;
+        let run = |found: &Captures<'_>| {
+            let output = folder.run_line(&found[2]);
+            assert!(!output.stdout.is_empty(), "{}: {}", &found[2], output.stderr);
+            found[1].to_string() + &output.stdout
+        };
         common::assert_golden(&page, &commands.replace_all(&written, run));
     }
 }

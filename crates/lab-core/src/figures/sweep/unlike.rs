@@ -14,6 +14,8 @@ use quorate_harness::options::{OptionValue, Value};
 
 /// Reading a plan takes a while, so a larger sweep is judged by the first points alone.
 const POINTS_MAX: u64 = 64;
+/// This option multiplies the traffic, so it matters even if only one protocol has it.
+const FANOUT: &str = "fanout";
 
 /// Whether a key may change the protocol.
 pub(super) fn selects_protocol(key: &str) -> bool {
@@ -138,10 +140,15 @@ pub(super) fn note_on_options(manifest: &Manifest, plans: &[Plan]) -> Option<Str
             }
         }
     }
-    let differs = |(_, values): &(&str, Vec<(&str, String)>)| values.iter().any(|(_, value)| *value != values[0].1);
+    let is_lone_fanout =
+        |name: &str, values: &[(&str, String)]| name == FANOUT && values.len() < plans.len() && values[0].1 != "1";
+    let differs = |(name, values): &(&str, Vec<(&str, String)>)| {
+        is_lone_fanout(name, values) || values.iter().any(|(_, value)| *value != values[0].1)
+    };
     let describe = |(name, values): (&str, Vec<(&str, String)>)| {
+        let rest = if is_lone_fanout(name, &values) { ", and no option elsewhere" } else { "" };
         let values = Vec::from_iter(values.iter().map(|(protocol, value)| format!("{value} in {protocol}")));
-        format!("{name} is {}", values.join(", "))
+        format!("{name} is {}{rest}", values.join(", "))
     };
     let clauses = Vec::from_iter(values.into_iter().filter(differs).map(describe));
     (!clauses.is_empty()).then(|| format!("The options differ: {}.", clauses.join("; ")))

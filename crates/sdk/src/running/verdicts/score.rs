@@ -15,7 +15,7 @@ use std::cmp::Reverse;
 use std::path::Path;
 
 /// How much of a reason stands in a table, and in the details. JSON has all of it.
-const CELL_CHARS_MAX: usize = 100;
+const CELL_CHARS_MAX: usize = 60;
 const DETAIL_CHARS_MAX: usize = 400;
 const DETAIL_LINES_MAX: usize = 10;
 
