@@ -156,6 +156,7 @@ impl Arrivals {
             Input::Replaced { old, new } => self.holdings.replace(old, new),
             Input::Published(node, digest) => {
                 self.published_at = now;
+                self.blur.iter_mut().for_each(|blur| blur.change_count += 1);
                 self.holdings.set_digest(node, Some(digest));
             }
             Input::Joined(node) => {
@@ -237,6 +238,7 @@ impl Arrivals {
             answer
         });
         let unseen = match (&self.blur, watchers.each_ref().map(|watcher| &watcher.goal)) {
+            (Some(blur), _) if !blur.has_sighting && blur.is_misled(self.starts.len()) => Unseen::ALL,
             (Some(blur), [Goal::Spread(spread), Goal::CatchUp(catch_up)]) => self.find_unseen(blur, spread, catch_up, end),
             _ => Unseen::default(),
         };

@@ -37,6 +37,10 @@ pub(super) struct Blur {
     pub(super) has_sighting: bool,
     /// The instants at which a state changed although no update began.
     pub(super) transfers: Vec<Time>,
+    /// The changes of state in the current instant.
+    pub(super) change_count: u32,
+    /// The updates that took their node to a state which another had without them, as happens to a count.
+    coincidence_count: u64,
 }
 
 impl Blur {
@@ -45,8 +49,17 @@ impl Blur {
         let sighted_count = holdings.counts.gained.len();
         self.has_sighting |= sighted_count > 0 && !has_update;
         self.transfers.extend((holdings.is_unsettled() && !has_update).then_some(now));
+        let holders = |holdings: &Holdings| holdings.counts.by_update.last().copied().unwrap_or(0).max(1);
+        let holders_before = holders(holdings);
         holdings.settle();
+        let is_only_change = std::mem::take(&mut self.change_count) == 1;
+        self.coincidence_count += u64::from(has_update && is_only_change && holders(holdings) > holders_before);
         self.compared.extend(holdings.counts.gained[sighted_count..].iter().map(|update| (*update, now)));
+    }
+
+    /// Whether equal states are so often a coincidence that they prove nothing.
+    pub(super) fn is_misled(&self, update_count: usize) -> bool {
+        self.coincidence_count * 2 * TOLERANCE_DIVISOR > update_count as u64
     }
 }
 
