@@ -85,7 +85,7 @@ await test('first screen: split a CRDT', async () => {
   await press(page, 'Cut off');
   await press(page, row(page, 'n0'));
   await press(page, 'Send to n0');
-  assert.equal(await mark(page, 'Progress'), 'limited: n2 lacks 1 update while it is cut off; 1 operation succeeded');
+  assert.equal(await mark(page, 'Progress'), 'limited: n2 lacks 1 update while it is cut off; n0 and n1 read {0: 1}, while n2 reads {}; 1 operation succeeded');
   assert.equal(await page.locator('.mark.failed').count(), 0);
   assert.equal(await page.textContent('.names'), 'n0n1n2');
   await press(page, page.getByLabel('Position in the run'));
