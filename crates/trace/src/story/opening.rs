@@ -17,13 +17,11 @@ pub(super) fn shorten(trace: &Trace, clauses: &mut Vec<Clause>) {
     clauses.retain(|clause| !is_about_heartbeat(trace, clause.order - 1));
     let pause = clauses.last().zip(rest.first()).map(|(last, next)| next.at.since(last.at));
     let has_settled = pause > Some(median_delay(trace).saturating_mul(PAUSE_DELAYS_MIN));
-    let winner = clauses.iter().position(|clause| takes_office(trace, clause.order - 1));
-    if let Some(winner) = winner.filter(|_| has_settled) {
-        let at = clauses[winner].at;
-        let later_winners = clauses.split_off(winner + 1).into_iter().filter(|clause| clause.at > at);
-        let mut winners = Vec::from_iter(clauses.pop().into_iter().chain(later_winners));
-        winners.retain(|clause| takes_office(trace, clause.order - 1));
-        *clauses = winners.into_iter().map(|clause| Clause { cause: String::new(), ..clause }).collect();
+    let is_of_winner = |clause: &Clause| takes_office(trace, clause.order - 1);
+    if has_settled && clauses.iter().any(is_of_winner) {
+        clauses.retain(is_of_winner);
+        clauses.dedup_by_key(|clause| clause.at);
+        clauses.iter_mut().for_each(|clause| clause.cause.clear());
     }
     clauses.extend(rest);
 }
