@@ -1,5 +1,6 @@
 //! The actor that holds a node of a [`Library`].
 
+use super::connections::{Connection, RESEND_INTERVAL};
 use super::{Io, Library};
 use crate::deadlines::TimerQueue;
 use crate::declaration::Declaration;
@@ -10,32 +11,50 @@ use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
 use quorate_engine::internal::report_sighting;
 use quorate_engine::{Actor, Context, Message, MessageKind, Nanos, NodeId, OpId, SingleTimer, Sink, UpdateId, Wire};
+use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
+use std::time::Duration;
 
 const NOT_COPYABLE: &str = "the state of a library cannot be copied";
 const DESCRIPTION_CHARS_MAX: usize = 60;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(super) struct Packet(pub(super) Rc<[u8]>);
+pub(super) enum Packet {
+    Datagram(Rc<[u8]>),
+    Segment { generation: Nanos, number: u64, bytes: Rc<[u8]> },
+    Ack { generation: Nanos, number: u64 },
+}
 
 impl std::fmt::Debug for Packet {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "Packet {{ bytes: {} }}", self.0.len())
+        match self {
+            Packet::Datagram(bytes) => write!(formatter, "Packet {{ bytes: {} }}", bytes.len()),
+            Packet::Segment { number, bytes, .. } => write!(formatter, "Segment {{ number: {number}, bytes: {} }}", bytes.len()),
+            Packet::Ack { number, .. } => write!(formatter, "Ack {{ number: {number} }}"),
+        }
     }
 }
 
+/// Only the library's bytes count, as for a datagram. The headers are those of `network.packets`.
 impl Wire for Packet {
     fn encode(&self, sink: &mut impl Sink) {
-        sink.bytes(&self.0);
+        if let Packet::Datagram(bytes) | Packet::Segment { bytes, .. } = self {
+            sink.bytes(bytes);
+        }
     }
 }
 
 impl Message for Packet {
-    const KINDS: &'static [MessageKind] = &[MessageKind::protocol("packet")];
+    const KINDS: &'static [MessageKind] =
+        &[MessageKind::protocol("packet"), MessageKind::protocol("segment"), MessageKind::protocol("ack")];
 
     fn kind(&self) -> usize {
-        0
+        match self {
+            Packet::Datagram(_) => 0,
+            Packet::Segment { .. } => 1,
+            Packet::Ack { .. } => 2,
+        }
     }
 }
 
@@ -65,25 +84,54 @@ impl ObjectWithoutHistory for Updates {
     }
 }
 
-/// The library's timers, by the order in which they were set.
-pub(super) struct Timers<T> {
-    queue: TimerQueue<u64, SingleTimer>,
-    pending: ChunkMap<u64, T>,
-    count: u64,
+/// The key of a timeout. The library's timers are numbered in the order in which they were set.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Due {
+    Timer(u64),
+    Resend(NodeId),
 }
 
-impl<T> Timers<T> {
-    pub(super) fn set<A: Actor<Timer = SingleTimer>>(&mut self, ctx: &mut Context<'_, A>, timer: T, delay: Nanos) {
-        self.count += 1;
-        self.pending.insert(self.count, timer);
-        self.queue.set(ctx, self.count, delay);
+/// The timers and connections of a node.
+pub(super) struct Runtime<L: Library> {
+    queue: TimerQueue<Due, SingleTimer>,
+    timers: ChunkMap<u64, L::Timer>,
+    timer_count: u64,
+    connections: BTreeMap<NodeId, Connection>,
+}
+
+impl<L: Library> Runtime<L> {
+    pub(super) fn set_timer(&mut self, ctx: &mut Context<'_, Adapter<L>>, timer: L::Timer, delay: Duration) {
+        self.timer_count += 1;
+        self.timers.insert(self.timer_count, timer);
+        self.queue.set(ctx, Due::Timer(self.timer_count), nanos(delay));
     }
+
+    /// Acts on the connection to `peer`, and keeps its timer running while it waits for an acknowledgement.
+    pub(super) fn with_connection<R>(
+        &mut self,
+        ctx: &mut Context<'_, Adapter<L>>,
+        peer: NodeId,
+        action: impl FnOnce(&mut Connection, &mut Context<'_, Adapter<L>>) -> R,
+    ) -> R {
+        let connection = self.connections.entry(peer).or_insert_with(|| Connection::new(peer, ctx.true_time().0));
+        let result = action(connection, ctx);
+        if !connection.is_waiting() {
+            self.queue.cancel(ctx, Due::Resend(peer));
+        } else if !self.queue.contains(Due::Resend(peer)) {
+            self.queue.set(ctx, Due::Resend(peer), RESEND_INTERVAL);
+        }
+        result
+    }
+}
+
+fn nanos(duration: Duration) -> Nanos {
+    u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)
 }
 
 pub(super) struct Adapter<L: Library> {
     /// `None` until the node starts.
     node: Option<L>,
-    timers: Timers<L::Timer>,
+    runtime: Runtime<L>,
     digest: Option<u64>,
     /// The values that [`Library::held_updates`] has listed so far.
     held: ChunkSet<u64>,
@@ -96,7 +144,7 @@ impl<L: Library> Adapter<L> {
 
     fn handle<R>(&mut self, ctx: &mut Context<'_, Self>, handler: impl FnOnce(&mut L, &mut Io<'_, '_, L>) -> R) -> R {
         let node = self.node.as_mut().expect("a node starts before it gets any event");
-        let result = handler(node, &mut Io { ctx, timers: &mut self.timers });
+        let result = handler(node, &mut Io { ctx, runtime: &mut self.runtime });
         self.publish(ctx);
         result
     }
@@ -123,7 +171,7 @@ impl<L: Library> Clone for Adapter<L> {
 
 impl<L: Library> PartialEq for Adapter<L> {
     fn eq(&self, other: &Self) -> bool {
-        (self.digest, self.timers.count) == (other.digest, other.timers.count)
+        (self.digest, self.runtime.timer_count) == (other.digest, other.runtime.timer_count)
     }
 }
 
@@ -131,14 +179,15 @@ impl<L: Library> Eq for Adapter<L> {}
 
 impl<L: Library> Hash for Adapter<L> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (self.digest, self.timers.count).hash(hasher);
+        (self.digest, self.runtime.timer_count).hash(hasher);
     }
 }
 
 impl<L: Library> Adapter<L> {
     fn unstarted() -> Self {
-        let timers = Timers { queue: TimerQueue::new(SingleTimer), pending: ChunkMap::new(), count: 0 };
-        Adapter { node: None, timers, digest: None, held: ChunkSet::new() }
+        let queue = TimerQueue::new(SingleTimer);
+        let runtime = Runtime { queue, timers: ChunkMap::new(), timer_count: 0, connections: BTreeMap::new() };
+        Adapter { node: None, runtime, digest: None, held: ChunkSet::new() }
     }
 }
 
@@ -157,18 +206,37 @@ impl<L: Library> Actor for Adapter<L> {
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Self>, _: &[()]) {
-        self.node = Some(L::start(&mut Io { ctx, timers: &mut self.timers }));
+        self.node = Some(L::start(&mut Io { ctx, runtime: &mut self.runtime }));
         self.publish(ctx);
     }
 
     fn message(&mut self, ctx: &mut Context<'_, Self>, from: NodeId, packet: Packet) {
-        self.handle(ctx, |node, io| node.receive(io, from, &packet.0));
+        let (generation, number, bytes) = match packet {
+            Packet::Datagram(bytes) => return self.handle(ctx, |node, io| node.receive(io, from, &bytes)),
+            Packet::Segment { generation, number, bytes } => (generation, number, Some(bytes)),
+            Packet::Ack { generation, number } => (generation, number, None),
+        };
+        if self.runtime.with_connection(ctx, from, |connection, ctx| connection.receive(ctx, generation, number, bytes)) {
+            self.handle(ctx, |node, io| node.connection_lost(io, from));
+        }
+        while let Some(bytes) = self.runtime.connections.get_mut(&from).and_then(Connection::read) {
+            self.handle(ctx, |node, io| node.receive(io, from, &bytes));
+        }
     }
 
     fn timer(&mut self, ctx: &mut Context<'_, Self>, _: SingleTimer) {
-        let number = self.timers.queue.pop(ctx);
-        let timer = self.timers.pending.remove(&number).expect("each deadline has its timer");
-        self.handle(ctx, |node, io| node.timer(io, timer));
+        match self.runtime.queue.pop(ctx) {
+            Due::Timer(number) => {
+                let timer = self.runtime.timers.remove(&number).expect("each deadline has its timer");
+                self.handle(ctx, |node, io| node.timer(io, timer));
+            }
+            Due::Resend(peer) => {
+                let timeout = self.node.as_ref().map_or(0, |node| nanos(node.connection_timeout()));
+                if self.runtime.with_connection(ctx, peer, |connection, ctx| connection.tick(ctx, timeout)) {
+                    self.handle(ctx, |node, io| node.connection_lost(io, peer));
+                }
+            }
+        }
     }
 
     fn request(&mut self, ctx: &mut Context<'_, Self>, operation: OpId, (key, value): (u32, u64)) {

@@ -37,15 +37,16 @@
 //! ```
 
 mod actor;
+mod connections;
 
 use crate::options::{Field, Values};
 use crate::registry::Protocol;
-use actor::{Adapter, Packet, Timers};
+use actor::{Adapter, Packet, Runtime};
 use quorate_engine::{Context, NodeId};
 use std::fmt::Debug;
 use std::time::Duration;
 
-/// One node of a library. It must take time and randomness only from [`Io`]. A crash drops the node with all its timers.
+/// One node of a library. It must take time and randomness only from [`Io`]. A crash drops the node with all its timers and connections.
 pub trait Library: Sized + 'static {
     /// The name in scenario files: `[protocol.NAME]`.
     const NAME: &'static str;
@@ -58,7 +59,7 @@ pub trait Library: Sized + 'static {
     /// Creates the node, at the start of the run and after each crash.
     fn start(io: &mut Io<'_, '_, Self>) -> Self;
 
-    /// Handles the bytes of one [`Io::send`].
+    /// Handles the bytes of one [`Io::send`] or [`Io::send_reliably`].
     fn receive(&mut self, io: &mut Io<'_, '_, Self>, from: NodeId, bytes: &[u8]);
 
     /// Handles a timer of [`Io::set_timer`].
@@ -78,12 +79,21 @@ pub trait Library: Sized + 'static {
     fn held_updates(&self) -> impl IntoIterator<Item = u64> {
         []
     }
+
+    /// Handles the loss of the connection of [`Io::send_reliably`]: it has timed out here, or `peer` has turned out to have lost its
+    /// end. The last messages in both directions may be lost. The next message opens a new connection.
+    fn connection_lost(&mut self, _io: &mut Io<'_, '_, Self>, _peer: NodeId) {}
+
+    /// How long a connection waits for an acknowledgement before it is lost. The default is 30 s.
+    fn connection_timeout(&self) -> Duration {
+        Duration::from_secs(30)
+    }
 }
 
 /// A node's network, timers, clock and randomness.
 pub struct Io<'h, 'c, L: Library> {
     ctx: &'h mut Context<'c, Adapter<L>>,
-    timers: &'h mut Timers<L::Timer>,
+    runtime: &'h mut Runtime<L>,
 }
 
 impl<L: Library> Io<'_, '_, L> {
@@ -119,12 +129,18 @@ impl<L: Library> Io<'_, '_, L> {
 
     /// Sends one datagram, which the network may delay, lose or duplicate.
     pub fn send(&mut self, to: NodeId, bytes: &[u8]) {
-        self.ctx.send(to, Packet(bytes.into()));
+        self.ctx.send(to, Packet::Datagram(bytes.into()));
+    }
+
+    /// Sends one message over a connection, as with TCP or QUIC. Messages arrive once and in order, until
+    /// [`Library::connection_lost`]. Opening a connection takes a round trip.
+    pub fn send_reliably(&mut self, to: NodeId, bytes: &[u8]) {
+        self.runtime.with_connection(self.ctx, to, |connection, ctx| connection.send(ctx, bytes));
     }
 
     /// Passes `timer` to [`Library::timer`] after the delay. Any number of timers may be pending.
     pub fn set_timer(&mut self, timer: L::Timer, delay: Duration) {
-        self.timers.set(self.ctx, timer, u64::try_from(delay.as_nanos()).unwrap_or(u64::MAX));
+        self.runtime.set_timer(self.ctx, timer, delay);
     }
 }
 
