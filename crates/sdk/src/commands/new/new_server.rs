@@ -28,12 +28,14 @@ pub(crate) fn new_server(name: &str, server: &str) -> Result<(), CliError> {
 }
 
 pub(crate) fn new_library(name: &str, library: &str) -> Result<(), CliError> {
-    if let Some((_, files)) = starters::CRATES.iter().find(|(known, _)| *known == library) {
+    let mut libraries = starters::CRATES.iter().chain(starters::LIBRARIES);
+    let (_, files) = libraries.find(|(known, _)| *known == library).expect("clap accepts only these");
+    if starters::text_of(files, "Cargo.toml.in").is_some() {
         return new_library_crate(name, files);
     }
-    let (_, files) = starters::LIBRARIES.iter().find(|(known, _)| *known == library).expect("clap accepts only these");
     copy_starter(files, library, name)?;
-    let install = starters::text_of(files, "package.json").map_or("pip install -r requirements.txt", |_| "npm install");
+    let sources = starters::install(files);
+    let install = sources.last().and_then(|line| line.split_once(": ")).map_or("pip install -r requirements.txt", |line| line.1);
     let commands =
         command_sequence(&[&format!("cd {name}"), install, &format!("{} check {SCENARIO_FILE} --allow-programs", program())]);
     print_to_stderr(&format!("wrote {name}/; test the library with:\n  {commands}\n"));
