@@ -1,0 +1,1 @@
+../../../../crates/sdk/template/crates/foca/src/main.rs

@@ -1,0 +1,1 @@
+../../servers/client_loop.py
