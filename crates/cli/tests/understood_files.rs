@@ -96,7 +96,7 @@ fn no_row_vanishes_as_a_comment() {
         ("strict = true", tickets, "3 rows over 10s", ""),
         ("strict = false", tickets, "1 row over 7s", ""),
         ("", "# host,start,end\nhost,start,end\n# a remark\nn1,2,4 # another\n", "1 row over 4s", ""),
-        ("", "host,start,note,end\nn0,1,x,2\nn1,2,issue #4,5\n", "2 rows over 2s", "may be cells of a row"),
+        ("", "host,start,note,end\nn0,1,x,2\nn1,2,issue #4,5\n", "2 rows over 5s", ""),
         ("", "start,end,node\n1,2,rack #1\n3,4,rack #2\n", "2 rows over 4s", "may be cells of a row"),
         ("", "start,colour,host,end\n2,#ff0000,n1,4\n6,#ffaa00,n0,7\n", "2 rows over 7s", ""),
         ("", "# Exported in May\nstart,colour,host,end\n2,#ff0000,n1,4\n", "1 row over 4s", ""),
@@ -161,6 +161,9 @@ fn ping_counts_the_losses_of_all_sessions() {
         (format!("{windows}Reply from 10.0.0.1: bytes=32 TTL=64\n"), "1 row", "this reply has no round trip"),
         ("Respuesta desde 10.0.0.1: bytes=32 tiempo<1m TTL=64\n".repeat(2), "2 rows, round trips, halved: 500us", "below 1ms"),
         ("10.0.0.1 からの応答: バイト数 =32 時間 =14ms TTL=64\n".repeat(3), "3 rows, round trips, halved: 7ms", ""),
+        ("64 bytes from 10.0.0.1: icmp_seq=1 ttl=57 时间=14.0 毫秒\n".to_string(), "1 row, round trips, halved: 7ms", ""),
+        ("Antwort von 2001:db8::1: Zeit=14ms \n".repeat(3), "3 rows, round trips, halved: 7ms", ""),
+        ("fe80::1%12 からの応答: 時間 =14ms\n".repeat(3), "3 rows, round trips, halved: 7ms", ""),
         ("Ответ от 10.0.0.1: число байт=32 время=14мс TTL=64\n".repeat(3), "3 rows, round trips, halved: 7ms", ""),
     ];
     for (data, line, warning) in cases {
@@ -280,4 +283,36 @@ fn every_report_has_the_line_of_validate() {
     for seeds in ["1", "2"] {
         assert_eq!(folder.run(&["run", "s.toml", "--seeds", seeds, "--format", "json"]).json()["data_files"], expected);
     }
+}
+
+#[test]
+fn a_hash_is_text_where_a_row_needs_it() {
+    let tickets = "host,start,title,end\n# exported on Monday\ndb1,1,Power supply,2\ndb2,3,Bug #13,4\n";
+    let shown = folder(2, OUTAGES, tickets).run(&["show", "s.toml"]);
+    assert_eq!(
+        (shown.stdout.matches("for = \"1s\"").count() + shown.stdout.matches("restart =").count(), &*shown.stderr),
+        (2, "")
+    );
+    assert_understood(
+        2,
+        SAMPLES,
+        "title,latency_ms\nBug #13,4\n#14 again,9\nplain,6\n",
+        "2 rows, one-way: 4ms to 6ms",
+        "skipped as a comment",
+    );
+    // As text, this comment would be no time.
+    let commented = folder(2, OUTAGES, "host,start,end\ndb1,1,2\ndb2,3 # failed, sadly\n").run(&["validate", "s.toml"]);
+    check(&commented, 0, &["this outage has no end"]);
+}
+
+#[test]
+fn an_error_in_a_row_with_a_quoted_line_break_names_its_cell() {
+    let notes = "time,op,key,comment\nsoon,set,alpha,\"first\nsecond\"\n1.25,get,alpha,plain\n";
+    check(&folder(2, TRACE, notes).run(&["validate", "s.toml"]), 2, &["cannot read \"soon\" as the time"]);
+}
+
+#[test]
+fn an_edge_list_with_gaps_is_renumbered() {
+    let output = folder(2, "network.topology.edge-list.file = 'd'", "7 12\n").run(&["validate", "s.toml"]);
+    check(&output, 0, &["7 is n0, and 12 is n1"]);
 }

@@ -23,7 +23,7 @@ impl NetworkPlan {
                 "; the first line of the list seems to contain the numbers of nodes and edges: remove it, and add first = 1 to the \
                  scenario"
             }
-            0 => "; if the file numbers nodes from 1, add first = 1 to the scenario",
+            0 => "; if the file numbers nodes from 1, add first = 1 beside \"file\"",
             _ => "",
         };
         Some(format!("{problem}{hint}"))

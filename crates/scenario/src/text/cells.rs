@@ -128,7 +128,7 @@ fn visit_rows<'a>(
 ) -> Result<Option<char>, Diagnostic> {
     let (mut row, mut first_separator, mut is_first_row) = (Vec::new(), None, true);
     let (text, is_strict) = (sheet.text, sheet.dialect == Dialect::Strict);
-    let mut doubts = (sheet.dialect == Dialect::Assumed).then(|| Doubts::new(text));
+    let mut doubts = matches!(sheet.dialect, Dialect::Assumed | Dialect::FullRows).then(|| Doubts::new(text));
     let mut rest = text.trim_start_matches('\u{feff}');
     // Excel may write a line such as `sep=;` before the first row.
     if rest.trim_start_matches('"').starts_with("sep=") {
@@ -143,7 +143,10 @@ fn visit_rows<'a>(
                 "this line is longer than the limit of 1 MiB; write each row on a line of its own",
             ));
         }
-        let content = if is_strict { line } else { comments.strip(line, start, is_first_row)? };
+        let needs_comment =
+            |doubts: &Doubts<'a>| comments.start_in(line).is_some_and(|start| doubts.cuts_row(line, &line[..start]));
+        let is_text = is_strict || sheet.dialect == Dialect::FullRows && doubts.as_ref().is_some_and(needs_comment);
+        let content = if is_text { line } else { comments.strip(line, start, is_first_row)? };
         doubts.iter_mut().for_each(|doubts| doubts.add_line(line, content));
         if content.trim().is_empty() {
             continue;
@@ -154,7 +157,7 @@ fn visit_rows<'a>(
             _ => detect_separator(content, shape),
         };
         split_cells(text, content, separator, &mut row)?;
-        if is_strict {
+        if is_text {
             row.iter().try_for_each(comments::refuse_error_value)?;
         }
         // In a single column, pandas writes a missing value as a pair of quotes.

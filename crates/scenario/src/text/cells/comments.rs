@@ -21,9 +21,13 @@ impl Comments {
         Comments { spares_words: true, ..Comments::default() }
     }
 
+    pub(super) fn start_in(&self, line: &str) -> Option<usize> {
+        comment_start(line, self.spares_words)
+    }
+
     /// Returns the line without its comment. The line begins at byte `line_start` of the file.
     pub(super) fn strip<'a>(&mut self, line: &'a str, line_start: usize, is_before_rows: bool) -> Result<&'a str, Diagnostic> {
-        let Some(start) = comment_start(line, self.spares_words) else { return Ok(line) };
+        let Some(start) = self.start_in(line) else { return Ok(line) };
         let (content, comment) = line.split_at(start);
         let (word, rest) =
             comment.split_at(comment.find(|c: char| c.is_whitespace() || SEPARATORS.contains(&c)).unwrap_or(comment.len()));

@@ -3,7 +3,7 @@
 use super::dates::is_date;
 use super::numbers::starts_like_number;
 use super::sheet::row_length;
-use super::{Diagnostic, Repeated, SPACES, offset_in, split_cells};
+use super::{Cell, Diagnostic, Repeated, SPACES, offset_in, split_cells};
 
 const ADVICE: &str = "beside \"file\", add strict = true if so, or else strict = false";
 
@@ -48,20 +48,30 @@ impl<'a> Doubts<'a> {
         }
     }
 
+    /// The number of cells of the first row, if spaces do not separate them.
+    fn width(&self) -> Option<usize> {
+        self.layout.filter(|(separator, _)| separator.is_some_and(|c| c != SPACES)).map(|(_, width)| width)
+    }
+
+    fn cells_of(&self, part: &'a str) -> Vec<Cell<'a>> {
+        let (mut cells, separator) = (Vec::new(), self.layout.and_then(|(separator, _)| separator));
+        split_cells(self.text, part, separator, &mut cells).map(|()| cells).unwrap_or_default()
+    }
+
+    /// Whether `content` is a row that has begun, and lacks cells that the whole line has.
+    pub(super) fn cuts_row(&self, line: &'a str, content: &'a str) -> bool {
+        let has_begun = !content.trim().trim_start_matches('"').is_empty();
+        has_begun && self.width().is_some_and(|width| self.cells_of(line).len() == width && self.cells_of(content).len() < width)
+    }
+
     fn judge_comment(&mut self, line: &'a str, content: &'a str) {
-        let Some((separator, width)) = self.layout.filter(|(separator, _)| separator.is_some_and(|c| c != SPACES)) else {
-            return;
-        };
-        let cells_of = |part: &'a str| {
-            let mut cells = Vec::new();
-            split_cells(self.text, part, separator, &mut cells).map(|()| cells).unwrap_or_default()
-        };
-        let cells = cells_of(line);
+        let Some(width) = self.width() else { return };
+        let cells = self.cells_of(line);
         let has_value = cells.iter().any(|cell| starts_like_number(cell.text) || is_date(cell.text));
         // In `1,2,rack #1`, the comment takes no cell away, but the end of one.
         let is_glued = line[content.len()..].strip_prefix('#').is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
         let cuts_last_cell = is_glued && cells.last().is_some_and(|cell| !cell.text.starts_with('#'));
-        if cells.len() == width && (cells_of(content).len() < width || cuts_last_cell) && has_value {
+        if cells.len() == width && (self.cells_of(content).len() < width || cuts_last_cell) && has_value {
             let start = offset_in(self.text, line) + content.len();
             let message = || format!("this is skipped as a comment, but may be cells of a row; {ADVICE}");
             self.comments.add(|| Diagnostic::new(start..start + 1, message()));

@@ -6,7 +6,7 @@ use quorate_engine::collections::ChunkSet;
 use std::net::IpAddr;
 
 /// What ends the number of a round trip. Spanish Windows cuts `<1ms` short.
-const MILLISECONDS: [&str; 3] = ["ms", "мс", "m "];
+const MILLISECONDS: [&str; 6] = ["ms", "мс", "毫秒", "ミリ秒", "밀리초", "m "];
 const LOSS_WORDS: [&str; 3] = ["timed out", "timeout", "unreachable"];
 /// A sequence number that falls by more than this has wrapped around, or belongs to a new session.
 const REORDERING_MAX: u64 = 100;
@@ -15,7 +15,7 @@ const REORDERING_MAX: u64 = 100;
 pub(crate) fn read_round_trips<'a>(text: &'a str, warnings: &mut Vec<Diagnostic>) -> Option<Vec<Cell<'a>>> {
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.contains("DUP!")).collect();
     let is_reply =
-        |line: &&str| (has_ttl(line) || line.contains("seq=") || line.contains(" from ")) && find_round_trip(line).is_some();
+        |line: &&str| (is_from_host(line) || line.contains("seq=") || line.contains(" from ")) && find_round_trip(line).is_some();
     lines.iter().any(is_reply).then_some(())?;
     let mut reader = Reader { text, ..Reader::default() };
     for (index, line) in lines.iter().enumerate() {
@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
         }
         self.session.answered.extend(sequence_number(line));
         self.session.reply_count += 1;
-        self.hosts.extend(line.split([' ', '(', ')']).find_map(parse_address));
+        self.hosts.extend(find_address(line));
         if self.hosts.len() > 1 {
             self.other_host.get_or_insert(line);
         }
@@ -167,14 +167,20 @@ fn has_ttl(line: &str) -> bool {
     line.contains("ttl=") || line.contains("TTL=")
 }
 
+/// Windows prints no TTL for IPv6.
+fn is_from_host(line: &str) -> bool {
+    has_ttl(line) || find_address(line).is_some()
+}
+
 /// Finds the number in `time=4.1 ms`, `Zeit=4ms` or `time<1ms`, and whether it is only a bound. The statistics at the end have a
-/// space before their `=`, but no TTL.
+/// space before their `=`, but come from no host.
 fn find_round_trip(line: &str) -> Option<(&str, bool)> {
-    let units = if has_ttl(line) { &MILLISECONDS[..] } else { &MILLISECONDS[..1] };
+    let is_reply = is_from_host(line);
+    let units = if is_reply { &MILLISECONDS[..] } else { &MILLISECONDS[..1] };
     line.match_indices(['=', '<']).find_map(|(offset, sign)| {
         let value = &line[offset + 1..];
         let rest = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.' || c == ',');
-        let name = if has_ttl(line) { line[..offset].trim_end() } else { &line[..offset] };
+        let name = if is_reply { line[..offset].trim_end() } else { &line[..offset] };
         let has_unit = units.iter().any(|unit| rest.trim_start().starts_with(unit));
         let is_time = name.ends_with(char::is_alphabetic) && rest.len() < value.len() && has_unit;
         is_time.then(|| (&value[..value.len() - rest.len()], sign == "<"))
@@ -197,6 +203,10 @@ fn packet_counts(line: &str) -> Option<(u64, u64)> {
 fn lost_percent(line: &str) -> Option<f64> {
     let number = line.split_once('%')?.0.trim_end().rsplit([' ', '(']).next()?;
     number.replace(',', ".").parse().ok().filter(|percent| *percent >= 0.0)
+}
+
+fn find_address(line: &str) -> Option<IpAddr> {
+    line.split([' ', '(', ')', '%']).find_map(parse_address)
 }
 
 /// The address may be followed by a colon.

@@ -14,6 +14,8 @@ pub(crate) enum Dialect {
     Comments,
     /// The same, with a warning wherever [`Dialect::Strict`] would give other cells.
     Assumed,
+    /// The same, but `#` is text in a row that has begun, if only then the row has all its cells.
+    FullRows,
     /// RFC 4180: `#` is text, and a quoted cell may have line breaks.
     Strict,
 }

@@ -78,13 +78,18 @@ fn read_sheet<'a, T>(
     if let Some(is_strict) = is_strict {
         return read_as(if is_strict { Dialect::Strict } else { Dialect::Comments });
     }
+    // If `#` as text makes a row invalid, it was a comment after all.
+    if let Some(Ok(content)) = text.contains('#').then(|| read_as(Dialect::FullRows)) {
+        return Ok(content);
+    }
     read_as(Dialect::Assumed).or_else(|error: Diagnostic| {
         if !text.lines().any(depends_on_dialect) {
             return Err(error);
         }
         // The second error is the real one if the dialect alone caused the first.
-        let is_explained = error.span != (0..0) && depends_on_dialect(line_at(text, error.span.start));
-        read_as(Dialect::Strict).map_err(|second| if is_explained && second.span.start > error.span.end { second } else { error })
+        let line = if error.span == (0..0) { "" } else { line_at(text, error.span.start) };
+        let is_real = |second: &Diagnostic| row_length(line).is_err() || line.contains('#') && second.span.start > error.span.end;
+        read_as(Dialect::Strict).map_err(|second| if is_real(&second) { second } else { error.clone() })
     })
 }
 

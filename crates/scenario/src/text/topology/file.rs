@@ -4,7 +4,7 @@ use super::edge_list::{EdgeValues, Graph, parse_graph};
 use crate::plan::{DEFAULT_CLASS, LinkEntry, LinkOptions, LinkSelection, NodeSelection, starts_with_node_and_edge_counts};
 use crate::text::cells::{Diagnostic, Repeated};
 use crate::text::network::check_entry_count;
-use quorate_engine::collections::ChunkMap;
+use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::Distribution;
 use quorate_engine::topology::{InvalidTopology, Topology};
@@ -32,7 +32,11 @@ pub(super) fn parse_topology_file(
         } else if *edge == graph.edges[0] && starts_with_node_and_edge_counts(&graph.distinct_edges()) {
             "; this line seems to contain the node and edge counts: remove it".to_string()
         } else if graph.edges.iter().all(|edge| edge.ends.0.min(edge.ends.1) > 0 && edge.ends.0.max(edge.ends.1) <= node_count) {
-            "; if the file numbers nodes from 1, add first = 1 to the scenario".to_string()
+            "; if the file numbers nodes from 1, add first = 1 beside \"file\"".to_string()
+        } else if let count = named_nodes(&graph).len()
+            && count <= node as usize
+        {
+            format!("; the file names {count} nodes, and with nodes = {count} they are renumbered")
         } else {
             String::new()
         };
@@ -42,8 +46,19 @@ pub(super) fn parse_topology_file(
     Ok((Topology::Edges(graph.distinct_edges().into()), link_entries(&graph, node_count, warnings)?))
 }
 
-/// Numbers the declared nodes from 0 if only gaps between their numbers keep them from fitting the scenario.
+fn named_nodes(graph: &Graph) -> ChunkSet<u32> {
+    graph.edges.iter().flat_map(|edge| [edge.ends.0, edge.ends.1]).collect()
+}
+
+/// Numbers the nodes from 0 if only gaps between their numbers keep them from fitting the scenario.
 fn close_gaps(graph: &mut Graph, node_count: u32) -> Option<Diagnostic> {
+    if graph.declared.is_empty() && !starts_with_node_and_edge_counts(&graph.distinct_edges()) {
+        let ends = named_nodes(graph);
+        // With fewer nodes than the scenario, a high number is more likely a mistake.
+        if ends.len() == node_count as usize {
+            graph.declared.extend(ends);
+        }
+    }
     let (lowest, highest) = (*graph.declared.first()?, *graph.declared.last()?);
     let has_gaps = (highest - lowest) as usize >= graph.declared.len();
     let exceeds = graph.edges.iter().any(|edge| edge.ends.0.max(edge.ends.1) >= node_count);
