@@ -190,6 +190,18 @@ impl NodeSet {
         NodeSet::from_ranges(self.ranges().iter().chain(other.ranges()).copied())
     }
 
+    /// Adds or removes the nodes of `other`. Unlike [`NodeSet::union`], this need not look at all ranges for a single node.
+    #[doc(hidden)]
+    pub fn assign(&mut self, other: &NodeSet, is_member: bool) {
+        let &[(low, high)] = other.ranges() else {
+            *self = if is_member { self.union(other) } else { self.without(other) };
+            return;
+        };
+        let nearby = self.ranges.partition_point(|range| range.1 < low)..self.ranges.partition_point(|range| range.0 <= high);
+        let part = NodeSet { ranges: self.ranges[nearby.clone()].to_vec() };
+        self.ranges.splice(nearby, if is_member { part.union(other) } else { part.without(other) }.ranges);
+    }
+
     /// The highest node; `None` if the set is empty.
     pub fn last(&self) -> Option<NodeId> {
         self.ranges.last().map(|&(_, high)| NodeId(high - 1))
@@ -243,6 +255,19 @@ impl fmt::Display for NodeSet {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn assign_equals_union_or_without_for_all_small_sets() {
+        let sets =
+            || (0..64).map(|bits| NodeSet::from_ranges((0..6).filter(|node| bits >> node & 1 == 1).map(|node| (node, node + 1))));
+        for (set, other) in sets().flat_map(|set| sets().map(move |other| (set.clone(), other))) {
+            for (is_member, expected) in [(true, set.union(&other)), (false, set.without(&other))] {
+                let mut assigned = set.clone();
+                assigned.assign(&other, is_member);
+                assert_eq!(assigned, expected);
+            }
+        }
+    }
 
     #[test]
     fn ranges_are_merged_and_searched() {

@@ -107,6 +107,10 @@ impl QueueId {
         QueueId { node, to, inbound: None, position: None }
     }
 
+    pub(crate) fn is_metered(&self) -> bool {
+        self.position.is_some()
+    }
+
     pub(crate) fn inbound(queue: InboundQueue, from: NodeId, to: NodeId) -> QueueId {
         let ends = if queue == InboundQueue::Ingress { QueueId::new(to, None) } else { QueueId::new(from, Some(to)) };
         QueueId { inbound: Some(queue), ..ends }

@@ -4,6 +4,8 @@
 use quorate_engine::{Sink, Wire};
 use std::cmp::Ordering;
 
+const STEPS_MAX: usize = 8;
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SortedMap<K, V> {
     /// Invariant: the keys are strictly ascending.
@@ -149,20 +151,34 @@ impl<K: Ord + Copy, V: PartialEq + Clone> SortedMap<K, V> {
 
     /// Replaces this map with the result of [`SortedMap::merge`]. Returns whether the map changed.
     pub fn merge_in_place(&mut self, theirs: &SortedMap<K, V>, combine: impl Fn(&V, &V) -> V) -> bool {
-        if self.keys().eq(theirs.keys()) {
-            let mut has_changed = false;
-            for ((_, ours), (_, theirs)) in self.entries.iter_mut().zip(&theirs.entries) {
-                let value = combine(ours, theirs);
-                has_changed |= value != *ours;
-                *ours = value;
+        let (mut has_changed, mut new_entries) = (false, Vec::new());
+        let mut rest = &mut self.entries[..];
+        for (key, value) in &theirs.entries {
+            // The key is usually near, and a search would be slower than a few steps.
+            let is_far = rest.get(STEPS_MAX).is_some_and(|(other, _)| other < key);
+            let is_lower = |(other, _): &(K, V)| other < key;
+            let skipped =
+                if is_far { rest.partition_point(is_lower) } else { rest.iter().take_while(|entry| is_lower(entry)).count() };
+            rest = &mut rest[skipped..];
+            match rest.first_mut() {
+                Some((other, ours)) if other == key => {
+                    let merged = combine(ours, value);
+                    has_changed |= merged != *ours;
+                    *ours = merged;
+                }
+                _ => new_entries.push((*key, value.clone())),
             }
+        }
+        if new_entries.is_empty() {
             return has_changed;
         }
-        match self.merge(theirs, combine) {
-            Merged::Ours => return false,
-            Merged::Theirs => *self = theirs.clone(),
-            Merged::New(merged) => *self = merged,
+        let mut ours = std::mem::take(&mut self.entries).into_iter().peekable();
+        self.entries.reserve_exact(ours.len() + new_entries.len());
+        for entry in new_entries {
+            self.entries.extend(std::iter::from_fn(|| ours.next_if(|(key, _)| *key < entry.0)));
+            self.entries.push(entry);
         }
+        self.entries.extend(ours);
         true
     }
 }
@@ -220,6 +236,15 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn merging_in_place_finds_distant_keys() {
+        let mut ours: SortedMap<u32, u32> = (0..100).map(|key| (2 * key, 1)).collect();
+        let theirs: SortedMap<u32, u32> = [(50, 2), (121, 2), (198, 2), (300, 2)].into_iter().collect();
+        assert!(ours.merge_in_place(&theirs, |ours, theirs| ours + theirs));
+        assert_eq!(Vec::from_iter(ours.iter().filter(|(_, value)| **value > 1)), [(50, &3), (121, &2), (198, &3), (300, &2)]);
+        assert_eq!(ours.len(), 102);
     }
 
     #[test]

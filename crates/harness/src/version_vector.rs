@@ -56,11 +56,7 @@ impl<K: Ord + Copy> VersionVector<K> {
 
     /// Includes the events of `other`: takes the maximum of each writer's count.
     pub fn merge(&mut self, other: &VersionVector<K>) {
-        if self.len() == other.len() {
-            self.counts.merge_in_place(&other.counts, |ours, theirs| *ours.max(theirs));
-        } else {
-            other.iter().for_each(|(writer, count)| self.raise(writer, count));
-        }
+        self.counts.merge_in_place(&other.counts, |ours, theirs| *ours.max(theirs));
     }
 
     /// Whether this vector includes all events of `other`.

@@ -292,9 +292,12 @@ impl UpdateTracker {
     /// Applies `change` to an update and keeps `missing_count` up to date.
     fn modify(&mut self, index: u32, change: impl FnOnce(&mut TrackedUpdate)) {
         let tracked = &mut self.updates[index as usize];
-        self.even_until = self.even_until.min(index);
         let was_missing = tracked.is_missing(self.guarantee, self.live_replicas);
         change(tracked);
+        // An overwrite changes an old update, from which the next scan would pass all later ones again.
+        if tracked.required && tracked.successor.is_none() {
+            self.even_until = self.even_until.min(index);
+        }
         let is_now_missing = tracked.is_missing(self.guarantee, self.live_replicas);
         self.missing_count = self.missing_count + u32::from(is_now_missing) - u32::from(was_missing);
     }
@@ -402,5 +405,24 @@ impl UpdateTracker {
             by_round: curves.take(index),
         };
         self.updates.iter().enumerate().map(coverage).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_overwrite_does_not_make_the_scan_pass_later_updates_again() {
+        let node = NodeId(0);
+        let mut tracker = UpdateTracker::new(1, 10, UpdateGuarantee::All);
+        for number in 0..100 {
+            let index = tracker.accept(Time(0), OpId(number), UpdateId { origin: node, number: number + 1 }).unwrap();
+            tracker.record_holder(Time(0), node, index);
+            tracker.acknowledge(OpId(number), node);
+        }
+        assert!(!tracker.is_spread_unevenly(&[1]));
+        assert!(tracker.supersede(Time(1), node, 0, 99));
+        assert!(tracker.even_until >= 99, "the next scan starts at {}", tracker.even_until);
     }
 }

@@ -97,11 +97,11 @@ pub fn absent_at_start<'a>(faults: impl IntoIterator<Item = &'a ScheduledFault>)
             continue;
         };
         match scheduled_fault.fault {
-            Fault::Join(_) => absent = absent.union(&nodes.without(&seen_earlier)),
+            Fault::Join(_) => absent.assign(&nodes.without(&seen_earlier), true),
             Fault::Crash(..) | Fault::Restart(_) if scheduled_fault.trigger.is_some() => continue,
             _ => {}
         }
-        seen_earlier = seen_earlier.union(nodes);
+        seen_earlier.assign(nodes, true);
     }
     absent
 }

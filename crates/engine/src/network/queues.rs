@@ -10,9 +10,8 @@ use crate::time::{Nanos, SECOND, Time};
 
 #[derive(Clone, Debug)]
 pub(super) struct Queues {
-    /// The queue of each link, by sender and then by (receiver, link index). If a replica moves to
-    /// another site, the queues of its former links remain. Hash order cannot affect a run.
-    links: HashMap<NodeId, HashMap<(NodeId, u32), Queue>>,
+    /// By sender. Hash order cannot affect a run.
+    links: HashMap<NodeId, LinkQueues>,
     /// Each replica's outgoing bandwidth, and the queue of its interface. Empty if no host has a limit.
     interfaces: Vec<Option<(Bandwidth, Queue)>>,
     /// Total time that each message spent in queues.
@@ -20,6 +19,25 @@ pub(super) struct Queues {
     /// The wait of the latest message in its sender's queues.
     pub(super) last_wait: Nanos,
     pub(super) meter: Meter,
+}
+
+/// The queues of one sender's links, by (receiver, link index). If a replica moves to another site, those of its former links remain.
+#[derive(Clone, Default, Debug)]
+struct LinkQueues {
+    queues: HashMap<(NodeId, u32), Queue>,
+    /// With more queues than this, the drained ones are freed.
+    count_max: usize,
+}
+
+impl LinkQueues {
+    fn get(&mut self, now: Time, from: NodeId, link: (NodeId, u32)) -> &mut Queue {
+        if self.queues.len() > self.count_max {
+            // The meter finds a queue's totals by its id.
+            self.queues.retain(|_, queue| queue.busy_until > now.0 || queue.id.is_metered());
+            self.count_max = 2 * self.queues.len() + 2;
+        }
+        self.queues.entry(link).or_insert(Queue::new(from, Some(link.0)))
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -99,7 +117,7 @@ impl Queues {
             ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
         }
         if let (link_index, Some(rate)) = link {
-            let queue = self.links.entry(from).or_default().entry((to, link_index as u32)).or_insert(Queue::new(from, Some(to)));
+            let queue = self.links.entry(from).or_default().get(now, from, (to, link_index as u32));
             ready_at = queue.push(ready_at, rate, bytes, &mut total_wait, &mut self.meter)?;
         }
         self.last_wait = total_wait;
@@ -107,7 +125,7 @@ impl Queues {
     }
 
     pub(super) fn clear(&mut self, sender: NodeId, now: Time) {
-        let links = self.links.get_mut(&sender).into_iter().flat_map(|links| links.values_mut());
+        let links = self.links.get_mut(&sender).into_iter().flat_map(|links| links.queues.values_mut());
         let interface = self.interfaces.get_mut(sender.index()).into_iter().flatten().map(|(_, queue)| queue);
         links.chain(interface).for_each(|queue| queue.clear(now, &mut self.meter));
     }
@@ -151,6 +169,17 @@ mod tests {
         assert_eq!(send(50_000, 100), Some(300_000), "half of the first message has left");
         assert_eq!(send(1_000_000, 1), Some(1_001_000), "an idle link starts immediately");
         assert_eq!(waited, 250_000);
+    }
+
+    #[test]
+    fn only_busy_links_keep_a_queue() {
+        let mut queues = Queues::new(&(&crate::setup::Setup::plain(1, 2, SECOND, Distribution::Constant { ns: 0 })).into());
+        let rate = Bandwidth { bytes_per_second: 1_000_000, queue_bytes: None };
+        let mut send = |at, to, bytes| queues.enqueue(Time(at), (NodeId(0), NodeId(to)), (0, Some(&rate)), bytes);
+        send(0, 1, 1_000_000);
+        (2..1_000).for_each(|to| assert_eq!(send(u64::from(to) * 10_000, to, 1), Some(1_000)));
+        assert_eq!(send(SECOND / 2, 1, 1), Some(SECOND / 2 + 1_000));
+        assert!(queues.links[&NodeId(0)].queues.len() <= 5);
     }
 
     #[test]

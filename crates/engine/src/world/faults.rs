@@ -182,7 +182,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             }),
             Fault::Leave(nodes) => {
                 let members = nodes.without(&self.absent);
-                self.absent = self.absent.union(nodes);
+                self.absent.assign(nodes, true);
                 self.update_leader_reachability();
                 self.apply_to_each(nodes, |world, node| {
                     world.crash_with_tail(node, UnsyncedTail::Lost, Some(index));
@@ -191,7 +191,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 })
             }
             Fault::Join(nodes) => {
-                self.absent = self.absent.without(nodes);
+                self.absent.assign(nodes, false);
                 self.update_leader_reachability();
                 self.apply_to_each(nodes, |world, node| {
                     let was_down = world.nodes[node.index()].status == NodeStatus::Down;

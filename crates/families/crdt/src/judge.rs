@@ -172,12 +172,17 @@ pub(super) fn check_no_lost_update(run: &RunView<'_, Replica>) -> Verdict {
 fn find_lost_update(run: &RunView<'_, Replica>) -> Verdict {
     let config = &run.options.config;
     let events = collect_events(run);
+    let latest_writes = |vector: &[(u64, u32)]| {
+        let counts: ChunkMap<u64, u32> = vector.iter().copied().collect();
+        let is_visible = |event: &&Event| counts.get(&event.origin).is_some_and(|count| event.number <= *count);
+        Specification::MultiValue.expected_value(&Vec::from_iter(events.iter().filter(is_visible)))
+    };
+    // Most replicas have seen the same writes.
+    let mut latest_by_vector = ChunkMap::new();
     for (node, replica) in run.live() {
-        let is_visible = |event: &&Event| {
-            replica.version_vector.iter().any(|(origin, count)| origin_id(origin) == event.origin && event.number <= count)
-        };
-        let visible: Vec<&Event> = events.iter().filter(is_visible).collect();
-        let TypeValue::Values(latest_by_key) = Specification::MultiValue.expected_value(&visible) else { continue };
+        let vector = to_checker_vector(&replica.version_vector);
+        let latest_writes = latest_by_vector.entry(vector.clone()).or_insert_with(|| latest_writes(&vector));
+        let TypeValue::Values(latest_by_key) = latest_writes else { continue };
         let Value::Entries(entries) = replica.state.value(config) else { continue };
         for (key, value) in entries {
             let Value::Register(Some(value)) = value else { continue };

@@ -10,10 +10,12 @@ use super::types::laws::{ExecutionResult, ReplicaRequest, execute_in_all_orders,
 use super::types::sets::all_tags;
 use super::types::{self, Crdt, Dot, Request};
 use quorate::internal::loss;
+use quorate::internal::unless_measuring;
 use quorate::internal::{describe_reads, final_values, report_ending};
+use quorate::judge::IntoFinding;
 use quorate::measurements::MetricSet;
 use quorate::measurements::{Measurements, mean_of};
-use quorate::registry::{CheckInfo, Report};
+use quorate::registry::Report;
 use quorate::run::{CONVERGES, RunView, is_refuted, needed_others};
 use quorate_derive::metrics;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
@@ -35,7 +37,8 @@ const STATE_BYTES_SHOWN_MAX: u64 = 10_000;
 pub(super) fn report(protocol: &str, run: &RunView<'_, Replica>, report: &mut Report) {
     report_ending(run, report, || describe_reads(final_values(run, "value")));
     let text_checker = TextChecker::default();
-    report.judge(SPECIFICATION_CHECK, judge::check_specification(run, &text_checker));
+    report
+        .judge(SPECIFICATION_CHECK, unless_measuring(run.job, || judge::check_specification(run, &text_checker).into_finding()));
     let (verdict, lost_with_disks_count) = judge::check_nothing_lost(run, report);
     report.judge(DURABILITY_CHECK, verdict);
     let value_size = run.job.setup.settings().value_size;
@@ -73,11 +76,10 @@ fn build_evidence(protocol: &str, run: &RunView<'_, Replica>, report: &Report, s
 }
 
 fn add_type_specific_results(run: &RunView<'_, Replica>, text_checker: &TextChecker, report: &mut Report) {
-    let mut check = |info: CheckInfo, verdict: quorate_check::Verdict| report.judge(info, verdict);
     match run.options.kind {
-        CrdtKind::Bounded => check(NEVER_OVERDRAWN_CHECK, judge::check_never_overdrawn(run)),
+        CrdtKind::Bounded => report.judge(NEVER_OVERDRAWN_CHECK, judge::check_never_overdrawn(run)),
         CrdtKind::LastWriterWins => {
-            check(NO_LOST_UPDATE_CHECK, judge::check_no_lost_update(run));
+            report.judge(NO_LOST_UPDATE_CHECK, unless_measuring(run.job, || judge::check_no_lost_update(run).into_finding()));
             report.metrics.extend(measure_lww(run));
         }
         CrdtKind::Text => report.metrics.extend(measure_text(run, text_checker)),

@@ -21,6 +21,22 @@ use std::collections::VecDeque;
 /// `(node, session number)`.
 type NodeSession = (NodeId, u32);
 
+/// The most deltas that one [`Entry::block`] joins.
+const BLOCK_LENGTH_MAX: u64 = 32;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Entry {
+    source: NodeSession,
+    delta: SharedState,
+    /// The join of the last [`block_length`] deltas up to this one, unless some had left the buffer. As in a Fenwick tree, a message
+    /// to a neighbour that is far behind then joins a few blocks, and not every delta again.
+    block: Option<SharedState>,
+}
+
+fn block_length(sequence_number: u64) -> u64 {
+    (1 << sequence_number.trailing_zeros()).min(BLOCK_LENGTH_MAX)
+}
+
 /// A replica's recent deltas, and how far it has synchronised with each neighbour. All of this is lost in a crash.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct DeltaBuffer {
@@ -28,8 +44,8 @@ pub(super) struct DeltaBuffer {
     pub(super) session: u32,
     /// The paper's `c`: the sequence number of the latest delta.
     last_sequence_number: u64,
-    /// The paper's `D`: recent deltas, oldest first, each with its source.
-    entries: VecDeque<(NodeSession, SharedState)>,
+    /// The paper's `D`: recent deltas, oldest first.
+    entries: VecDeque<Entry>,
     /// The paper's `A`. For each neighbour: `(its session, highest of our sequence numbers that it has acknowledged)`.
     acknowledged: SortedMap<NodeId, (u32, u64)>,
     /// For each neighbour: `(its session, highest of its sequence numbers that we have received without a gap)`.
@@ -59,7 +75,12 @@ impl DeltaBuffer {
     /// Buffers a delta under the next sequence number, and evicts the oldest delta if the buffer is full.
     pub(super) fn push(&mut self, options: &Options, source: NodeSession, delta: SharedState) {
         self.last_sequence_number += 1;
-        self.entries.push_back((source, delta));
+        self.entries.push_back(Entry { source, delta, block: None });
+        let block_start = self.last_sequence_number - block_length(self.last_sequence_number);
+        if block_start >= self.highest_discarded() {
+            let block = self.deltas_since(options, block_start, None);
+            self.entries.back_mut().expect("the entry was just added").block = block;
+        }
         if self.entries.len() > options.delta_buffer_capacity {
             self.entries.pop_front();
         }
@@ -73,9 +94,17 @@ impl DeltaBuffer {
     /// Joins the buffered deltas after sequence number `acknowledged_up_to` into one delta, leaving out the deltas that came from
     /// `omitted`. Returns `None` if no delta remains.
     fn deltas_since(&self, options: &Options, acknowledged_up_to: u64, omitted: Option<NodeSession>) -> Option<SharedState> {
-        let first_index = (acknowledged_up_to - self.highest_discarded()) as usize;
-        let mut missing =
-            self.entries.range(first_index..).filter(|(source, _)| Some(*source) != omitted).map(|(_, delta)| delta);
+        let index_after = |sequence_number: u64| (sequence_number - self.highest_discarded()) as usize;
+        let is_omitted = |entry: &Entry| Some(entry.source) == omitted;
+        let (mut parts, mut last) = (Vec::new(), self.last_sequence_number);
+        while last > acknowledged_up_to {
+            let (entry, start) = (&self.entries[index_after(last) - 1], last - block_length(last));
+            let fits = start >= acknowledged_up_to && !self.entries.range(index_after(start)..index_after(last)).any(is_omitted);
+            let block = entry.block.as_ref().filter(|_| fits);
+            parts.extend(block.or((!is_omitted(entry)).then_some(&entry.delta)));
+            last = if block.is_some() { start } else { last - 1 };
+        }
+        let mut missing = parts.into_iter().rev();
         let first_delta = missing.next()?;
         // If only one delta remains, return it without a copy.
         let Some(second_delta) = missing.next() else { return Some(first_delta.clone()) };

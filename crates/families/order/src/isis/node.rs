@@ -13,6 +13,7 @@ use quorate::prelude::*;
 use quorate::retransmission::{ADAPTIVE_RESEND, ResendTimer, Resends};
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
+use std::ops::Bound::{Excluded, Unbounded};
 
 /// A tick repeats only so many messages of each sender, the oldest, so that the traffic stays bounded while a process is down.
 const REPEATS_MAX: usize = 128;
@@ -127,7 +128,7 @@ impl Process {
         let waited = u64::from(open.skipped_ticks).saturating_mul(ctx.options().resend_interval);
         let is_skipped = peers.is_empty() && id.origin != ctx.node();
         open.skipped_ticks = if is_skipped { open.skipped_ticks + 1 } else { 0 };
-        if is_skipped && waited >= self.longest_agreement(ctx) {
+        if is_skipped && self.outlasts_agreement(ctx, waited) {
             return self.ask(ctx, id, Occasion::Reminder);
         }
         ctx.repeating(|ctx| self.open[&id].ask(ctx, peers, true));
@@ -135,10 +136,10 @@ impl Process {
 
     /// An agreed number also waits for nodes that are down, which would make the links seem slow for long after. Without faults, it
     /// takes at most two of this node's slowest round trips.
-    fn longest_agreement(&self, ctx: &mut Ctx<'_>) -> u64 {
+    fn outlasts_agreement(&self, ctx: &mut Ctx<'_>, waited: u64) -> bool {
         let least = ctx.options().resend_interval;
         let unmeasured = Resends::<MessageId>::default().timeout(ctx, ctx.node(), least);
-        ctx.others().iter().map(|peer| 2 * self.copies.timeout(ctx, peer, least)).fold(unmeasured, u64::max)
+        waited >= unmeasured && ctx.others().iter().all(|peer| waited >= 2 * self.copies.timeout(ctx, peer, least))
     }
 
     fn broadcast(&mut self, ctx: &mut Ctx<'_>, operation: OpId, channel: u32, value: u64) {
@@ -343,11 +344,13 @@ impl Actor for Process {
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         self.timer.fired();
         let mut due = Vec::new();
-        for origin in (0..ctx.nodes()).map(NodeId) {
-            let ids = MessageId { origin, number: 0 }..=MessageId { origin, number: u32::MAX };
-            for (id, open) in self.open.range_mut(ids).take(REPEATS_MAX) {
+        let mut next = self.open.keys().next().copied();
+        while let Some(first) = next {
+            let last = MessageId { number: u32::MAX, ..first };
+            for (id, open) in self.open.range_mut(first..=last).take(REPEATS_MAX) {
                 due.extend(std::mem::replace(&mut open.is_due, true).then_some(*id));
             }
+            next = self.open.range((Excluded(last), Unbounded)).next().map(|(id, _)| *id);
         }
         due.into_iter().for_each(|id| self.repeat_if_overdue(ctx, id));
         self.make_progress(ctx);
