@@ -25,6 +25,9 @@ from .context import Context
 #: The variable with the path of the pickled classes of `protocol=`.
 CLASSES_VARIABLE = "QUORATE_CLASSES"
 
+#: The variable with the path of a submission that is a single file, whose neighbours belong to other students.
+LONE_FILE_VARIABLE = "QUORATE_LONE_FILE"
+
 FRAMES_MAX = 8
 
 
@@ -80,7 +83,8 @@ def import_file(file: str) -> Any:
     path = os.path.abspath(file)
     if not os.path.isfile(path):
         raise Invalid(f'there is no file {file}; write python = "FILE.py:CLASS", with a path from the folder of the scenario')
-    sys.path.insert(0, os.path.dirname(path))
+    if os.path.realpath(path) != os.path.realpath(os.environ.get(LONE_FILE_VARIABLE, "")):
+        sys.path.insert(0, os.path.dirname(path))
     name = os.path.splitext(os.path.basename(path))[0]
     if name in sys.modules or name in sys.stdlib_module_names:
         name += "_protocol"

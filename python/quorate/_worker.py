@@ -40,7 +40,7 @@ HANDLERS = ("on_message", "on_timer", "on_request", "on_synced", "on_start")
 #: In larger systems, following the eventual properties after each handler would take too long.
 FOLLOWED_NODES_MAX = 64
 #: In a search and in the first run of a class, this many nodes are compared before and after the calls of properties.
-WATCHED_NODES = 2000
+WATCHED_NODES = 500
 #: A state may itself be None.
 NO_NEWS = object()
 

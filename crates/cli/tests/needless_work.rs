@@ -13,6 +13,15 @@ fn a_run_that_only_measures_has_the_same_metrics_and_says_so() {
 }
 
 #[test]
+fn a_run_that_only_measures_skips_the_checks_of_a_data_type() {
+    let report = json(&words("run crdt/register-swarm --set expect={} --no-judge --format json"));
+    for name in ["specified", "no-lost-update"] {
+        let check = items(&report["checks"]).iter().find(|check| check["name"] == name).expect(name);
+        assert_eq!(check["verdict"], "not-judged", "{name}");
+    }
+}
+
+#[test]
 fn why_tries_fewer_other_seeds_of_a_long_run() {
     let seeds = |flags| {
         json(&words(&format!("why gossip/push --seed 1 --set expect.few=messages.total<=1 --property few --format json {flags}")))

@@ -32,9 +32,20 @@ impl Entry {
         Entry { protocol, capabilities, declared, own_checks: compat::hosted::own_checks(protocol) }
     }
 
-    /// The checks that every run judges, and then those of cost and of order.
+    /// The checks that every run judges, and then those on request.
     pub fn all_checks(&self) -> impl Iterator<Item = &'static CheckInfo> + use<> {
-        self.protocol.checks.iter().chain(self.declared.cost_checks).chain(self.order_checks())
+        self.protocol.checks.iter().chain(self.checks_on_request())
+    }
+
+    /// The checks of cost, of order and of reads, which run only if a scenario names them.
+    pub fn checks_on_request(&self) -> impl Iterator<Item = &'static CheckInfo> + use<> {
+        self.declared.cost_checks.iter().chain(self.order_checks()).chain(self.read_checks())
+    }
+
+    /// The check of the clients' history that a scenario can expect, although the protocol's reads may be stale.
+    pub fn read_checks(&self) -> &'static [CheckInfo] {
+        let checks = self.declared.read_checks;
+        if self.protocol.checks.iter().any(|own| checks.iter().any(|check| check.name == own.name)) { &[] } else { checks }
     }
 
     /// The orders of delivery that a scenario can expect.

@@ -4,10 +4,12 @@
 pub use crate::compat::inquiry::{ANSWERS, answer};
 use crate::declaration::Declaration;
 use crate::judge::CasesOfChecks;
+use crate::judge::SESSION_GUARANTEES;
 use crate::objects::Object;
 use crate::options::OptionRules;
 use crate::parts::PartTable;
 use crate::registry::{CheckInfo, Job};
+use quorate_check::history::Model;
 use quorate_engine::state::StateVariable;
 use quorate_engine::{Actor, FactKind, MessageKind};
 
@@ -40,11 +42,15 @@ pub struct Extension {
     pub action_checks: Vec<&'static str>,
     pub(crate) is_set: bool,
     pub(crate) is_broadcast: bool,
+    pub(crate) read_checks: &'static [CheckInfo],
     pub(crate) first_leader_refusal: Option<&'static str>,
     pub(crate) launcher: Option<crate::entry::Launcher>,
     /// See [`Actor::STATE`].
     pub state: &'static [StateVariable],
 }
+
+const FINAL_READS_ARE_COMPLETE: CheckInfo =
+    CheckInfo::new("nothing-lost", "the final reads contain all elements that were added, and no others");
 
 impl Extension {
     pub(crate) fn of<D: Declaration>() -> Extension {
@@ -54,7 +60,12 @@ impl Extension {
             options,
             state: D::Actor::STATE,
             is_set: <D::Object as Object>::KEYS_ARE_ELEMENTS,
-            is_broadcast: <D::Object as Object>::MODEL == quorate_check::history::Model::Broadcast,
+            is_broadcast: <D::Object as Object>::MODEL == Model::Broadcast,
+            read_checks: match <D::Object as Object>::MODEL {
+                Model::Broadcast => &[FINAL_READS_ARE_COMPLETE],
+                Model::Register | Model::MultiRegister => &[SESSION_GUARANTEES],
+                _ => &[],
+            },
             first_leader_refusal: D::FIRST_LEADER_REFUSAL,
             launcher: None,
             cases: D::CASES,

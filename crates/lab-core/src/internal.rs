@@ -18,7 +18,7 @@ pub use crate::figures::run_data::draw_with_operation_names;
 pub use crate::figures::sweep::distribution::SweepDistribution;
 pub use crate::figures::sweep::source::SweepSource;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
-pub use crate::measure::caveats::{Caveats, MARK};
+pub use crate::measure::caveats::{CaveatKind, Caveats, MARK};
 pub use crate::measure::estimate::Estimate;
 pub use crate::measure::notes::RunNotes;
 pub use crate::measure::row::RunRow;

@@ -2,6 +2,7 @@
 
 use crate::common::{Case, assert_round_trips, check_error_cases, load_plan, parse_scenario, scenarios_folder};
 use quorate_effort::{effort, sample};
+use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::fault::{Degradation, Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::latency::Distribution;
@@ -18,6 +19,7 @@ use std::collections::BTreeSet;
 
 const SCENARIO: &str = include_str!("data/triggered.toml");
 const PRESET: &str = r#"nemesis={ preset = "harsh" }"#;
+const CLASSIC: &str = r#"nemesis={ preset = "classic", timescale = "200ms", stay-down = true }"#;
 const ANY_EVENT: &str = r#"nemesis.triggered={ every = "50ms", lasts = "300ms", strikes = 3 }"#;
 const UNTIL: Time = Time(3 * SECOND);
 
@@ -126,6 +128,54 @@ fn the_preset_delays_no_message_into_the_quiet_period() {
         }
     }
     assert!(late_count > 0);
+}
+
+#[test]
+fn runs_under_the_classic_preset_can_be_written_out() {
+    let plan = plan(&[CLASSIC]);
+    assert_round_trips(&plan);
+    for seed in 0..effort(3, 40) {
+        let schedule = write_out(&plan, seed, ScheduleScope::Plan).unwrap();
+        assert_eq!(simulate(&schedule, seed).unwrap().digest, simulate(&plan, seed).unwrap().digest, "seed {seed}");
+    }
+}
+
+#[test]
+fn any_thirty_seeds_of_the_classic_preset_have_its_situations() {
+    let plan = plan(&[CLASSIC, "workload={}", "protocol=gossip"]);
+    for first in [1, 5_000] {
+        let mut situations = BTreeSet::new();
+        for seed in first..first + 30 {
+            let outcome = simulate(&plan, seed).unwrap();
+            let down: Vec<_> = outcome.faults().lasting(&[Impairment::Crashed]).collect();
+            assert!(down.len() <= 2 && outcome.faults().calm_since() <= UNTIL + 1, "seed {seed}: {down:?}");
+            situations.extend((!down.is_empty()).then_some("stays down"));
+            for episode in outcome.faults().episodes().iter().filter(|episode| episode.period.until <= UNTIL) {
+                let length = episode.period.until.since(episode.period.from);
+                situations
+                    .extend((episode.impairment == Impairment::Crashed && length < 5 * MILLISECOND).then_some("quick restart"));
+                situations.extend((length > 2 * SECOND).then_some("long fault"));
+                let Some(Fault::Degrade(_, links)) = outcome.faults().fault_of(episode) else { continue };
+                let delays = links.delay.iter().chain(links.reordering.iter().map(|late| &late.extra));
+                let lateness: u64 = delays.map(|delay| delay.distribution().quantile(0.999) as u64).sum();
+                assert!(
+                    episode.period.until + lateness <= UNTIL,
+                    "seed {seed}: {links:?} delays a message into the quiet period"
+                );
+                situations.extend((lateness > 600 * MILLISECOND).then_some("late messages"));
+                situations.extend((!links.both_ways).then_some("lossy sender"));
+            }
+        }
+        assert_eq!(Vec::from_iter(situations), ["late messages", "long fault", "lossy sender", "quick restart", "stays down"]);
+    }
+}
+
+#[test]
+fn the_classic_preset_keeps_to_the_fault_model() {
+    let names =
+        |without: &str| fault_names(&plan(&[CLASSIC, "workload={}", "protocol=gossip", "nemesis.stay-down=false", without]));
+    assert_eq!(names(r#"nemesis.without=["loss", "duplicates", "delays", "clock-jumps"]"#), BTreeSet::from(["crash", "restart"]));
+    assert!(!names(r#"nemesis.without=["crashes"]"#).contains("crash"));
 }
 
 #[test]

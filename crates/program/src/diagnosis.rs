@@ -51,10 +51,11 @@ impl Alarms {
         lines
     }
 
-    /// Text to append to `evidence`, without the lines that it has whole. `folder` is the node's.
-    pub(crate) fn explain(&self, evidence: &str, folder: &Path) -> String {
+    /// Text to append to `evidence`, without the lines that it has whole. `folder` is that of a machine.
+    pub(crate) fn explain(&self, evidence: &str, folder: Option<&Path>) -> String {
         let lines = self.in_order().into_iter().map(|(_, line)| line.as_str()).filter(|line| !evidence.contains(line));
         let mut text = quote("Lines of its standard error that may say why", lines);
+        let Some(folder) = folder else { return text };
         let logs = log_files(folder).into_iter().filter_map(|path| quote_file(&path, folder));
         text.extend(logs.take(FILES_MAX));
         text.replace(&*folder.to_string_lossy(), ".")

@@ -128,10 +128,10 @@ impl Life {
         errors + &self.list_lacking()
     }
 
-    /// What else the logs of a machine say about a failure with this evidence.
+    /// What else the logs say about a failure with this evidence.
     pub(crate) fn diagnose(&self, shared: &Shared, node: NodeId, evidence: &str) -> String {
         let folder = shared.folder(node).ok().filter(|_| shared.options.has_machines);
-        folder.map(|folder| self.alarms.explain(evidence, &folder)).unwrap_or_default()
+        self.alarms.explain(evidence, folder.as_deref())
     }
 
     /// A line for each system call that failed because it is not simulated.
@@ -442,9 +442,7 @@ impl Handler<'_, '_> {
             return Err(Stop::Violation(NO_FLOOD, format!("{flood}; {remedy}{}", last.unwrap_or_default())));
         }
         for line in errors {
-            if shared.options.has_machines {
-                self.life.alarms.add(&line);
-            }
+            self.life.alarms.add(&line);
             self.log(line);
         }
         for line in messages {

@@ -280,7 +280,7 @@ pub(crate) fn shown(file: &str) -> String {
 
 /// All scenario files, relative to `scenarios/` and sorted.
 pub(crate) fn scenarios() -> Vec<String> {
-    toml_files().into_iter().filter(|name| !name.starts_with("tables/")).collect()
+    toml_files().into_iter().filter(|name| !name.starts_with("tables/") && !name.starts_with("classic/")).collect()
 }
 
 /// All tables, relative to `scenarios/` and sorted.

@@ -96,6 +96,22 @@ pub struct Selection {
 impl Selection {
     /// The names of [`Access::Read`], [`Access::Write`] and [`Access::Administer`].
     pub const OPERATION_KINDS: [&str; 3] = ["read", "write", "administer"];
+
+    /// Each event of the source, when it starts.
+    pub fn all_of(source: EventSource) -> Selection {
+        Selection {
+            source,
+            statuses: vec![EventStatus::Started],
+            kinds: None,
+            roles: None,
+            period: Time::ZERO..Time::NEVER,
+            node: None,
+            from: None,
+            to: None,
+            client: None,
+            links: None,
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]

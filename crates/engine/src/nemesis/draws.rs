@@ -39,13 +39,15 @@ pub(super) const GAP_LANE: u32 = 4;
 pub(super) const THEME_LANE: u32 = 5;
 /// Per run: whether the crashes of one of the preset's kinds are brief.
 pub(super) const BREVITY_LANE: u32 = 6;
-/// Selects the draws that concern the preset as a whole, which have the following four lanes. No kind has this id.
+/// Selects the draws that concern the preset as a whole, which have the following six lanes. No kind has this id.
 pub(super) const PRESET_KIND: u32 = super::FAULT_KINDS_MAX;
 /// Whether the run uses the preset, the other patterns, or both.
 pub(super) const MIX_LANE: u32 = 0;
 pub(super) const TIMESCALE_LANE: u32 = 1;
 pub(super) const TRIGGERED_COUNT_LANE: u32 = 2;
 pub(super) const TIMED_COUNT_LANE: u32 = 3;
+pub(super) const STAY_DOWN_LANE: u32 = 4;
+pub(super) const DOWN_COUNT_LANE: u32 = 5;
 /// The first lane for repeated events within an episode, such as the crashes of a storm. Each repetition uses two lanes.
 pub(super) const FIRST_REPETITION_LANE: u32 = 1 << 8;
 /// The first lane for per-node values, such as clock offsets. Each chosen node uses one lane.

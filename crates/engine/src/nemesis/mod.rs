@@ -13,6 +13,7 @@
 mod admission;
 mod branches;
 mod churn;
+mod classic;
 mod crashes;
 mod draws;
 mod links;

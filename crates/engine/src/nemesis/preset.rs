@@ -1,15 +1,16 @@
-//! The preset `harsh`: a few patterns for each seed, drawn from all that the protocol's fault model allows.
+//! The presets. `harsh` has a few patterns for each seed, drawn from all that the protocol's fault model allows; `classic` builds on it.
 //!
-//! The preset does not know the protocol's timeouts. Each seed therefore draws a *timescale*, and all its durations and intervals
+//! A preset does not know the protocol's timeouts. Each seed therefore draws a *timescale*, and all its durations and intervals
 //! are multiples of that.
 
+use super::classic::Situation;
 use super::draws::{self, EpisodeDraws};
 use super::scenario_faults::{ScenarioFaults, first_free_number};
 use super::{FaultClass, FaultKind, FaultModel, Nemesis, NemesisContext, PartitionShape, Pattern, TargetNodes};
 use super::{Reaction, ReactiveNemesis, TriggeredKind, protocol_events};
 use crate::actor::{FactKind, MessageKind};
 use crate::clock::Spread;
-use crate::collections::ChunkMap;
+use crate::collections::{ChunkMap, CompactSort};
 use crate::description::RunDescription;
 use crate::fault::{Behaviour, Degradation, Fault, ScheduledFault, TriggerEvent, UnsyncedTail};
 use crate::id::NodeSet;
@@ -26,6 +27,10 @@ pub struct Preset {
     pub without: Vec<FaultClass>,
     /// The typical duration of a fault. If `None`, each seed draws one from 1/96 to 1/8 of the nemesis's period.
     pub timescale: Option<Nanos>,
+    /// Whether this is the preset `classic`, and not `harsh`.
+    pub is_classic: bool,
+    /// Whether up to a minority of the nodes crashes for good when the nemesis ends, in half of the seeds.
+    pub leaves_nodes_down: bool,
 }
 
 /// What the preset must know about a protocol.
@@ -72,12 +77,11 @@ pub fn expand_preset_of(run: &mut RunDescription, protocol: ProtocolProfile<'_>)
     let model = preset.without.iter().fold(protocol.model, |model, class| model.without(*class));
     let drawer = Drawer { run, nemesis, protocol: ProtocolProfile { model, ..protocol }, key, timescale: timescale.max(1_000) };
 
-    let triggered_count = 1 + draws.below(draws::TRIGGERED_COUNT_LANE, u64::from(PATTERNS_MAX)) as u32;
-    let triggered: Vec<TriggeredKind> =
-        (0..triggered_count).filter_map(|slot| drawer.triggered_kind(kind_number(slot))).collect();
-    let timed_count =
-        (draws.below(draws::TIMED_COUNT_LANE, u64::from(PATTERNS_MAX) + 1) as u32).max(u32::from(triggered.is_empty()));
-    let timed = (0..timed_count).filter_map(|slot| drawer.timed_kind(kind_number(PATTERNS_MAX + slot)));
+    let situation = if preset.is_classic { drawer.main_situation() } else { Situation::Harsh };
+    let (triggered, mut timed) = if situation == Situation::Harsh { drawer.harsh_kinds(draws) } else { Default::default() };
+    if preset.is_classic {
+        timed.extend(drawer.classic_kinds(situation));
+    }
     // The liars come first, so that the limit on unavailable nodes admits them.
     let kinds = drawer.liars(kind_number(2 * PATTERNS_MAX)).into_iter().chain(timed).collect();
 
@@ -97,7 +101,16 @@ pub fn expand_preset_of(run: &mut RunDescription, protocol: ProtocolProfile<'_>)
             first_number: first_free_number(own_faults),
         };
         let mut timed_faults = timed_nemesis.schedule_around(run.seed, &branches[..count], &context, &known[..=count]);
-        drawer.limit_lateness(&mut timed_faults);
+        if preset.is_classic {
+            drawer.remove_late_degradations(&mut timed_faults);
+        } else {
+            drawer.limit_lateness(&mut timed_faults);
+        }
+        if preset.leaves_nodes_down {
+            let id = first_free_number(own_faults).max(first_free_number(&timed_faults));
+            timed_faults.extend(drawer.final_crash(draws, id));
+            timed_faults.compact_sort_by_key(|scheduled| scheduled.at);
+        }
         own_faults.iter().cloned().chain(timed_faults).collect()
     };
     let (faults, earlier_faults) =
@@ -115,15 +128,44 @@ fn kind_number(slot: u32) -> u32 {
 }
 
 /// Draws the patterns of one seed.
-struct Drawer<'a> {
-    run: &'a RunDescription,
-    nemesis: &'a ReactiveNemesis,
+pub(super) struct Drawer<'a> {
+    pub(super) run: &'a RunDescription,
+    pub(super) nemesis: &'a ReactiveNemesis,
     protocol: ProtocolProfile<'a>,
-    key: StreamKey,
-    timescale: Nanos,
+    pub(super) key: StreamKey,
+    pub(super) timescale: Nanos,
 }
 
 impl Drawer<'_> {
+    fn harsh_kinds(&self, draws: EpisodeDraws) -> (Vec<TriggeredKind>, Vec<FaultKind>) {
+        let triggered_count = 1 + draws.below(draws::TRIGGERED_COUNT_LANE, u64::from(PATTERNS_MAX)) as u32;
+        let triggered: Vec<_> = (0..triggered_count).filter_map(|slot| self.triggered_kind(kind_number(slot))).collect();
+        let timed_count = draws.below(draws::TIMED_COUNT_LANE, u64::from(PATTERNS_MAX) + 1) as u32;
+        let slots = 0..timed_count.max(u32::from(triggered.is_empty()));
+        (triggered, slots.filter_map(|slot| self.timed_kind(kind_number(PATTERNS_MAX + slot))).collect())
+    }
+
+    /// The faults of the nodes that stay down. Their last messages reach only some of the others, which must finish that work.
+    fn final_crash(&self, draws: EpisodeDraws, id: u32) -> Vec<ScheduledFault> {
+        let ReactiveNemesis { from, until, max_unavailable, .. } = *self.nemesis;
+        let count_max = ((self.run.nodes - 1) / 2).min(max_unavailable.unwrap_or(u32::MAX));
+        if count_max == 0 || !self.tolerates(FaultClass::Crashes) || draws.below(draws::STAY_DOWN_LANE, 2) == 0 {
+            return Vec::new();
+        }
+        let all = NodeSet::range(0, self.run.nodes);
+        let count = 1 + draws.below(draws::DOWN_COUNT_LANE, u64::from(count_max)) as u32;
+        let nodes: NodeSet = draws.choose_nodes(&all, count).into_iter().collect();
+        let mut faults = Vec::new();
+        if self.tolerates(FaultClass::Loss) {
+            let lossy = Degradation { loss: percent(50), both_ways: false, ..Degradation::without_effect(nodes.clone(), all) };
+            let start = Time(until.0.saturating_sub(self.timescale)).max(from);
+            faults.extend([ScheduledFault::new(start, Fault::Degrade(id, lossy)), ScheduledFault::new(until, Fault::Mend(id))]);
+        }
+        // Other faults may restart these nodes up to the last instant.
+        faults.push(ScheduledFault::new(until + 1, Fault::Crash(nodes, UnsyncedTail::Lost)));
+        faults
+    }
+
     /// Uniform between two multiples of the timescale, given in 64ths.
     fn between(&self, low: u64, high: u64) -> RandomDuration {
         Distribution::Uniform { low_ns: self.scaled(low), high_ns: self.scaled(high) }.into()
@@ -159,7 +201,7 @@ impl Drawer<'_> {
         (interval, if is_brief { self.between(1, 8) } else { self.between(16, 160) })
     }
 
-    fn tolerates(&self, class: FaultClass) -> bool {
+    pub(super) fn tolerates(&self, class: FaultClass) -> bool {
         self.protocol.model.tolerates(class)
     }
 
@@ -167,7 +209,7 @@ impl Drawer<'_> {
         self.protocol.has_disk && all_disks_have_latency(&self.run.disks, self.run.nodes)
     }
 
-    fn leader_facts(&self) -> impl Iterator<Item = &'static str> + '_ {
+    pub(super) fn leader_facts(&self) -> impl Iterator<Item = &'static str> + '_ {
         self.protocol.facts.iter().filter(|fact| fact.leads).map(|fact| fact.name)
     }
 
@@ -276,6 +318,6 @@ impl Drawer<'_> {
     }
 }
 
-fn percent(value: u32) -> Probability {
+pub(super) fn percent(value: u32) -> Probability {
     Probability::from_f64(f64::from(value) / 100.0).expect("the percentage is at most 100")
 }

@@ -1,7 +1,7 @@
 //! Finds the checks and expectations of a scenario on which a search has no verdict.
 
 use super::Explored;
-use crate::expect::checks::ANSWERED;
+use crate::expect::checks::SHARED;
 use crate::expect::{Claim, Expectation};
 use crate::methods::*;
 
@@ -9,8 +9,8 @@ impl Explored {
     /// The checks that depend on time. The search has judged them only at the times that its paths happen to have.
     pub(super) fn timed_checks(&self) -> Vec<&'static str> {
         let mut checks = self.plan.entry().declared.timed_checks.to_vec();
-        let expects_answers = self.expectations.iter().any(|expectation| expectation.claim.check() == Some(ANSWERED.name));
-        checks.extend(expects_answers.then_some(ANSWERED.name));
+        let is_expected = |name: &&str| self.expectations.iter().any(|expectation| expectation.claim.check() == Some(name));
+        checks.extend(SHARED.iter().map(|check| check.name).filter(is_expected));
         checks
     }
 

@@ -88,7 +88,7 @@ pub fn add_to_judge(judge: &mut PointJudge<'_>, block: StoredBlock<'_>) -> io::R
 }
 
 /// `None` if an earlier release stored the row.
-pub fn stored_notes(evidence: &Evidence, point: u64, row: u64) -> Option<&RunNotes> {
+pub fn stored_notes(evidence: &Evidence, point: u64, row: u64) -> Option<RunNotes> {
     evidence.notes(point, row)
 }
 

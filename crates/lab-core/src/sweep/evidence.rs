@@ -112,14 +112,14 @@ impl Evidence {
     }
 
     /// `None` if an earlier release stored the row.
-    pub(crate) fn notes(&self, point: u64, row: u64) -> Option<&RunNotes> {
+    pub(crate) fn notes(&self, point: u64, row: u64) -> Option<RunNotes> {
         let evidence = self.of_point(point)?;
         evidence.notes.of_run(evidence.index_of(row)?)
     }
 
     /// The [`RunNotes::caveat_names`] of all rows: the distinct ones of each point, with the index of each of its runs.
     pub(crate) fn caveat_names(&self) -> impl Iterator<Item = (Vec<String>, &[usize])> {
-        self.points.iter().map(|point| (point.notes.distinct.iter().map(RunNotes::caveat_names).collect(), &point.notes.runs[..]))
+        self.points.iter().map(|point| (point.notes.shapes.iter().map(RunNotes::caveat_names).collect(), &point.notes.runs[..]))
     }
 
     /// The latencies of a row's run, if they are stored.

@@ -120,7 +120,7 @@ impl<'e> PointJudge<'e> {
             }
             self.not_applied.clone_from(&evidence.not_applied);
             // The evidence covers all blocks of a part.
-            let notes = evidence.notes.distinct.iter().filter(|_| evidence.first_row == block.rows.first);
+            let notes = evidence.notes.shapes.iter().filter(|_| evidence.first_row == block.rows.first);
             self.qualified_metrics.extend(notes.flat_map(RunNotes::noted_metrics).cloned());
         }
         self.cursor.visit(block, |run, has_checks| {

@@ -234,7 +234,7 @@ impl Sweep {
             verdict: rows.verdicts[index],
             checks: checks.verdicts.clone(),
             findings: checks.findings.clone(),
-            notes: evidence.notes(point, row).cloned().unwrap_or_else(|| RunNotes::of_earlier_release(Some(plan))),
+            notes: evidence.notes(point, row).unwrap_or_else(|| RunNotes::of_earlier_release(Some(plan))),
             metrics: crate::metrics::for_protocol(plan.protocol.0).map(|metric| metric.name).zip(&mut values).collect(),
             slices: plan.slices.iter().map(|slice| slice.name.clone()).zip(values).collect(),
             latencies: evidence.latencies(point, row).filter(|_| plan.pools_latencies()).cloned().unwrap_or_default(),

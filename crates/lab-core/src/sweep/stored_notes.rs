@@ -1,18 +1,26 @@
-//! The notes of consecutive runs, as the evidence of a sweep keeps and stores them.
+//! The notes of consecutive runs, as the evidence of a sweep keeps and stores them. Most runs have the same marks with other counts,
+//! so a run has a *shape*, which is its notes with all numbers 0, and those numbers.
 
 use super::evidence::{format_repetitions, parse_list, parse_repetitions};
 use crate::measure::RunNotes;
 use quorate_engine::collections::ChunkMap;
 use serde_json::{Value, json};
+use std::mem::take;
+
+/// Comparing with this many shapes is quicker than a look-up.
+const COMPARED_MAX: usize = 32;
 
 /// Empty in the parts of earlier releases.
 #[derive(Clone, Default, Debug)]
 pub(super) struct StoredNotes {
-    pub(super) distinct: Vec<RunNotes>,
-    /// Finds an entry of `distinct` by its JSON while runs are added.
+    pub(super) shapes: Vec<RunNotes>,
+    /// Finds a shape by its JSON while runs are added.
     indices: ChunkMap<String, usize>,
-    /// For each run, an index into `distinct`.
+    /// For each run, an index into `shapes`.
     pub(super) runs: Vec<usize>,
+    numbers: Vec<u64>,
+    /// For each run, the index of its first number.
+    starts: Vec<usize>,
 }
 
 fn notes_json(notes: &RunNotes) -> Value {
@@ -22,39 +30,101 @@ fn notes_json(notes: &RunNotes) -> Value {
 }
 
 impl StoredNotes {
-    pub(super) fn add_run(&mut self, notes: RunNotes) {
+    pub(super) fn add_run(&mut self, mut notes: RunNotes) {
+        // Reading them back groups the marks by metric.
+        notes.group_marks();
+        self.starts.push(self.numbers.len());
+        notes.for_each_number(|number| self.numbers.push(take(number)));
         let index = self.index_of(notes);
         self.runs.push(index);
     }
 
     pub(super) fn append(&mut self, other: StoredNotes) {
-        let indices: Vec<usize> = other.distinct.into_iter().map(|notes| self.index_of(notes)).collect();
+        let indices: Vec<usize> = other.shapes.into_iter().map(|shape| self.index_of(shape)).collect();
         self.runs.extend(other.runs.iter().map(|index| indices[*index]));
+        self.starts.extend(other.starts.iter().map(|start| self.numbers.len() + start));
+        self.numbers.extend(other.numbers);
     }
 
-    fn index_of(&mut self, notes: RunNotes) -> usize {
-        // Most points have only one or two kinds of run, which spares them the look-up.
-        if let Some(index) = self.distinct.iter().take(4).position(|known| *known == notes) {
+    fn index_of(&mut self, shape: RunNotes) -> usize {
+        if let Some(index) = self.shapes.iter().take(COMPARED_MAX).position(|known| *known == shape) {
             return index;
         }
-        let next = self.distinct.len();
-        let index = if next < 4 { next } else { *self.indices.entry(notes_json(&notes).to_string()).or_insert(next) };
-        self.distinct.extend((index == next).then_some(notes));
+        let next = self.shapes.len();
+        let index = if next < COMPARED_MAX { next } else { *self.indices.entry(notes_json(&shape).to_string()).or_insert(next) };
+        self.shapes.extend((index == next).then_some(shape));
         index
     }
 
-    pub(super) fn of_run(&self, index: usize) -> Option<&RunNotes> {
-        self.runs.get(index).map(|index| &self.distinct[*index])
+    pub(super) fn of_run(&self, index: usize) -> Option<RunNotes> {
+        let mut notes = self.shapes[*self.runs.get(index)?].clone();
+        if let Some(start) = self.starts.get(index) {
+            let mut numbers = self.numbers[*start..].iter();
+            notes.for_each_number(|number| *number = *numbers.next().expect("each run has the numbers of its shape"));
+        }
+        Some(notes)
     }
 
     pub(super) fn to_json(&self) -> Value {
-        json!({ "distinct": self.distinct.iter().map(notes_json).collect::<Value>(), "runs": format_repetitions(&self.runs) })
+        let mut numbers = serde_json::to_string(&self.numbers).expect("numbers are valid JSON");
+        numbers.retain(|character| !"[]".contains(character));
+        let shapes: Value = self.shapes.iter().map(notes_json).collect();
+        json!({ "shapes": shapes, "runs": format_repetitions(&self.runs), "numbers": numbers })
     }
 
     /// Returns `None` unless these are the notes of `run_count` runs.
     pub(super) fn from_json(stored: &Value, run_count: usize) -> Option<StoredNotes> {
-        let distinct = parse_list(&stored["distinct"], RunNotes::from_json)?;
-        let runs = parse_repetitions(&stored["runs"], distinct.len(), run_count).filter(|runs| runs.len() == run_count)?;
-        Some(StoredNotes { distinct, indices: ChunkMap::new(), runs })
+        // An earlier release stored whole notes.
+        let whole = stored.get("distinct");
+        let shapes = parse_list(whole.unwrap_or(&stored["shapes"]), RunNotes::from_json)?;
+        let runs = parse_repetitions(&stored["runs"], shapes.len(), run_count).filter(|runs| runs.len() == run_count)?;
+        let mut notes = StoredNotes { shapes, runs, ..StoredNotes::default() };
+        if whole.is_some() {
+            return Some(notes);
+        }
+        notes.numbers =
+            stored["numbers"].as_str()?.split_terminator(',').map(|number| number.parse().ok()).collect::<Option<_>>()?;
+        let counts: Vec<usize> = notes.shapes.iter_mut().map(count_numbers).collect();
+        let mut end = 0;
+        for shape in &notes.runs {
+            notes.starts.push(end);
+            end += counts[*shape];
+        }
+        (end == notes.numbers.len()).then_some(notes)
+    }
+}
+
+fn count_numbers(shape: &mut RunNotes) -> usize {
+    let mut count = 0;
+    shape.for_each_number(|_| count += 1);
+    count
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::omissions::{Omission, Share, ShareKind};
+
+    fn notes(count: u64) -> RunNotes {
+        let idle = |total| Omission::Share(Share { kind: ShareKind::IdleTraffic, count, total });
+        let waits = Omission::UnfinishedWaits { count, total: 7, oldest: count.is_multiple_of(2).then_some(count) };
+        RunNotes { omissions: vec![("b".into(), idle(900)), ("a".into(), idle(901)), ("b".into(), waits)], ..RunNotes::default() }
+    }
+
+    #[test]
+    fn runs_that_differ_in_their_counts_share_a_shape() {
+        let mut blocks = [StoredNotes::default(), StoredNotes::default()];
+        (0..100).for_each(|run| blocks[run / 70].add_run(notes(run as u64)));
+        let [mut stored, later] = blocks;
+        stored.append(later);
+        let loaded = StoredNotes::from_json(&stored.to_json(), 100).unwrap();
+        assert_eq!(loaded.shapes.len(), 2);
+        (0..100).for_each(|run| assert_eq!(loaded.of_run(run), RunNotes::from_json(&notes_json(&notes(run as u64)))));
+    }
+
+    #[test]
+    fn whole_notes_of_an_earlier_release_keep_their_counts() {
+        let stored = json!({ "distinct": [notes_json(&notes(4))], "runs": "0:2" });
+        assert_eq!(StoredNotes::from_json(&stored, 2).unwrap().of_run(1), RunNotes::from_json(&stored["distinct"][0]));
     }
 }

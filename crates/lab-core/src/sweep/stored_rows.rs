@@ -43,7 +43,7 @@ impl RowCursor {
         let position = |needed: &usize| columns.iter().position(|column| column == needed).expect("a needed column is missing");
         let cells: Vec<&Cells> = self.columns.iter().map(|needed| &rows.values[position(needed)]).collect();
         let evidence = evidence.and_then(|evidence| evidence.of_point(self.point));
-        let (run, mut current_outcome, mut current_notes) = (&mut self.run, None, None);
+        let (run, mut current_outcome) = (&mut self.run, None);
         for (index, verdict) in rows.verdicts.iter().enumerate() {
             run.verdict = *verdict;
             run.slices.iter_mut().zip(&cells).for_each(|((_, value), cells)| *value = cells.value(index));
@@ -56,10 +56,8 @@ impl RowCursor {
                 }
                 evidence.latencies.get(index).into_iter().for_each(|latencies| run.latencies.clone_from(latencies));
             }
-            let notes = stored.and_then(|(evidence, index)| evidence.notes.of_run(index)).unwrap_or(assumed_notes);
-            if !current_notes.replace(notes).is_some_and(|current| std::ptr::eq(current, notes)) {
-                run.notes.clone_from(notes);
-            }
+            let notes = stored.and_then(|(evidence, index)| evidence.notes.of_run(index));
+            run.notes = notes.unwrap_or_else(|| assumed_notes.clone());
             visit(run, stored.is_some())?;
             run.seed = run.seed.wrapping_add(1);
         }

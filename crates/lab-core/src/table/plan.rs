@@ -6,7 +6,7 @@ use super::scenarios::{CellRuns, SkipReason};
 use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
 use crate::arithmetic::Quantity;
 use crate::expect::Statistic;
-use crate::expect::checks::ANSWERED;
+use crate::expect::checks::SHARED;
 use crate::measure::Measure;
 use crate::measure::RunRow;
 use crate::methods::*;
@@ -94,7 +94,8 @@ impl TableScenarios {
                 plan = plan.ignoring_changes();
             } else {
                 // A cell may set options that give up a promise, so the checks that the scenario expects do not bind it.
-                let runs_only_on_request = |check: &str| [DIGESTS_MATCH_STATES.name, ANSWERED.name].contains(&check);
+                let runs_only_on_request =
+                    |check: &str| SHARED.iter().chain([&DIGESTS_MATCH_STATES]).any(|known| known.name == check);
                 plan.expectations.retain(|expectation| expectation.claim.check().is_none_or(runs_only_on_request));
             }
             if plan.seed.checked_add(u64::from(source.seeds).saturating_sub(1)).is_none() {

@@ -155,8 +155,8 @@ pub(crate) fn scenario_paths(folder: &Path) -> Vec<PathBuf> {
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
-        // The TOML files in `tables/` are not scenarios.
-        if path.is_dir() && !path.ends_with("tables") {
+        // The TOML files in `tables/` and `classic/` are not single scenarios.
+        if path.is_dir() && !path.ends_with("tables") && !path.ends_with("classic") {
             paths.extend(scenario_paths(&path));
         } else if path.extension().is_some_and(|extension| extension == "toml") {
             paths.push(path);

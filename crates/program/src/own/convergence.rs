@@ -98,9 +98,20 @@ impl Probing {
         [NodeFact::Probed(Sample { probe, state })].into_iter().chain(is_change.then_some(note)).collect()
     }
 
-    fn text_of(&self, state: usize) -> String {
-        self.numbers.iter().find(|(_, number)| **number == state).map(|(text, _)| excerpt(text)).unwrap_or_default()
+    fn texts_of(&self, states: &[usize]) -> Vec<String> {
+        let text_of =
+            |state: &usize| self.numbers.iter().find(|(_, number)| *number == state).map_or("", |(text, _)| text.as_str());
+        excerpts_that_differ(&Vec::from_iter(states.iter().map(text_of)))
     }
+}
+
+/// Leaves out most of a long common start, since excerpts of it would all look the same.
+fn excerpts_that_differ(texts: &[&str]) -> Vec<String> {
+    const CONTEXT_CHARS: usize = 16;
+    let is_common = |(offset, character): &(usize, char)| texts.iter().all(|text| text[*offset..].starts_with(*character));
+    let common: Vec<(usize, char)> = texts[0].char_indices().take_while(is_common).collect();
+    let start = if common.len() > 2 * CONTEXT_CHARS { common[common.len() - CONTEXT_CHARS].0 } else { 0 };
+    texts.iter().map(|text| format!("{}{}", if start > 0 { "…" } else { "" }, excerpt(&text[start..]))).collect()
 }
 
 /// Such as `sold`, or `value of {"type":"get","key":3}` if the request has fields.
@@ -185,15 +196,14 @@ impl Run<'_> {
             let all = live.iter().zip(&answers).flat_map(|(node, own)| probes.iter().zip(own).map(move |it| (*node, it)));
             let (node, (probe, answer)) =
                 all.filter(|(_, (_, answer))| answer.previous.is_some()).max_by_key(|(_, (_, answer))| answer.since)?;
-            let [from, to] = [answer.previous?, answer.state].map(|state| probing.text_of(state));
+            let [from, to] = &probing.texts_of(&[answer.previous?, answer.state])[..] else { return None };
             let (state, at) = (describe(probe), format_time(answer.since));
             let evidence = format!("{state} still changed at {at}, from {from} to {to} at {}", name(node));
             (answer.since > trailing_start).then(|| self.unless_settling(evidence, calm_since, answer.since).on(node))
         };
         let differing = disagreement.map(|probe| {
-            let state_at =
-                |(node, own): (&NodeId, &Vec<Latest>)| format!("{} at {}", probing.text_of(own[probe].state), name(*node));
-            let states: Vec<String> = live.iter().zip(&answers).map(state_at).collect();
+            let texts = probing.texts_of(&Vec::from_iter(answers.iter().map(|own| own[probe].state)));
+            let states: Vec<String> = live.iter().zip(texts).map(|(node, text)| format!("{text} at {}", name(*node))).collect();
             self.unless_too_short(format!("{} is {}", describe(&probes[probe]), states.join(", ")), calm_since)
         });
         let flaw = differing.or(late_error).or_else(late_change);
@@ -276,4 +286,16 @@ fn longest_time_between_relapses(facts: &[(Time, NodeId, NodeFact)], from: Time)
         }
     }
     longest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::excerpts_that_differ;
+
+    #[test]
+    fn long_states_are_quoted_where_they_differ() {
+        let [one, other] = ["1]", "2]"].map(|end| format!("[{}{end}", "é,".repeat(100)));
+        assert_eq!(excerpts_that_differ(&[&one, &other]), ["…é,é,é,é,é,é,é,é,1]", "…é,é,é,é,é,é,é,é,2]"]);
+        assert_eq!(excerpts_that_differ(&["[1,2]", "[1]"]), ["[1,2]", "[1]"]);
+    }
 }

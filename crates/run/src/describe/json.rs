@@ -100,6 +100,7 @@ fn protocol_json(protocol: &Entry) -> Value {
         "promises": rules.promises().iter().map(|promise| json!({ "subjects": promise.subjects, "needs": promise.needs.to_string() })).collect::<Vec<_>>(),
         "checks": protocol.checks.iter().map(check).collect::<Vec<_>>(),
         "cost_checks": protocol.declared.cost_checks.iter().map(check).collect::<Vec<_>>(),
+        "read_checks": protocol.read_checks().iter().map(check).collect::<Vec<_>>(),
         "order_checks": protocol.order_checks().iter().map(check).collect::<Vec<_>>(),
         "kinds": protocol.kinds.iter().map(|kind| json!({ "name": kind.name, "role": kind.role.name() })).collect::<Vec<_>>(),
         "quiescent": protocol.declared.is_quiescent,

@@ -3,7 +3,7 @@
 use super::defaults::group_by_default;
 use super::keys::keys;
 use super::topic::{CheckMeaning, Topic};
-use crate::expect::checks::ANSWERED;
+use crate::expect::checks::SHARED;
 use crate::metrics::headlines::HEADLINES;
 use crate::metrics::{COMMON, leader_metrics};
 use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
@@ -113,7 +113,10 @@ fn check_topics(registry: &Registry) -> Vec<Topic> {
     let of_cost = distinct_items(registry, cost_checks, |check| (check.name, check.summary));
     let order_checks = |protocol| registered_entry(registry, protocol).order_checks();
     let of_order = distinct_items(registry, order_checks, |check| (check.name, check.summary));
-    for (check, protocols) in declared.chain(of_cost).chain(of_order).chain([(&ANSWERED, registry.names().collect())]) {
+    let read_checks = |protocol| registered_entry(registry, protocol).read_checks();
+    let of_reads = distinct_items(registry, read_checks, |check| (check.name, check.summary));
+    let shared = SHARED.iter().map(|check| (check, registry.names().collect()));
+    for (check, protocols) in declared.chain(of_cost).chain(of_order).chain(of_reads).chain(shared) {
         let meaning = CheckMeaning { summary: check.summary, protocols };
         let earlier_meanings = checks.iter_mut().find_map(|topic| match topic {
             Topic::Check(name, meanings) if *name == check.name => Some(meanings),
@@ -178,7 +181,7 @@ mod tests {
             listed_protocols,
             protocols()
                 .iter()
-                .map(|protocol| registered_entry(&builtin(), protocol).all_checks().count() + [ANSWERED].len())
+                .map(|protocol| registered_entry(&builtin(), protocol).all_checks().count() + SHARED.len())
                 .sum::<usize>()
         );
     }

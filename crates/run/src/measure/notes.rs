@@ -65,6 +65,30 @@ impl RunNotes {
         self.readings.iter().map(|(name, _)| name).chain(self.omissions.iter().map(|(name, _)| name))
     }
 
+    /// Moves the marks of each metric up to its first, which is their order in JSON.
+    pub fn group_marks(&mut self) {
+        for index in 1..self.omissions.len() {
+            let (earlier, later) = self.omissions.split_at(index);
+            if let Some(previous) = earlier.iter().rposition(|(name, _)| *name == later[0].0) {
+                self.omissions[previous + 1..=index].rotate_right(1);
+            }
+        }
+    }
+
+    /// Visits the counts and times of the marks, in which runs differ even if their marks are the same.
+    pub fn for_each_number(&mut self, mut visit: impl FnMut(&mut u64)) {
+        for (_, omission) in &mut self.omissions {
+            match omission {
+                Omission::UpperBound(resolution) => visit(resolution),
+                Omission::UnfinishedWaits { count, total, oldest } => {
+                    [count, total].into_iter().chain(oldest).for_each(&mut visit)
+                }
+                Omission::Share(share) => [&mut share.count, &mut share.total].into_iter().for_each(&mut visit),
+                Omission::Limit(_) => {}
+            }
+        }
+    }
+
     /// The kinds of the caveats, between spaces.
     pub fn caveat_names(&self) -> String {
         let kinds = self.caveats.iter().map(|caveat| caveat.kind).filter(|kind| kind.concerns(Concern::ANY));

@@ -1,7 +1,7 @@
 //! Asks the engine for the measures of events among a plan's slices, and reads their values from the outcome.
 
-use super::RunReport;
 use super::parts::client_homes;
+use super::{RunReport, back_to_normal};
 use crate::events::{EventMeasure, Missing};
 use crate::expect::{Claim, ExpectationVerdict, MetricSource, VerdictStatus};
 use crate::measure::RunNotes;
@@ -31,6 +31,9 @@ impl<'p> EventMeasures<'p> {
             if !queries.contains(&measure.query) {
                 queries.push(measure.query.clone());
             }
+        }
+        if back_to_normal::is_named(plan) {
+            queries.extend(back_to_normal::queries(plan));
         }
         EventMeasures { plan, measures, queries }
     }

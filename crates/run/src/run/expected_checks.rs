@@ -1,9 +1,9 @@
 //! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
-use super::answered;
 use super::repairs::describe_outage;
+use super::{answered, back_to_normal};
 use super::{has_expectation_on, reruns, run_protocol};
-use crate::expect::checks::ANSWERED;
+use crate::expect::checks::{ANSWERED, BACK_TO_NORMAL};
 use crate::expect::{Claim, Expectation};
 use crate::methods::*;
 use crate::plan::Plan;
@@ -28,6 +28,16 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
         };
         if report.finding(check).is_none_or(|before| before.status != finding.status || finding.is_liveness) {
             report.judge(check, name_obstacle(finding, outcome));
+        }
+    }
+}
+
+/// Adds the expected checks that repeat the run. Longer runs do without them, because they cannot undo a violation.
+pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, report: &mut Report) {
+    let of_reads = plan.entry().read_checks().iter();
+    for check in of_reads.chain([&BACK_TO_NORMAL]).filter(|check| has_expectation_on(plan, check.name)) {
+        if let Some(finding) = judge_on_request(plan, job, check.name, &report.outcome) {
+            report.judge(check.name, finding);
         }
     }
 }
@@ -87,7 +97,7 @@ fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
 /// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
 /// an expectation, a measure does not make a violation fail the run.
 pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
-    let mut finding = report.finding(name).or_else(|| judge_on_request(plan, job, name));
+    let mut finding = report.finding(name).or_else(|| judge_on_request(plan, job, name, &report.outcome));
     let is_decided =
         |finding: &Finding| matches!(finding.status, Status::Held | Status::Violated | Status::Undecided | Status::TooShort);
     if !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
@@ -107,8 +117,14 @@ pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'s
     }
 }
 
-/// Repeats the run with a check of cost or of order that the scenario does not expect. Returns `None` for any other check.
-fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str) -> Option<Finding> {
+/// Repeats the run for a check that only runs on request. Returns `None` for any other check.
+fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str, outcome: &Outcome) -> Option<Finding> {
+    if name == BACK_TO_NORMAL.name {
+        return Some(back_to_normal::judge(plan, job, outcome));
+    }
+    if plan.entry().read_checks().iter().any(|check| check.name == name) {
+        return Some(judge_own_history(plan, job, name).unwrap_or_else(|| Finding::nothing_seen("no client got an answer")));
+    }
     let is_order = plan.entry().order_checks().iter().any(|check| check.name == name);
     let mut setup = (is_order || plan.entry().is_cost_check(name)).then(|| job.setup.clone())?;
     let expect = if is_order { set_expected_orders } else { set_expected_costs };

@@ -9,6 +9,7 @@ mod account;
 mod accumulator;
 mod answered;
 pub(crate) mod assertions;
+mod back_to_normal;
 pub(crate) mod caveat;
 pub(crate) mod check_tally;
 
@@ -256,6 +257,7 @@ fn measure_run<'p>(
     expected_checks::skip_pending_deadlines(plan, &mut report);
     reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
     reruns::withdraw_premature_violations(plan, &job, &mut report);
+    expected_checks::judge_by_repeating(plan, &job, &mut report);
     meter_final_window(plan, &job, &mut report)?;
     let history =
         report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });

@@ -44,6 +44,9 @@ const WORK_BUDGET_MIN: u64 = 1_000_000;
 /// The same for a protocol in Python, whose events take far longer.
 const SLOW_WORK_BUDGET_MIN: u64 = 20_000;
 
+/// After a run with more [`work`] than this, the first longer run that still makes progress is the last.
+const LARGE_WORK: u64 = 500_000;
+
 /// A violation stands only after a quiet period this many times as long as the longest timer that is armed at the end of the run.
 const TIMERS_AWAITED: u64 = 2;
 /// The same for a timer that is longer than the run, or on links that lose messages. Nothing shows how often it has to fire, such as
@@ -147,7 +150,7 @@ fn try_longer_runs(
         }
         let next_work = work(&longer.outcome).saturating_sub(work(outcome)).saturating_mul(GROWTH);
         let is_affordable = next_work <= work_budget && quiet < duration.max(timer).saturating_mul(QUIET_DURATIONS_MAX);
-        if has_waited && quiet > duration && !is_affordable {
+        if has_waited && quiet > duration && !is_affordable || has_backlog && work(outcome) > LARGE_WORK {
             for finding in suspects.into_iter().filter(Finding::is_refuted) {
                 // A scenario may turn a timer off by making it long, and still expect the check.
                 if quiet < timer && !has_expectation_on(plan, finding.check) {

@@ -87,9 +87,14 @@ const PERIODS_MAX: usize = 10_000;
 impl Sides {
     /// Assigns each operation to the period in which it was requested, and to the side of the node that had it last in that period.
     pub fn of(nodes: u32, outcome: &Outcome) -> Sides {
+        Sides::with_limit(nodes, outcome, PERIODS_MAX)
+    }
+
+    /// Beyond `periods_max` periods, records only those with operations.
+    pub(crate) fn with_limit(nodes: u32, outcome: &Outcome, periods_max: usize) -> Sides {
         let mut collector = PeriodCollector::default();
         for_each_disruption(nodes, outcome, &mut |disruption| {
-            if !disruption.requests.is_empty() || (disruption.from < disruption.to && collector.periods.len() < PERIODS_MAX) {
+            if !disruption.requests.is_empty() || (disruption.from < disruption.to && collector.periods.len() < periods_max) {
                 collector.add(disruption.from, disruption.to, disruption.sides());
             }
         });
@@ -228,18 +233,20 @@ impl Connectivity {
             Fault::Partition(number, partition) => self.partitions.push((*number, partition.clone())),
             Fault::Heal(number) => self.partitions.retain(|(other, _)| other != number),
             Fault::Crash(set, _) => {
-                self.crashed = self.crashed.union(set);
-                self.paused = self.paused.without(set);
+                self.crashed.assign(set, true);
+                self.paused.assign(set, false);
             }
-            Fault::Restart(set) => self.crashed = self.crashed.without(set),
-            Fault::Pause(set) => self.paused = self.paused.union(set),
-            Fault::Resume(set) => self.paused = self.paused.without(set),
+            Fault::Restart(set) => self.crashed.assign(set, false),
+            Fault::Pause(set) | Fault::Resume(set) => self.paused.assign(set, matches!(fault, Fault::Pause(_))),
             Fault::Leave(set) => {
-                self.absent = self.absent.union(set);
-                self.crashed = self.crashed.without(set);
-                self.paused = self.paused.without(set);
+                self.absent.assign(set, true);
+                self.crashed.assign(set, false);
+                self.paused.assign(set, false);
             }
-            Fault::Join(set) => (self.absent, self.crashed) = (self.absent.without(set), self.crashed.without(set)),
+            Fault::Join(set) => {
+                self.absent.assign(set, false);
+                self.crashed.assign(set, false);
+            }
             _ => {}
         }
     }

@@ -113,21 +113,6 @@ pub(super) fn store<T>(place: &mut Option<T>, parsed: Spelled<T>) -> Result<Stri
     Ok(text)
 }
 
-fn all_of(source: EventSource) -> Selection {
-    Selection {
-        source,
-        statuses: vec![EventStatus::Started],
-        kinds: None,
-        roles: None,
-        period: WHOLE_RUN,
-        node: None,
-        from: None,
-        to: None,
-        client: None,
-        links: None,
-    }
-}
-
 fn parse_selection(
     name: &Token<'_>,
     cursor: &mut Cursor<'_, '_>,
@@ -147,7 +132,7 @@ fn parse_selection(
     };
     cursor.expect("(")?;
     let status_names = &STATUSES.map(|(name, _)| name)[..if source == EventSource::Operations { 4 } else { 2 }];
-    let (mut selection, mut roles, mut statuses, mut period) = (all_of(source), None, None, None);
+    let (mut selection, mut roles, mut statuses, mut period) = (Selection::all_of(source), None, None, None);
     let text = parse_arguments(name.text, None, keys, cursor, &mut |key, cursor| match key {
         "kind" => store(&mut selection.kinds, parse_kinds(source, cursor, scope)),
         "role" => store(&mut roles, parse_names(cursor, "message role", Some(&MESSAGE_ROLES.map(MessagePurpose::name)))),
@@ -264,7 +249,7 @@ fn parse_times(name: &Token<'_>, cursor: &mut Cursor<'_, '_>, scope: &EventScope
         },
         (.., None) => {
             let (kinds, period) = (Some(REPAIRS.to_vec()), period.unwrap_or(WHOLE_RUN));
-            Query::CatchUp { replicas, since: Selection { kinds, period, ..all_of(EventSource::Faults) } }
+            Query::CatchUp { replicas, since: Selection { kinds, period, ..Selection::all_of(EventSource::Faults) } }
         }
         (.., Some(_)) if period.is_some() => return Err(name.error("write the argument during inside the selection of since")),
         // Each catch-up takes memory until the end of the run.

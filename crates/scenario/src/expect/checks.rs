@@ -15,6 +15,14 @@ pub const ANSWERED: CheckInfo = CheckInfo::new(
     "every operation that starts after the last fault has ended gets a response or a refusal; checked only if the scenario expects it",
 );
 
+pub const BACK_TO_NORMAL: CheckInfo = CheckInfo::new(
+    "back-to-normal",
+    "in the last quarter of the run, cost and latency are those of the same run without faults; checked only if the scenario expects it",
+);
+
+/// A scenario can expect these of any protocol. They depend on time, and no protocol promises them.
+pub const SHARED: [CheckInfo; 2] = [ANSWERED, BACK_TO_NORMAL];
+
 /// Only a run that a storm of messages has ended has this check, which is then undecided.
 pub const NO_STORM: &str = "no-storm";
 /// Likewise, if a node has used up a counter.

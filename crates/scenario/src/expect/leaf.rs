@@ -22,14 +22,8 @@ use quorate_harness::options::{metric_of_table, table_keys};
 use quorate_harness::registry::MetricInfo;
 
 pub(super) fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
-    scope
-        .protocol
-        .checks
-        .iter()
-        .chain(scope.entry().declared.cost_checks)
-        .chain(scope.entry().order_checks())
-        .chain([&crate::expect::checks::ANSWERED])
-        .map(|check| check.name)
+    let on_request = scope.entry().checks_on_request().chain(&crate::expect::checks::SHARED);
+    scope.protocol.checks.iter().chain(on_request).map(|check| check.name)
 }
 
 /// Only the runs of a program know its assertions, so any message is accepted.

@@ -31,7 +31,11 @@ fn with_entries(table: JsonTable, name: &str, mut entries: Vec<JsonTable>) -> Js
 
 fn with_preset(table: JsonTable, preset: &Preset) -> JsonTable {
     let without: Vec<&str> = preset.without.iter().map(|class| keyword_for(FaultClass::NAMES, *class)).collect();
-    table.with("preset", "harsh").with_items("without", without).with_some("timescale", preset.timescale.map(format_duration))
+    table
+        .with("preset", if preset.is_classic { "classic" } else { "harsh" })
+        .with_items("without", without)
+        .with_some("timescale", preset.timescale.map(format_duration))
+        .with_some("stay-down", preset.leaves_nodes_down.then_some(true))
 }
 
 fn triggered_json(kind: &TriggeredKind) -> JsonTable {

@@ -3,10 +3,11 @@
 
 use super::error::ParseResult;
 use super::files::PathBase;
+use super::many_cases::narrow_tree;
 use super::protocol::{CHOICE_KEY, protocol_name};
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
-use super::{Errors, Override, Source, is_plain_name, parse_tree_of_case, with_empty_context};
+use super::{Errors, Override, Source, is_plain_name, parse_tree, with_empty_context};
 use crate::methods::*;
 use crate::units::quoted;
 use quorate_harness::hosted::{FOLDER, PYTHON};
@@ -66,17 +67,23 @@ pub fn python_tables(registry: &Registry, source: &Source<'_>, overrides: &[Over
 /// # Errors
 /// As for [`python_tables`].
 pub fn class_tables(registry: &Registry, source: &Source<'_>, overrides: &[Override]) -> Result<Vec<ClassTable>, Errors> {
-    // Most scenarios are spared a second parse.
-    let has_key = source.bytes.windows(PYTHON.len()).any(|window| window == PYTHON.as_bytes());
-    if !has_key && overrides.iter().all(|set| !set.key.contains(PYTHON) && !set.value.contains(PYTHON)) {
-        return Ok(Vec::new());
-    }
-    let tables = with_empty_context(&parse_tree_of_case(source, overrides)?, |root| {
+    let tree = match narrow_tree(source, overrides) {
+        Some(tree) => tree,
+        // Most scenarios are spared a second parse.
+        None if !mentions_python(source, overrides) => return Ok(Vec::new()),
+        None => parse_tree(source, overrides)?,
+    };
+    let tables = with_empty_context(&tree, |root| {
         let Some(section) = root.get("protocol") else { return Ok(Vec::new()) };
         let tables = section.entries().filter(|(name, table)| is_python_table(registry, name, table));
         tables.map(|(name, table)| parse_table(name, &table, protocol_name(&section) == Some(name))).collect::<ParseResult<_>>()
     });
     tables.map_err(|problem| Errors::new(&source.name, vec![*problem]))
+}
+
+fn mentions_python(source: &Source<'_>, overrides: &[Override]) -> bool {
+    source.bytes.windows(PYTHON.len()).any(|window| window == PYTHON.as_bytes())
+        || overrides.iter().any(|set| set.key.contains(PYTHON) || set.value.contains(PYTHON))
 }
 
 fn parse_table(name: &str, table: &SpannedValue<'_>, is_chosen: bool) -> ParseResult<ClassTable> {

@@ -8,6 +8,8 @@ use quorate_lab::text::BUILT_IN_PREFIX;
 use std::path::{Component, Path, PathBuf};
 
 const TABLES_FOLDER: &str = "tables/";
+/// Each file here is an experiment with a case for each protocol, and not one scenario.
+const CLASSIC_FOLDER: &str = "classic/";
 
 /// Resolves a path from the command line. A file on disk takes precedence over a built-in file, whose name may omit `scenarios/`
 /// and `.toml`. The folder of an entry of the museum of servers stands for its scenario.
@@ -58,7 +60,7 @@ pub(crate) fn is_built_in(path: &Path) -> bool {
 }
 
 pub(crate) fn scenarios() -> impl Iterator<Item = PathBuf> {
-    paths(|name| !name.starts_with(TABLES_FOLDER))
+    paths(|name| !name.starts_with(TABLES_FOLDER) && !name.starts_with(CLASSIC_FOLDER))
 }
 
 pub(crate) fn tables() -> impl Iterator<Item = PathBuf> {

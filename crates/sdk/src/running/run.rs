@@ -33,6 +33,7 @@ use quorate_lab::run::{
 };
 use quorate_lab::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
+use std::cell::LazyCell;
 use std::path::Path;
 
 const SCREEN_LINES: usize = 24;
@@ -86,9 +87,12 @@ pub(crate) fn run_one(
     let history = take_history(&mut report);
     let has_failed = report.verdict == VerdictStatus::Failed;
     let doubt = has_failed.then(|| repetition::confirm_failure(plan, seed, report.outcome.digest)).flatten();
-    let mut document = report.to_json();
-    guide.iter().for_each(|guide| guide.add_to_json(&mut document));
-    let document = document_with_doubt(document, doubt.as_deref());
+    // With many faults, the JSON takes longer than the run, and the text report does not need it.
+    let document = LazyCell::new(|| {
+        let mut document = report.to_json();
+        guide.iter().for_each(|guide| guide.add_to_json(&mut document));
+        document_with_doubt(document, doubt.as_deref())
+    });
     if let Some(path) = &flags.junit {
         let summary = RunSummary::of(plan, &[row_of(&report)], StoppingRule::FixedSample);
         write_junit(path, scenario, &summary, &|_| Ok(report.outcome.digest), doubt.as_deref())?;
@@ -112,8 +116,8 @@ pub(crate) fn run_one(
             text + &latency_step(scenario, plan, &report.expectations, seed, suggests_overload) + &link()
         }
     };
-    let status = print_report(flags, plan, &document, text, report.verdict)?;
-    warn(doubt);
+    let status = print_report(flags, plan, || &document, text, report.verdict)?;
+    warn(doubt.clone());
     if let Some(finding) = Finding::of(scenario).filter(|finding| !finding.is_shown_by(&report)) {
         finding.note_absence(report.verdict, seed.saturating_add(1));
     }
@@ -229,7 +233,7 @@ fn run_many(
         }
     };
     let text_with_link = || text() + &playground::link_line(scenario, flags, plan, first_seed, summary.digest);
-    let status = print_report(flags, plan, &document, text_with_link, summary.verdict)?;
+    let status = print_report(flags, plan, || &document, text_with_link, summary.verdict)?;
     warn(doubt);
     if let Some(finding) = finding.filter(|_| !is_found) {
         finding.note_absence(summary.verdict, first_seed.saturating_add(summary.seeds));
@@ -238,15 +242,15 @@ fn run_many(
 }
 
 /// Prints a report in the requested format, and returns the exit status.
-fn print_report(
+fn print_report<'d>(
     flags: &RunFlags,
     plan: &Plan,
-    document: &str,
+    document: impl FnOnce() -> &'d str,
     text: impl FnOnce() -> String,
     verdict: VerdictStatus,
 ) -> Result<Status, CliError> {
     match flags.format {
-        TableFormat::Json => print(document)?,
+        TableFormat::Json => print(document())?,
         _ => print(&(text() + &planted_hint(plan, verdict)))?,
     }
     Ok(verdict.into())

@@ -211,10 +211,11 @@ impl Reader<'_> {
     }
 
     /// The notes of each row of the last block.
-    pub(crate) fn notes<'b>(&'b mut self, rows: &'b Rows) -> Result<Vec<&'b RunNotes>, CliError> {
+    pub(crate) fn notes(&mut self, rows: &Rows) -> Result<Vec<RunNotes>, CliError> {
         let (point, _) = self.results.manifest.point_and_seed(rows.first);
         let StoredBlock { evidence, assumed_notes, .. } = self.stored(rows)?;
-        let notes_of = |row| evidence.and_then(|evidence| stored_notes(evidence, point, row)).unwrap_or(assumed_notes);
+        let notes_of =
+            |row| evidence.and_then(|evidence| stored_notes(evidence, point, row)).unwrap_or_else(|| assumed_notes.clone());
         Ok((rows.first..).take(rows.len()).map(notes_of).collect())
     }
 

@@ -118,7 +118,7 @@ impl StoredResult {
                         let (number, seed) = results.manifest.point_and_seed(row);
                         let evidence = reader.evidence()?;
                         let violated = evidence.and_then(|evidence| violated_checks(evidence, number, row));
-                        let notes = evidence.and_then(|evidence| stored_notes(evidence, number, row)).cloned();
+                        let notes = evidence.and_then(|evidence| stored_notes(evidence, number, row));
                         rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), violated, notes });
                     }
                 }

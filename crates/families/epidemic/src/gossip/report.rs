@@ -98,8 +98,14 @@ fn check_registers(run: &RunView<'_, Replica>, report: &Report) -> Verdict {
         (Request::Write(_, value), _) => Some(value),
         (Request::Read(_), _) => None,
     };
+    let mut update_counts = vec![0; outcome.operations.len()];
+    operation_indices.values().for_each(|index| update_counts[*index] += 1);
+    // A client's retry writes the same value again, which may then rightly win against what overwrote the first attempt.
+    let is_only_attempt = |update: &UpdateId| operation_indices.get(update).is_some_and(|index| update_counts[*index] == 1);
     let overwritten_value = |fact: &Fact| match fact {
-        Fact::Wrote { update, overwritten: Some(old) } => Some((*operation_indices.get(update)?, written_value(old)?)),
+        Fact::Wrote { update, overwritten: Some(old) } if is_only_attempt(old) => {
+            Some((*operation_indices.get(update)?, written_value(old)?))
+        }
         _ => None,
     };
     // Maps each operation's index to the value that its write overwrote.

@@ -7,7 +7,7 @@ mod progress;
 pub use course::describe_world;
 
 use crate::expect::VerdictStatus;
-use crate::expect::checks::ANSWERED;
+use crate::expect::checks::SHARED;
 use crate::run::RunReport;
 use quorate_engine::Time;
 use quorate_engine::internal::{HasAdditions, abridge, is_cost_name};
@@ -85,7 +85,7 @@ fn are_all_failures_excused(run: &RunReport<'_>, findings: &[Finding]) -> bool {
 fn is_about_progress(finding: &Finding) -> bool {
     finding.is_liveness
         || finding.status == Status::TooShort
-        || finding.check == ANSWERED.name
+        || SHARED.iter().any(|check| check.name == finding.check)
         || finding.check == CONVERGES.name && finding.status == Status::Undecided
 }
 

@@ -9,6 +9,8 @@ use quorate_engine::collections::CompactSort;
 use quorate_engine::time::format_duration;
 
 const PERIODS_MAX: usize = 6;
+/// Finding the sides of a period takes time in proportion to the nodes that are down.
+pub(super) const COUNTED_PERIODS_MAX: usize = 200;
 const SIDES_MAX: usize = 4;
 
 /// Returns a line for each period in which nodes were partitioned or down. If there are several periods, a line of totals
@@ -39,7 +41,8 @@ pub(super) fn by_side(sides: &Sides) -> Vec<String> {
     }
     if sides.periods.len() > PERIODS_MAX {
         let omitted = count_with_noun((sides.periods.len() - PERIODS_MAX) as u64, "more pattern");
-        lines.push(format!("and {omitted} in which nodes were cut off or down"));
+        let bound = if sides.periods.len() >= COUNTED_PERIODS_MAX { "at least " } else { "" };
+        lines.push(format!("and {bound}{omitted} in which nodes were cut off or down"));
     }
     if sides.periods.len() > 1 {
         let (majority, minority) = (describe_requests(&sides.majority), describe_requests(&sides.minority));

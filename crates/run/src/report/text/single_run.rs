@@ -203,7 +203,7 @@ impl RunReport<'_> {
             section.add_text(format!("latency: mean {mean}, p50 {p50}, p99 {p99}, max {max}; at most {delays}{omitted}"));
         }
         self.window_facts().into_iter().for_each(|fact| section.add_fact(fact));
-        let sides = Sides::of(self.plan.nodes, &self.outcome);
+        let sides = Sides::with_limit(self.plan.nodes, &self.outcome, availability::COUNTED_PERIODS_MAX);
         let had_disruption =
             !sides.periods.is_empty() || operations.iter().any(|operation| operation.status != OperationStatus::Ok);
         let show_heat_map = had_disruption && operations.len() >= HEAT_MAP_OPERATIONS_MIN;

@@ -34,16 +34,20 @@ pub(super) fn parse(
 
 fn parse_preset(section: &SpannedValue<'_>, context: &NemesisContext<'_>) -> ParseResult<Option<Preset>> {
     let Some(name) = section.get("preset") else {
-        return match section.get("without").or(section.get("timescale")) {
+        return match ["without", "timescale", "stay-down"].into_iter().find_map(|key| section.get(key)) {
             Some(setting) => Err(setting.problem("applies only to the preset; add preset = \"harsh\", or remove this key")),
             None => Ok(None),
         };
     };
-    name.one_of(["harsh"])?;
     let mut preset = Preset::default();
+    preset.is_classic = name.choice(&[("harsh", false), ("classic", true)])?;
+    preset.leaves_nodes_down = section.optional("stay-down", SpannedValue::boolean)?.unwrap_or(false);
     preset.without = parse_list(section, "without", |class| class.choice(FaultClass::NAMES))?;
     if FaultClass::NAMES.iter().all(|(_, class)| preset.without.contains(class)) {
         return Err(section.problem_at("without", "leaves the preset no fault; remove a class from the list"));
+    }
+    if preset.leaves_nodes_down && preset.without.contains(&FaultClass::Crashes) {
+        return Err(section.problem_at("stay-down", "needs crashes, which \"without\" leaves out; remove one of the two"));
     }
     preset.timescale = section.optional("timescale", SpannedValue::positive_duration)?;
     let (shortest, longest) = ((context.window / FAULTS_MAX as u64).max(1_000), context.window);

@@ -184,7 +184,7 @@ types! {
     PROTOCOL_NAMES = plain("[\"raft\", …]", List(&Text));
 
     EVERYTHING = word!("all");
-    PRESET = word!("harsh");
+    PRESET = words!["harsh", "classic"];
     MATRIX_FIGURES = word!("rtt ms");
     LOSS_UNIT = words!["message", "packet"];
     REPEATS = words!["median", "samples"];

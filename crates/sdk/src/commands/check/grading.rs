@@ -7,7 +7,7 @@ use crate::experiment::subjects::{Subject, load_subjects};
 use crate::files::{scenario_files, write_file};
 use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::Loader;
-use crate::resources::parallel::run_jobs;
+use crate::resources::parallel::{print_above_progress, run_jobs};
 use crate::running::verdicts::junit;
 use crate::running::verdicts::score::{Grade, Outcome, Score};
 use crate::terminal::{CliError, PathText, Status, print, print_json, print_to_stderr};
@@ -34,9 +34,10 @@ pub(super) fn grade_all(loader: &Loader, flags: &CheckFlags, folder: &Path) -> R
     let classes = subjects.iter().map(GradedClass::of).collect::<Result<Vec<_>, _>>()?;
     let time_limit = flags.time_limit.unwrap_or(TIME_LIMIT);
     run_jobs(flags.threads, submissions.len() as u64, "submissions", |index| {
-        let submission = &submissions[index as usize];
-        let grades = subjects.iter().zip(&classes).map(|(subject, class)| grade(subject, class, submission, time_limit));
-        Ok(Score { submission: Some(submissions::name_of(submission)), grades: grades.collect::<Result<_, CliError>>()? })
+        let score = score(&subjects, &classes, &submissions[index as usize], time_limit)?;
+        // An interrupt then loses no finished work.
+        print_above_progress(&format!("{}\n", one_line(&score.heading())));
+        Ok(score)
     })
 }
 
@@ -74,13 +75,26 @@ fn load_graded_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<Subje
     Ok(graded)
 }
 
-fn grade(subject: &Subject, class: &GradedClass, submission: &Path, time_limit: Nanos) -> Result<Grade, CliError> {
-    let (file, possible) = (subject.file(), subject.possible_points());
-    match class.overrides(submission) {
-        Ok(sets) => worker::grade(&Job { file: file.to_text(), possible, sets }, time_limit)
-            .map_err(|error| CliError::io("start the check of", submission, &error)),
-        Err(reason) => Ok(Grade::of_error(file, possible, reason)),
+fn score(subjects: &[Subject], classes: &[GradedClass], submission: &Path, time_limit: Nanos) -> Result<Score, CliError> {
+    let (mut grades, mut moved_files) = (Vec::new(), Vec::new());
+    for (subject, class) in subjects.iter().zip(classes) {
+        let (scenario, possible) = (subject.file(), subject.possible_points());
+        let file = match class.find_in(submission) {
+            Ok(file) => file,
+            Err(reason) => {
+                grades.push(Grade::of_error(scenario, possible, reason));
+                continue;
+            }
+        };
+        let job = Job { file: scenario.to_text(), possible, sets: class.overrides(submission, &file) };
+        let lone_file = (file == submission).then_some(submission);
+        grades.push(worker::grade(&job, lone_file, time_limit).map_err(|error| CliError::io("check", submission, &error))?);
+        if !class.is_in_place(submission, &file) && !moved_files.contains(&file) {
+            print_above_progress(&format!("note: grading {}\n", one_line(&file.to_text())));
+            moved_files.push(file);
+        }
     }
+    Ok(Score { submission: Some(submissions::name_of(submission)), grades })
 }
 
 /// Prints the scores even if a file cannot be written.
@@ -112,9 +126,10 @@ fn losses(score: &Score) -> impl Iterator<Item = &Grade> {
 
 fn describe_losses(score: &Score) -> String {
     let mut text = String::new();
-    for grade in losses(score) {
-        text += &format!("  {}: {}\n", one_line(&grade.file), grade.outcome.name());
-        text.extend(grade.details().iter().map(|line| format!("    {line}\n")));
+    let losses: Vec<&Grade> = losses(score).collect();
+    for alike in losses.chunk_by(|one, other| one.details() == other.details()) {
+        text.extend(alike.iter().map(|grade| format!("  {}: {}\n", one_line(&grade.file), grade.outcome.name())));
+        text.extend(alike[0].details().iter().map(|line| format!("    {line}\n")));
     }
     if text.is_empty() { text } else { format!("{}\n{text}\n", one_line(&score.heading())) }
 }

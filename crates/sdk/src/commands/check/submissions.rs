@@ -12,8 +12,38 @@ use serde_json::Value;
 use std::path::{Component, Path, PathBuf, absolute};
 use std::{fs, io};
 
+/// Folders that Python and the archiver of macOS add.
+const BY_PRODUCTS: [&str; 2] = ["__pycache__", "__MACOSX"];
+const NAMED_FILES_MAX: usize = 5;
+
 fn is_python(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "py")
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("py"))
+}
+
+fn is_by_product(path: &Path) -> bool {
+    BY_PRODUCTS.iter().any(|name| path.ends_with(name))
+}
+
+/// The Python files of a submission, at any depth. One that cannot be read has none.
+fn python_files(submission: &Path) -> Vec<PathBuf> {
+    let mut files = files_below(submission, is_python).unwrap_or_default();
+    files.retain(|file| !file.ancestors().take_while(|folder| *folder != submission).any(is_by_product));
+    files
+}
+
+fn source_of(file: &Path) -> String {
+    String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).into_owned()
+}
+
+/// Whether the source has a class of this name at its top level, or any class if the name is empty.
+fn defines_class(source: &str, name: &str) -> bool {
+    let mut headers = source.trim_start_matches('\u{feff}').lines().filter_map(|line| line.strip_prefix("class "));
+    headers.any(|header| name.is_empty() || header.trim_start().split(['(', ':', ' ']).next() == Some(name))
+}
+
+fn list_briefly(files: &[PathBuf]) -> String {
+    let names: Vec<String> = files.iter().take(NAMED_FILES_MAX).map(|file| file.to_text()).collect();
+    names.join(", ") + if files.len() > NAMED_FILES_MAX { " and more" } else { "" }
 }
 
 pub(super) fn name_of(submission: &Path) -> String {
@@ -25,7 +55,7 @@ pub(super) fn list(folder: &Path) -> Result<Vec<PathBuf>, CliError> {
     let entries = fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>);
     let entries = entries.map_err(|error| CliError::io("read", folder, &error))?;
     let mut paths: Vec<PathBuf> = entries.iter().map(fs::DirEntry::path).collect();
-    paths.retain(|path| !name_of(path).starts_with('.') && !path.ends_with("__pycache__"));
+    paths.retain(|path| !name_of(path).starts_with('.') && !is_by_product(path));
     paths.compact_sort();
     let (submissions, others): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| path.is_dir() || is_python(path));
     for path in others {
@@ -35,8 +65,7 @@ pub(super) fn list(folder: &Path) -> Result<Vec<PathBuf>, CliError> {
         let advice = "put a folder or a Python file for each student there";
         return Err(CliError::Input(format!("--submissions {}: the folder has no submission; {advice}", folder.to_text())));
     }
-    // A submission that cannot be read gets its error when it runs.
-    for file in submissions.iter().flat_map(|path| files_below(path, is_python).unwrap_or_default()) {
+    for file in submissions.iter().flat_map(|path| python_files(path)) {
         protect_input(&file)?;
     }
     Ok(submissions)
@@ -86,19 +115,47 @@ impl GradedClass {
         })
     }
 
-    /// The values of `--set` for a submission, or the reason why it cannot run.
-    pub(super) fn overrides(&self, submission: &Path) -> Result<Vec<String>, String> {
-        let set = |option: &str, text: String| format!("protocol.{}.{option}={}", self.protocol, Value::from(text));
-        let (file, mut sets) = if submission.is_dir() {
-            (submission.join(&self.file), vec![set(FOLDER, submission.to_text())])
-        } else {
-            let folder = submission.parent().unwrap_or(Path::new("."));
-            (submission.to_path_buf(), vec![set(FOLDER, folder.to_text()), set(PYTHON, name_of(submission) + &self.selector)])
-        };
-        if !file.is_file() {
-            return Err(format!("there is no file {}", file.to_text()));
+    /// The submission's file with the class, or the reason why there is none.
+    pub(super) fn find_in(&self, submission: &Path) -> Result<PathBuf, String> {
+        if !submission.is_dir() {
+            return Ok(submission.to_path_buf());
         }
+        let (expected, class) = (submission.join(&self.file), self.selector.trim_start_matches(':'));
+        // That file may also import the class.
+        if expected.is_file() && source_of(&expected).contains(class) {
+            return Ok(expected);
+        }
+        let files = python_files(submission);
+        let mut candidates: Vec<PathBuf> = files.iter().filter(|file| defines_class(&source_of(file), class)).cloned().collect();
+        if candidates.iter().any(|file| file.ends_with(&self.file)) {
+            candidates.retain(|file| file.ends_with(&self.file));
+        }
+        match &candidates[..] {
+            [only] => Ok(only.clone()),
+            [] if expected.is_file() => Ok(expected),
+            [] if files.is_empty() => Err(format!("there is no file {}", expected.to_text())),
+            [] => Err(format!("there is no file {}, and no class {class} in {}", expected.to_text(), list_briefly(&files))),
+            _ => {
+                Err(format!("there is no file {}, and several could be meant: {}", expected.to_text(), list_briefly(&candidates)))
+            }
+        }
+    }
+
+    /// Whether a file of the submission is where the scenario expects it.
+    pub(super) fn is_in_place(&self, submission: &Path, file: &Path) -> bool {
+        file == submission || file == submission.join(&self.file)
+    }
+
+    /// The values of `--set` that select a file of the submission.
+    pub(super) fn overrides(&self, submission: &Path, file: &Path) -> Vec<String> {
+        let set = |option: &str, text: String| format!("protocol.{}.{option}={}", self.protocol, Value::from(text));
+        let mut sets = if file == submission.join(&self.file) {
+            vec![set(FOLDER, submission.to_text())]
+        } else {
+            let folder = file.parent().unwrap_or(Path::new("."));
+            vec![set(FOLDER, folder.to_text()), set(PYTHON, name_of(file) + &self.selector)]
+        };
         sets.extend(self.invariants.iter().map(|file| set(INVARIANTS, file.to_text())));
-        Ok(sets)
+        sets
     }
 }

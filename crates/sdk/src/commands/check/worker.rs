@@ -10,13 +10,15 @@ use crate::terminal::{CliError, Status, print_raw};
 use quorate_engine::time::{MILLISECOND, Nanos, format_duration};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::io::{self, Seek};
-use std::path::Path;
+use std::io;
+use std::path::{Path, absolute};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 use std::{env, process, thread};
 
 const JOB_VARIABLE: &str = "QUORATE_GRADING_JOB";
+/// Names a file that may import nothing from its folder. `_loading.py` reads it.
+const LONE_FILE_VARIABLE: &str = "QUORATE_LONE_FILE";
 
 /// The time limit counts these, and not the time itself, so that suspending the command costs nobody points.
 const TICK: Nanos = 20 * MILLISECOND;
@@ -68,19 +70,21 @@ fn check(loader: &Loader, flags: &CheckFlags, job: &Job) -> Result<Grade, CliErr
     grade.ok_or_else(|| CliError::Input(format!("{} no longer has points; run the command again", job.file)))
 }
 
-/// Runs the job in a worker. An error is the fault of the machine, and not of the submission.
-pub(super) fn grade(job: &Job, time_limit: Nanos) -> io::Result<Grade> {
-    let mut output = tempfile::tempfile()?;
+/// Runs the job in a worker. The neighbours of a `lone_file` belong to other students. An error is the fault of the machine, and not
+/// of the submission.
+pub(super) fn grade(job: &Job, lone_file: Option<&Path>, time_limit: Nanos) -> io::Result<Grade> {
     let mut command = Command::new(env::current_exe()?);
     command.args(env::args_os().skip(1)).env(JOB_VARIABLE, json!(job).to_string());
-    // A class prints to standard error.
-    command.stdin(Stdio::piped()).stdout(output.try_clone()?).stderr(Stdio::null());
-    let Some(status) = wait_or_kill(command.spawn()?, time_limit)? else {
+    command.env(LONE_FILE_VARIABLE, lone_file.map(absolute).transpose()?.unwrap_or_default());
+    // A class prints to standard error. Unlike a temporary file, a pipe works on a full disk.
+    let mut worker = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+    let output = worker.stdout.take().expect("standard output is piped");
+    let reader = thread::Builder::new().spawn(|| io::read_to_string(output))?;
+    let Some(status) = wait_or_kill(worker, time_limit)? else {
         let limit = format_duration(time_limit);
         return Ok(job.error(format!("not finished after {limit} of real time; if it is only slow, raise --time-limit")));
     };
-    output.rewind()?;
-    let grade = serde_json::from_str(&io::read_to_string(output)?);
+    let grade = serde_json::from_str(&reader.join().expect("reading does not panic")?);
     Ok(grade.unwrap_or_else(|_| job.error(format!("the check ended with {status}, and without a result"))))
 }
 

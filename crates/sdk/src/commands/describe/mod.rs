@@ -186,6 +186,8 @@ fn append_protocol_page(text: &mut String, protocol: &Entry) {
     append_section(text, "Checks of cost: judged only if [expect] names them", cost_checks);
     let order_checks = protocol.order_checks().iter().map(|check| (check.name, sentence(check.summary)));
     append_section(text, "Orders of delivery: judged only if [expect] names them", order_checks);
+    let read_checks = protocol.read_checks().iter().map(|check| (check.name, sentence(check.summary)));
+    append_section(text, "Checks of reads: judged only if [expect] names them", read_checks);
     let rules = protocol.rules();
     let subjects =
         |promise: &Promise| if promise.subjects.is_empty() { "every check".to_string() } else { promise.subjects.join(", ") };

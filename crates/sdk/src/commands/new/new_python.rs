@@ -39,7 +39,7 @@ pub(crate) fn new_python(name: &str) -> Result<(), CliError> {
 /// The scenario for the student's own experiments is a copy of the hardest one, without its points.
 pub(crate) fn new_exercise(name: &str, exercise: &str) -> Result<(), CliError> {
     let (_, files) = EXERCISES.iter().find(|(known, _)| *known == exercise).expect("clap accepts only these");
-    let (_, hardest) = files.iter().rfind(|(file, _)| file.starts_with(LADDER)).expect("each exercise has a ladder");
+    let (_, hardest) = files.iter().find(|(file, _)| file.ends_with("all-faults.toml")).expect("each exercise has a ladder");
     let is_copied = |line: &&str| !line.starts_with("folder = ") && !line.starts_with("points = ");
     let scenario: String = hardest.split_inclusive('\n').filter(is_copied).collect();
     let mut files: Vec<(&str, &str)> = files.to_vec();

@@ -83,7 +83,7 @@ fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'
         let (rows, mut values) = (results.manifest.rows_of(point), Vec::new());
         reader.seek(rows.start);
         while let Some(block) = reader.next(rows.end)? {
-            notes.extend(reader.notes(&block)?.into_iter().cloned());
+            notes.extend(reader.notes(&block)?);
             values.extend(figure.measure.evaluate(point, block).values.into_iter().flatten());
         }
         groups.push(values);
