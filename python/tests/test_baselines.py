@@ -8,13 +8,27 @@ from test_classes import InFolder
 
 #: The planted mistake of each model, a seed of its swarm that shows it, and the check that it violates.
 MISTAKES = {
-    "fixed-sequencer": ("send-before-sync", 2, "ordered"),
+    "fixed-sequencer": ("send-before-sync", 3, "ordered"),
     "gossip": ("strict-timestamp", 1, "converges"),
     "or-set": ("skip-present", 1, "insertion-wins"),
-    "paxos": ("lowest-proposal", 12, "agreement"),
-    "raft": ("vote-by-length", 8, "leader-completeness"),
-    "two-phase-commit": ("coordinator-forgets", 3, "atomic-agreement"),
+    "paxos": ("lowest-proposal", 11, "agreement"),
+    "raft": ("vote-by-length", 43, "leader-completeness"),
+    "two-phase-commit": ("coordinator-forgets", 13, "atomic-agreement"),
 }
+
+#: Textbook bugs: the model, the right text, the wrong one, and the check of its swarm that must fail.
+EDITS = [
+    ("paxos", "            if ballot > promised:\n                self.save(ctx, request)\n", "", "agreement"),
+    ("raft", "ctx.save((term, voted_for))", "ctx.save((term, None))", "election-safety"),
+    ("raft", "if not self.has_entry(entry.index, entry.term):", "if True:", "committed-entries-stay"),
+    ("gossip", "theirs if self.is_later(theirs, ours) else ours", "theirs", "later-write-wins"),
+    (
+        "or-set",
+        "len(self.buffer), joined))\n",
+        "len(self.buffer), joined))\n        self.acknowledged[peer] = (session, len(self.buffer))\n",
+        "converges",
+    ),
+]
 
 
 class Models(InFolder):
@@ -33,6 +47,16 @@ class Models(InFolder):
                 known, mine = (json.loads(self.output(*command, "--case", case))["metrics"] for case in ("original", "mine"))
                 for measure in ("cost.messages", "cost.syncs"):
                     self.assertAlmostEqual(mine[measure], known[measure], delta=0.05 * known[measure])
+
+    def test_the_swarms_catch_textbook_bugs_with_their_default_seeds(self) -> None:
+        for index, (original, right, wrong, check) in enumerate(EDITS):
+            with self.subTest(original, check=check):
+                self.output("new", f"edit{index}", "--from", original, "--protocol-in", "python")
+                model = self.folder / f"edit{index}/protocol.py"
+                model.write_text(model.read_text(encoding="utf-8").replace(right, wrong), encoding="utf-8")
+                report = self.call("check", "--fail-fast", "--format=json", file=f"edit{index}/swarm.toml", status=1)
+                verdicts = {case["text"]: case["verdict"] for case in json.JSONDecoder().raw_decode(report)[0]["files"][0]["cases"]}
+                self.assertEqual(verdicts[check], "failed")
 
     def test_the_model_of_a_commit_pays_for_repairs_after_its_answer(self) -> None:
         self.output("new", "lossy", "--from", "two-phase-commit", "--protocol-in", "python")

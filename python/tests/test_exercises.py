@@ -25,7 +25,7 @@ SOLUTIONS = {
     "total-order": "total_order.py",
 }
 
-#: Two subtle mistakes in each solution: the right text, the wrong one, and the scenario and the check that catch it.
+#: Classic mistakes in each solution: the right text, the wrong one, and the scenario and the check that catch it.
 MISTAKES = {
     "broadcast": [
         ("ctx.save(message)", "ctx.append(message)", "3-crashes", "nothing-lost"),
@@ -38,14 +38,24 @@ MISTAKES = {
     "election": [
         ("self.votes.add(sender)", "self.votes.add(len(self.votes))", "3-partitions", "election-safety"),
         ("ctx.save((self.term, sender))", "ctx.save((self.term, None))", "4-all-faults", "election-safety"),
+        ("if message.term < self.term:", "if message.term < self.term and not isinstance(message, Vote):", "3-partitions", "election-safety"),
     ],
     "two-phase-commit": [
         ("ctx.save(decision)", "ctx.append(decision)", "3-crashes", "decisions-kept"),
         ("ctx.save(message)", "ctx.append(message)", "3-crashes", "termination"),
+        (
+            "self.vote(ctx, timer)",
+            "self.vote(ctx, timer) if ctx.now < 200 else self.apply(ctx, Decision(timer.transaction, False))",
+            "5-long-faults",
+            "atomic-agreement",
+        ),
     ],
     "paxos": [
         ("reverse=self.lowest_proposal", "reverse=True", "4-all-faults", "agreement"),
         ("if isinstance(record, Prepare | Accept)}", "if isinstance(record, Accept)}", "4-all-faults", "agreement"),
+        ("if isinstance(record, Prepare | Accept)}", "if isinstance(record, Prepare)}", "2-minority-down", "agreement"),
+        (" or answer.ballot != proposer.request.ballot", "", "3-network", "agreement"),
+        ("self.promised[key] = ballot  #", "isinstance(request, Prepare) and self.promised.update({key: ballot})  #", "2-minority-down", "agreement"),
     ],
     "total-order": [
         ("if message not in self.log:", "if message not in self.log[-1:]:", "2-loss", "no-duplication"),
@@ -129,7 +139,7 @@ class Points(WithExercise):
             self.assertIn("2 of 10 points", report)
             self.assertIn("undecided: not run", report)
         properties = ElementTree.parse(self.folder / "out.xml").findall("testsuite[@name='points']/properties/property")
-        self.assertEqual([entry.get("value") for entry in properties], ["2", "10", "2", "0", "0", "0"])
+        self.assertEqual([entry.get("value") for entry in properties], ["2", "10", "2", "0", "0", "0", "0"])
 
     def test_a_resolved_scenario_keeps_its_points_and_all_its_cases_must_hold(self) -> None:
         self.start("broadcast")
@@ -173,17 +183,49 @@ class Submissions(WithExercise):
         }
         for name, (source, _) in broken.items():
             self.put(f"in/{name}/protocol.py", source)
-        self.put("in/missing/other.py", starter)
+        self.put("in/missing/other.py", "class Other: pass")
         self.put("in/with space, 1/protocol.py", starter + "print('{')")
         self.put("in/z.py", starter)
         grades = self.grades("--junit=out.xml")
         points = {**dict.fromkeys([*broken, "missing"], 0), "with space, 1": 2, "z.py": 2}
         self.assertEqual({name: grade["points"] for name, grade in grades.items()}, points)
-        self.assertEqual(grades["missing"]["reason"], "there is no file in/missing/protocol.py")
+        self.assertEqual(grades["missing"]["reason"], "there is no file in/missing/protocol.py, and no class ReliableBroadcast in in/missing/other.py")
         for name, (_, reason) in broken.items():
             self.assertIn(reason, grades[name]["reason"])
         suites = ElementTree.parse(self.folder / "out.xml").getroot()
         self.assertEqual({suite.get("name"): int(suite[0][0].attrib["value"]) for suite in suites}, points)
+
+    def test_the_only_file_with_the_class_is_graded(self) -> None:
+        starter = self.start("broadcast")
+        files = ["zipped/my-broadcast/protocol.py", "zipped/__MACOSX/protocol.py", "__MACOSX/zipped/notes.txt", "renamed/mine.py"]
+        for file in [*files, "DAVE.PY", "two/first.py", "two/second.py", "kept/protocol.py", "kept/old.py"]:
+            self.put(f"in/{file}", starter)
+        grades = self.grades()
+        points = {name: grade["points"] for name, grade in grades.items()}
+        self.assertEqual(points, {"DAVE.PY": 2, "kept": 2, "renamed": 2, "two": 0, "zipped": 2})
+        self.assertIn("in/two/first.py, in/two/second.py", grades["two"]["reason"])
+        text = self.call("check", "--submissions=in", "--seeds=1", file="task/ladder", status=1)
+        self.assertEqual((text.count("several could be meant"), text.count("note: grading in/renamed/mine.py")), (1, 1))
+
+    def test_a_grade_depends_only_on_the_submission(self) -> None:
+        starter = self.start("broadcast")
+        self.put("in/bob.py", starter + "from queue import Queue")
+        self.put("in/queue.py", starter)
+        self.put("in/sharing.py", "import array; SEEN = array.array('i')\n" + starter.replace("ctx.reply(", "SEEN.append(1); ctx.reply("))
+        # No file can grow, as on a full disk.
+        command = ["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh", quorate.executable(), *self.GRADE, "--allow-programs"]
+        ended = subprocess.run([*command, "--format=csv"], cwd=self.folder, capture_output=True, text=True, check=False)
+        self.assertRegex(ended.stdout, "\nbob.py,2,2,2,\nqueue.py,2,2,2,\nsharing.py,0,2,0,.*an object that all nodes share")
+
+    def test_points_are_printed_as_soon_as_they_are_known(self) -> None:
+        starter = self.start("broadcast")
+        self.put("in/a.py", starter)
+        self.put("in/b.py", "import threading; threading.Event().wait()")
+        command = [quorate.executable(), *self.GRADE, "--allow-programs", "--threads=1"]
+        with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as grading:
+            first_line = grading.stderr and grading.stderr.readline()
+            grading.kill()
+        self.assertEqual(first_line, "a.py: 2 of 2 points\n")
 
     def test_the_time_limit_ends_an_import(self) -> None:
         self.start("broadcast")

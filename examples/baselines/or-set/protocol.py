@@ -62,6 +62,7 @@ def insertion_wins(nodes: dict[int, "OrSet"], down: dict[int, "OrSet"]) -> None:
         inserted: dict[Dot, int] = {}
         removed: dict[int, set[Dot]] = {}
         for dot in node.state.context:
+            assert dot in history, f"node {number} knows the update {dot}, which its own replica has lost"
             request, observed = history[dot]
             if isinstance(request, Insert):
                 inserted[dot] = request.element

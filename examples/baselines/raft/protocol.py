@@ -73,11 +73,26 @@ def election_safety(nodes: dict[int, "Raft"], down: dict[int, "Raft"]) -> None:
     assert len(terms) == len(set(terms)), f"the leaders have the terms {terms}"
 
 
+def committed_entries_stay(nodes: dict[int, "Raft"], down: dict[int, "Raft"]) -> None:
+    """A committed entry is in the log of every server that could win an election."""
+    servers = nodes | down
+    number, node = max(servers.items(), key=lambda item: item[1].commit_index)
+    for other, server in servers.items():
+        assert server.commit_index < len(server.log), f"the committed entry {server.commit_index} is gone from n{other}'s log"
+    entry = node.log[node.commit_index]
+    last_entries = {other: (server.log[-1].term, server.log[-1].index) for other, server in servers.items()}
+    majority_last = sorted(last_entries.values())[len(servers) // 2]
+    for other, server in servers.items():
+        if last_entries[other] >= majority_last:
+            assert server.has_entry(entry.index, entry.term), f"n{number} has committed {entry}, but n{other} could win without it"
+
+
 def leader_completeness(nodes: dict[int, "Raft"]) -> None:
     """A leader has the entries that were committed up to its term."""
     for leader in (node for node in nodes.values() if node.role == "leader"):
-        for entry in (node.log[node.commit_index] for node in nodes.values() if node.term <= leader.term):
-            assert leader.has_entry(entry.index, entry.term), f"the leader of term {leader.term} lacks {entry}"
+        for node in (node for node in nodes.values() if node.term <= leader.term):
+            for entry in node.log[node.commit_index : node.commit_index + 1]:
+                assert leader.has_entry(entry.index, entry.term), f"the leader of term {leader.term} lacks {entry}"
 
 
 def state_machine_safety(nodes: dict[int, "Raft"], down: dict[int, "Raft"]) -> None:
@@ -98,7 +113,7 @@ class Raft(Actor):
     vote_by_length = mistake("A voter compares logs by length, and ignores terms.", caught_by="leader-completeness")
     elected = Fact("became the leader in term {term}", leadership="begins")
     deposed = Fact("stepped down", leadership="ends")
-    invariants = (election_safety, leader_completeness, state_machine_safety)
+    invariants = (election_safety, leader_completeness, committed_entries_stay, state_machine_safety)
     heartbeat_kinds = (Heartbeat, HeartbeatAnswer)
 
     def on_start(self, ctx: Context) -> None:
@@ -174,7 +189,8 @@ class Raft(Actor):
         self.votes = set()
         self.save_term_and_vote(ctx, self.term + 1, ctx.node)
         self.reset_election_timer(ctx)
-        ctx.multicast(range(ctx.nodes), RequestVote(self.term, self.log[-1].term, self.log[-1].index))
+        ctx.multicast(ctx.others, RequestVote(self.term, self.log[-1].term, self.log[-1].index))
+        ctx.send(ctx.node, Vote(self.term, True))  # Its own vote counts once it is on disk.
 
     def handle_request_vote(self, ctx: Context, candidate: int, request: RequestVote) -> None:
         last = self.log[-1]

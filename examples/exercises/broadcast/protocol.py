@@ -3,6 +3,10 @@
 This node sends each message once, and keeps nothing on disk.
 1. The network loses messages. Have them confirmed, and send them again with a timer.
 2. Nodes crash. Use `ctx.save` and `on_recover`.
+
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
+last for minutes. Every crashed node restarts, and clients do not retry.
+Finish all work within two seconds of the last fault or request. Without faults, send at most 60 messages per broadcast in all.
 """
 
 from dataclasses import dataclass

@@ -4,7 +4,10 @@ This node declares itself the leader of the next term when it hears no heartbeat
 1. Let it ask for votes, and lead only with those of a majority. A node votes once in each term.
 2. Nodes crash. What must a node `ctx.save` before it votes?
 
-Keep `self.role` and `self.term`, which checks.py reads, and announce both facts, by which a scenario finds the leader.
+checks.py reads `self.term`, and whether `self.role` is "leader". Announce both facts, by which a scenario finds the leader.
+
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
+last for minutes. One scenario leaves a node down. Elect a leader within two seconds of the last fault.
 """
 
 from dataclasses import dataclass

@@ -7,6 +7,10 @@ This node decides the first value that it hears of, so two proposals at once bre
 4. Nodes crash. What must a node `ctx.save`? It must never use a ballot twice.
 
 A crash can keep a record and lose the `ctx.decide` after it, so repeat that in `on_recover`.
+
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
+last for minutes. Every crashed node restarts, and clients do not retry.
+Finish all work within two seconds of the last fault or request.
 """
 
 from dataclasses import dataclass

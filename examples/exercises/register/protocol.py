@@ -4,6 +4,10 @@ This node answers from its own copy, and tells the others afterwards.
 1. Give each value a version. Let a write ask a majority for their versions, and then store a higher one on a majority.
 2. Let a read ask a majority. Is it enough to return the newest value that it finds?
 3. Messages get lost, and nodes crash. Ask again with a timer, and use `ctx.save` and `on_recover`.
+
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
+last for minutes. Every crashed node restarts, and clients do not retry.
+Finish all work within two seconds of the last fault or request.
 """
 
 from dataclasses import dataclass

@@ -6,6 +6,10 @@ This node delivers the messages in the order in which they arrive, which differs
 3. Nodes crash, also the sequencer, but each restarts. What must be on disk before a delivery, and before a reply?
 
 A node may repeat a `ctx.deliver` with the same position. A crash can keep a record and lose the delivery after it.
+
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
+last for minutes. Every crashed node restarts, and clients do not retry.
+Finish all work within two seconds of the last fault or request.
 """
 
 from dataclasses import dataclass

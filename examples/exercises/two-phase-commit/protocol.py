@@ -5,7 +5,11 @@ The node that a client asks is the coordinator. This one commits without waiting
 2. Messages get lost. Who may abort after a timeout, and who must ask? A client waits for one second.
 3. Nodes crash. What must a node `ctx.save` before it votes, and the coordinator before it tells its decision?
 
-A crash can keep a record and lose the `ctx.commit` or `ctx.abort` after it, so repeat those in `on_recover`.
+A crash can keep a record and lose the `ctx.vote`, `ctx.commit` or `ctx.abort` after it, so repeat those in `on_recover`.
+
+The ladder has three to five nodes. A message usually takes up to 50 ms, but can arrive twice or a second late. A fault can
+last for minutes. Every crashed node restarts, and clients do not retry.
+Finish all work within two seconds of the last fault or request.
 """
 
 from dataclasses import dataclass
