@@ -101,7 +101,7 @@ class Release:
         try:
             if file.parent.name == "tables":
                 self.check_table(file, result)
-            elif re.search(r"^skip = true", file.read_text(), re.MULTILINE):
+            elif file.parent.name == "classic" or re.search(r"^skip = true", file.read_text(), re.MULTILINE):
                 run((HELD,), self.new, "validate", file)
                 result.counts["scenarios too large to run"] += 1
             else:

@@ -19,7 +19,7 @@ SCENARIOS = ROOT / "scenarios"
 
 def read_scenarios():
     for path in sorted(SCENARIOS.glob("*/*.toml")):
-        if path.parent.name != "tables":
+        if path.parent.name not in ("tables", "classic"):
             text = path.read_text(encoding="utf-8")
             keys = tomllib.loads(text)
             name = f"{path.parent.name}/{path.stem}"

@@ -129,9 +129,15 @@ fn remove_active(features: &mut Vec<Feature>, entry: &Entry, swarm: &Plan, seed:
     features.retain(|feature| !(feature.is_active)(&run));
 }
 
+/// As in `.ci/run`.
+fn is_left_to_the_soak(file: &str) -> bool {
+    let repeats_stress_swarm = file.starts_with("crdt/") || file.starts_with("gossip/");
+    file.ends_with("recovery-cost-swarm.toml") || repeats_stress_swarm && file.ends_with("cost-swarm.toml")
+}
+
 fn swarms_of(entry: &Entry) -> Vec<Plan> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
-    let files = entry.scenarios.iter().filter(|file| file.ends_with("swarm.toml"));
+    let files = entry.scenarios.iter().filter(|file| file.ends_with("swarm.toml") && !is_left_to_the_soak(file));
     let swarms = files.map(|file| parse_valid(std::fs::read(folder.join(file)).expect("a listed scenario exists")));
     swarms.filter(|swarm| swarm.protocol.name == entry.name && !swarm.ci.skip).collect()
 }
@@ -161,6 +167,15 @@ fn every_feature_is_active_in_a_swarm() {
         gaps.extend((!unreached.is_empty()).then(|| format!("{}: {}", protocol.name, unreached.join(", "))));
     }
     assert!(gaps.is_empty(), "no seed that CI runs of a swarm has these; draw them in a new swarm:\n{}", gaps.join("\n"));
+}
+
+#[test]
+fn every_protocol_has_a_check_of_cost() {
+    let registry = quorate_protocols::registry::builtin();
+    for protocol in registry.iter().filter(|protocol| FAMILIES.contains(&protocol.family)) {
+        let entry = find_entry(&registry, protocol.name).expect("the registry has its own protocols");
+        assert!(!entry.declared.cost_checks.is_empty(), "{}", protocol.name);
+    }
 }
 
 #[test]
