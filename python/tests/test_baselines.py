@@ -58,6 +58,27 @@ class Models(InFolder):
                 verdicts = {case["text"]: case["verdict"] for case in json.JSONDecoder().raw_decode(report)[0]["files"][0]["cases"]}
                 self.assertEqual(verdicts[check], "failed")
 
+    def mean_of_mine(self, name: str, metric: str, *settings: str) -> float:
+        command = ["run", f"{name}/scenario.toml", "--allow-programs", "--case=mine", "--seeds=5", "--format=json", "--set=expect={}"]
+        return json.loads(self.output(*command, *(f"--set={setting}" for setting in settings)))["metrics"][metric]["mean"]
+
+    def test_a_candidate_keeps_the_timeout_that_it_sets(self) -> None:
+        self.output("new", "hasty", "--from", "raft", "--protocol-in", "python")
+        settings = ["election-min=150ms", "election-max=155ms", "network.latency=7.5ms", "faults.0.at=6s", "duration=14s"]
+        settings += ["faults.0.for=7s", "heartbeat=75ms", "workload={}"]
+        model = self.folder / "hasty/protocol.py"
+        start, election, rest = model.read_text(encoding="utf-8").partition("def start_election")
+        rest = rest.replace("self.reset_election_timer(ctx)", 'ctx.set_timer("election", 0.023, 0.046)', 1)
+        model.write_text(start + election + rest, encoding="utf-8")
+        self.assertLess(self.mean_of_mine("hasty", "failover.leader", *settings), 0.3)
+
+    def test_the_model_of_gossip_needs_the_textbook_rounds(self) -> None:
+        self.output("new", "rounds", "--from", "gossip", "--protocol-in", "python")
+        settings = ["nodes=64", "faults=[]", "until=converged", "workload={updates={at='10ms',from=0}}"]
+        settings += [f"cases.mine.protocol.rounds.{option}" for option in ("mode=push", "start=together")]
+        # log2(n) + ln(n) + 1.18
+        self.assertAlmostEqual(self.mean_of_mine("rounds", "convergence.rounds", *settings), 11.3, delta=1.5)
+
     def test_the_model_of_a_commit_pays_for_repairs_after_its_answer(self) -> None:
         self.output("new", "lossy", "--from", "two-phase-commit", "--protocol-in", "python")
         settings = ["faults=[]", "expect={}", "network.loss=0.2", "duration=60s", "cases.mine.workload.updates.every=1s"]
