@@ -37,7 +37,7 @@ class ReliableBroadcast(Actor):
         if isinstance(message, Spread):
             self.deliver(ctx, message.message)
             ctx.send(sender, Received(message.message))
-        self.lacking[message.message].discard(sender)
+        self.lacking.get(message.message, set()).discard(sender)
 
     def deliver(self, ctx: Context, message: int) -> None:
         if message not in self.lacking:

@@ -48,13 +48,13 @@ class Models(InFolder):
                 for measure in ("cost.messages", "cost.syncs"):
                     self.assertAlmostEqual(mine[measure], known[measure], delta=0.05 * known[measure])
 
-    def test_the_swarms_catch_textbook_bugs_with_their_default_seeds(self) -> None:
+    def test_the_swarms_catch_textbook_bugs_in_their_first_seeds(self) -> None:
         for index, (original, right, wrong, check) in enumerate(EDITS):
             with self.subTest(original, check=check):
                 self.output("new", f"edit{index}", "--from", original, "--protocol-in", "python")
                 model = self.folder / f"edit{index}/protocol.py"
                 model.write_text(model.read_text(encoding="utf-8").replace(right, wrong), encoding="utf-8")
-                report = self.call("check", "--fail-fast", "--format=json", file=f"edit{index}/swarm.toml", status=1)
+                report = self.call("check", "--seeds=10", "--format=json", file=f"edit{index}/swarm.toml", status=1)
                 verdicts = {case["text"]: case["verdict"] for case in json.JSONDecoder().raw_decode(report)[0]["files"][0]["cases"]}
                 self.assertEqual(verdicts[check], "failed")
 

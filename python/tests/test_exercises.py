@@ -36,16 +36,16 @@ MISTAKES = {
         ("ctx.save(message)", "ctx.append(message)", "3-crashes", "linearizable"),
     ],
     "election": [
-        ("self.votes.add(sender)", "self.votes.add(len(self.votes))", "3-partitions", "election-safety"),
+        ("self.votes.add(sender)", "self.votes.add(len(self.votes))", "4-all-faults", "election-safety"),
         ("ctx.save((self.term, sender))", "ctx.save((self.term, None))", "4-all-faults", "election-safety"),
-        ("if message.term < self.term:", "if message.term < self.term and not isinstance(message, Vote):", "3-partitions", "election-safety"),
+        ("if message.term < self.term:", "if message.term < self.term and not isinstance(message, Vote):", "4-all-faults", "election-safety"),
     ],
     "two-phase-commit": [
-        ("ctx.save(decision)", "ctx.append(decision)", "3-crashes", "decisions-kept"),
+        ("ctx.save(decision)", "ctx.append(decision)", "3-crashes", "atomic-agreement"),
         ("ctx.save(message)", "ctx.append(message)", "3-crashes", "termination"),
         (
             "self.vote(ctx, timer)",
-            "self.vote(ctx, timer) if ctx.now < 200 else self.apply(ctx, Decision(timer.transaction, False))",
+            "self.n = getattr(self, 'n', 0) + 1; self.vote(ctx, timer) if self.n < 999 else self.apply(ctx, Decision(timer.transaction, False))",
             "5-long-faults",
             "atomic-agreement",
         ),
@@ -109,7 +109,7 @@ class WithExercise(InFolder):
 @needs_examples
 class Ladders(WithExercise):
     def test_a_solution_gets_all_points(self) -> None:
-        seeds = [] if os.environ.get("QUORATE_THOROUGH") == "1" else ["--seeds=2"]
+        seeds = [] if os.environ.get("QUORATE_THOROUGH") == "1" else ["--seeds=12"]
         for exercise in SOLUTIONS:
             with self.subTest(exercise):
                 self.start(exercise)

@@ -76,7 +76,9 @@ pub(crate) const VALIDATE_ALL: [&str; 2] = ["validate", "scenarios"];
 
 #[test]
 fn every_scenario_and_every_table_validates() {
-    let files: Vec<String> = [sample(4, scenarios()), sample(1, tables())].concat().iter().map(|name| scenario(name)).collect();
+    let classic = ["commit", "consensus", "crdt", "epidemic", "order"].map(|family| format!("classic/{family}-swarm.toml"));
+    let names = [sample(4, scenarios()), sample(1, tables()), classic.to_vec()].concat();
+    let files: Vec<String> = names.iter().map(|name| scenario(name)).collect();
     let validate_files: Vec<&str> = ["validate"].into_iter().chain(files.iter().map(String::as_str)).collect();
     let output = run(effort(&validate_files[..], &VALIDATE_ALL));
     check(&output, 0, &[]);
