@@ -9,6 +9,7 @@ SOURCE = """
     class Node(Actor):
         offers, guarantees = "register", ()
         def on_start(self, ctx): self.waiting = {}
+        def on_recover(self, ctx, records): pass
         def on_request(self, ctx, request):
             self.waiting[request.id] = request
             padding = ""

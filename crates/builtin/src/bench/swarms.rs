@@ -19,8 +19,12 @@ struct Swarm {
 
 /// With `quick`, one seed of the first swarm in each folder.
 pub(super) fn measure(quick: bool) -> Result<Value, String> {
-    let mut files: Vec<&str> =
-        crate::BUNDLE.files.iter().map(|(name, _)| *name).filter(|name| name.ends_with("swarm.toml")).collect();
+    let mut files: Vec<&str> = crate::BUNDLE
+        .files
+        .iter()
+        .map(|(name, _)| *name)
+        .filter(|name| name.ends_with("swarm.toml") && !name.starts_with("classic/"))
+        .collect();
     files.dedup_by(|one, other| quick && one.split('/').next() == other.split('/').next());
     let seed_count = if quick { 1 } else { SEED_COUNT };
     let swarms = files.into_iter().map(|file| measure_swarm(file, seed_count)).collect::<Result<Vec<_>, _>>()?;
