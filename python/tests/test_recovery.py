@@ -56,6 +56,7 @@ class BackToNormal(InFolder):
             ({"faults": [{"at": "3s", "for": "100ms", "crash": 0}]}, "end the faults earlier"),
             ({"faults": [{"at": "1s", "partition": {"isolate": 0}}]}, 'end it with "for"'),
             ({"workload": {"clients": [{**CLIENTS, "until": "2s"}]}}, "let the clients run longer"),
+            ({"workload": {}}, "add clients"),
         ]
         for keys, advice in cases:
             with self.subTest(advice):

@@ -120,6 +120,9 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Finding {
         }
         return Finding::undecided(format!("too few operations begin from {start} on; let the clients run longer"));
     }
+    if outcome.operations.is_empty() && quarter.messages + normal.messages == 0 {
+        return Finding::undecided(format!("no node sends a message from {start} on; add clients"));
+    }
     match quarter.excess_over(&normal, setup.faults.is_empty()) {
         Some((name, value, normal)) => {
             Finding::violated(format!("{name} from {start} on: {value}, against {normal} {other}")).at(start)
