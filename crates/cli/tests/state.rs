@@ -276,6 +276,14 @@ fn a_step_chooses_one_message_also_of_a_recorded_run() {
 }
 
 #[test]
+fn a_counterexample_names_the_message_that_overtook_another() {
+    let scenario = "schema = 2\nname = 'isis'\nprotocol = 'isis-broadcast'\nnodes = 2\nduration = '5s'\nexpect.f = 'fifo-order'\n\
+        workload.updates = { at = '1s', from = 0, count = 2, every = '1ms' }";
+    let story = TestFolder::with("s.toml", scenario).run(&words("explore s.toml --timers 0 --crashes 0")).stdout;
+    assert_contains(&collapse_whitespace(&story), &["overtaken by data (n0#2"]);
+}
+
+#[test]
 fn a_long_story_keeps_a_rare_fact_from_its_middle() {
     let rest = "first-leader = 0\nfaults = [{ at = '1s', crash = 0 }]\nexpect.quiet = 'messages.total <= 1'\n\
         workload.updates = { at = '500ms', from = 1, every = '50ms', count = 45 }";

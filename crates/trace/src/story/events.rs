@@ -210,12 +210,24 @@ impl Narrator<'_> {
         };
         let overtaken = trace.events[..receive].iter().rev().take(OVERTAKING_EVENTS_MAX).find(is_overtaken);
         remarks.extend(overtaken.map(|earlier| format!("which overtook {}", describe_message(trace, earlier))));
+        let overtaking = self.causes.contains(&receive).then(|| self.untold_overtaking(receive, send)).flatten();
+        remarks.extend(overtaking.map(|later| format!("overtaken by {}", describe_message(trace, later))));
         let age = event.at.since(send.at);
         remarks.extend((age > self.late_threshold).then(|| format!("sent {} earlier", format_rounded_duration(age))));
         let remarks = if remarks.is_empty() { String::new() } else { format!(", {}", join_names(remarks.into_iter())) };
         // A message with a remark may be the cause of it all.
         let message = if has_fields || !remarks.is_empty() { describe_message(trace, send) } else { name_message(trace, send) };
         Some(format!("{message} from {from}{remarks}"))
+    }
+
+    /// A later message of the same sender that arrived before this one, and whose arrival the story does not tell.
+    fn untold_overtaking(&self, receive: usize, send: &TraceEvent) -> Option<&TraceEvent> {
+        let events = &self.trace.events;
+        let is_receipt = |index: &usize| events[*index].node == events[receive].node && sender_of(self.trace, *index).is_some();
+        let is_untold = |index: &usize| !self.told_handlers.contains(index) && !self.causes.contains(index);
+        let receipts = (0..receive).rev().take(OVERTAKING_EVENTS_MAX).filter(is_receipt).filter(is_untold);
+        let mut sends = receipts.filter_map(|index| Some(&events[events[index].cause? as usize]));
+        sends.find(|later| matches!(later.kind, TraceEventKind::Send { .. }) && later.node == send.node && later.at > send.at)
     }
 
     fn request_sentence(&mut self, event: &TraceEvent, to: NodeId) -> String {
