@@ -3,10 +3,12 @@
 use super::monitor::GROWTH_DIVISOR;
 use super::{Block, ChainMonitor, ChainOptions};
 use crate::common::{BlockFate, CONFIRMATION_TIME, Conditions, confirmation_time};
+use quorate::internal::note_omission;
 use quorate::judge::FALSE_ALARM_RATE;
 use quorate::liveness::UNANSWERED_OPERATIONS;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
+use quorate_engine::internal::{Limit, Omission};
 use quorate_engine::outcome::Outcome;
 
 pub(crate) const COMMON_PREFIX: CheckInfo =
@@ -151,4 +153,11 @@ pub(crate) fn measure_chains(
     /// Share of the best chain that the attacker and byzantine nodes produced
     share!("chain.attacker_share", ratio(best.chain().filter(|block| !chains.is_honest(block)).count() as u64, height));
     shared!(UNANSWERED_OPERATIONS, unanswered_count);
+}
+
+/// A chain grows with or without transactions, so these metrics depend on the duration.
+pub(crate) fn note_empty_blocks(report: &mut Report) {
+    for metric in ["cost.messages", "cost.bytes", "cost.syncs", "convergence.time", "convergence.rounds"] {
+        note_omission(report, metric, Some(Omission::Limit(Limit::StateMovesOn)));
+    }
 }

@@ -3,17 +3,17 @@
 use super::checks::{ACCOUNTABLE_SAFETY, FINALITY_ADVANCES, HONEST_NOT_SLASHED, convict, find_unproven_finality};
 use super::{Options, Validator};
 use crate::chain::BEST_CHAIN;
-use crate::chain::report::{CHAIN_GROWTH, CHAIN_METRICS, CHAIN_QUALITY, COMMON_PREFIX, Chains, VALID_CHAIN, measure_chains};
+use crate::chain::report::{
+    CHAIN_GROWTH, CHAIN_METRICS, CHAIN_QUALITY, COMMON_PREFIX, Chains, VALID_CHAIN, measure_chains, note_empty_blocks,
+};
 use crate::common::{BlockFate, CONFIRMED_ANSWERS, Conditions, blocks_as_json, check_answers};
 use crate::stakes::few_liars;
-use quorate::internal::note_omission;
 use quorate::liveness::count_unanswered;
 use quorate::measurements::ratio;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::{Limit, Omission};
 
 /// Leaders by stake, with Casper FFG and slashing.
 pub const PROOF_OF_STAKE: Protocol = Protocol::on_shared_engine::<Validator>();
@@ -93,10 +93,7 @@ impl Declaration for Validator {
         ]);
 
         report.add_metrics(measure(run, report, &chains, &fates));
-        // Each slot has a block, with or without transactions.
-        for metric in ["cost.messages", "cost.bytes", "cost.syncs", "convergence.time", "convergence.rounds"] {
-            note_omission(report, metric, Some(Omission::Limit(Limit::StateMovesOn)));
-        }
+        note_empty_blocks(report);
         report.evidence = run.details_if_requested(|| blocks_as_json(&fates, conditions));
     }
 }

@@ -1,7 +1,9 @@
 //! The registry entry and the report of proof of work.
 
 use super::{Miner, Options};
-use crate::chain::report::{CHAIN_GROWTH, CHAIN_METRICS, CHAIN_QUALITY, COMMON_PREFIX, Chains, VALID_CHAIN, measure_chains};
+use crate::chain::report::{
+    CHAIN_GROWTH, CHAIN_METRICS, CHAIN_QUALITY, COMMON_PREFIX, Chains, VALID_CHAIN, measure_chains, note_empty_blocks,
+};
 use crate::chain::seal::Work;
 use crate::chain::{BEST_CHAIN, Block, ChainMonitor, Fact};
 use crate::common::{BlockFate, CONFIRMED_ANSWERS, Conditions, RACE_METRICS, blocks_as_json, check_answers, measure_races};
@@ -96,6 +98,7 @@ impl Declaration for Miner {
         ]);
 
         report.add_metrics(measure(run, report, &chains, &fates));
+        note_empty_blocks(report);
         report.evidence = run.details_if_requested(|| blocks_as_json(&fates, conditions));
     }
 }
