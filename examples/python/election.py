@@ -35,6 +35,7 @@ class Election(Actor):
     timeout = duration(0.15, "A node waits between one and two of these for a heartbeat.", low=0.001)
     elected = Fact("became the leader in term {term}", leadership="begins")
     stepped_down = Fact("stepped down", leadership="ends")
+    quorum_of_leader = "majority"
     invariants = (one_leader_per_term,)
     eventually = (all_follow_one_leader,)
 

@@ -112,6 +112,7 @@ class Declaration:
             "messages": distinct([kind_name(kind) for kind in messages], "kinds of message"),
             "heartbeats": [kind_name(kind) for kind in heartbeats],
             "is_quiescent": actor.quiescent_protocol,
+            "leader_quorum": actor.quorum_of_leader,
             "aimed_message_count": len(own_messages or messages),
             "facts": [{"name": dashed(name), "story": fact.story, "leadership": fact.leadership} for name, fact in facts.items()],
             "metrics": [{"name": f"own.{name.lower()}", **vars(metric)} for name, metric in metrics.items()],
@@ -158,6 +159,8 @@ class Declaration:
                 raise Invalid(f"{needless} has no effect without a method replicated_state")
         if not isinstance(self.actor.quiescent_protocol, bool | None):
             raise Invalid(f"quiescent_protocol must be True or False, not {self.actor.quiescent_protocol!r}")
+        if self.actor.quorum_of_leader not in (None, "majority", "none"):
+            raise Invalid(f'quorum_of_leader must be "majority" or "none", not {self.actor.quorum_of_leader!r}')
         if type(self.actor.handler_limit) not in (int, float) or not 0.1 <= self.actor.handler_limit <= 1e6:
             raise Invalid(f"handler_limit must be from 0.1 to 1,000,000 seconds, not {self.actor.handler_limit!r}")
         for actor in self.classes:

@@ -45,6 +45,8 @@ class Actor:
     #: Whether nodes send nothing but heartbeats while they have no work. Retries after an answer then count as the cost of updates.
     #: None is the same as False.
     quiescent_protocol: ClassVar[bool | None] = None
+    #: The nodes that a leader must reach in order to serve: "majority" or "none". It decides when a run is without a leader.
+    quorum_of_leader: ClassVar[str | None] = None
     #: The attributes that measures can read and `[initial]` can set. A method `on_initial(ctx)` is called after they are set.
     declared_state: ClassVar[Sequence[str]]
     #: The class of the nodes of each role in the scenario's `[roles]`. Any other node is an object of this class.

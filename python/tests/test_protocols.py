@@ -220,6 +220,23 @@ class Invariants(unittest.TestCase):
 
         self.assertEqual(quorate.run(scenario(), protocol=Idle)["metrics"]["leader.longest_gap"], 1)
 
+    def test_a_leader_needs_only_the_quorum_that_its_class_declares(self) -> None:
+        class Fixed(quorate.Actor):
+            quorum_of_leader = "none"
+            elected = quorate.Fact("leads", leadership="begins")
+
+            def on_start(self, ctx: quorate.Context) -> None:
+                if ctx.node == 0:
+                    ctx.fact(self.elected)
+
+        class Elected(Fixed):
+            quorum_of_leader = "majority"
+
+        alone = scenario(faults=[{"at": "250ms", "for": "500ms", "crash": [1, 2]}])
+        for protocol, expected in [(Fixed, [None, 0]), (Elected, [0.5, 0.5])]:
+            metrics = quorate.run(alone, protocol=protocol)["metrics"]
+            self.assertEqual([metrics["failover.leader"], metrics["leader.longest_gap"]], expected)
+
     def test_a_passing_violation_is_found_by_a_run_and_by_a_search(self) -> None:
         wrong: dict[str, Any] = {"protocol": protocols.Token, "set": {"variant": "keeps-it"}}
         self.assertRegex(failures(quorate.run(scenario(), **wrong))["one-token"], "^at 101ms on n1: one_token returned False")

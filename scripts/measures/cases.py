@@ -10,6 +10,7 @@ from random import Random
 from typing import Any
 
 from .events import Evaluator
+from .failover import Quorum
 from .headlines import headline_measures
 from .metrics import general_metrics
 from .random_measures import RandomMeasures
@@ -26,6 +27,23 @@ INVALID_INPUT = 2
 VERDICTS = (0, 1, 3)
 # The list of protocols does not say which have a leader. Those with one of these facts do.
 ANNOUNCEMENTS = ("elected", "leads", "primary", "sequences")
+# Nor does it say what a leader needs.
+WITHOUT_QUORUM = (
+    "bully",
+    "chatty-worker",
+    "payments",
+    "primary-backup",
+    "register",
+    "replicated-lock",
+    "ring-election",
+)
+WITH_OWN_VOTERS = ("raft-lock", "policy-rollout", "global-coordinator")
+WITH_SILENT_CHANGES = (
+    "chained-hotstuff",
+    "hotstuff",
+    "moving-sequencer",
+    "token-ring",
+)
 
 
 class Unsuitable(Exception):
@@ -110,18 +128,35 @@ def trace(quorate: str, random: Random, listed: Json, file: Path) -> tuple[Json,
     return scenario, tables
 
 
-def leader_quorum(scenario: Json) -> int | None:
-    options = scenario["protocol"].get("multi-paxos", {})
+def leader_quorum(scenario: Json) -> Quorum | None:
+    """`None` if the tables do not say which nodes vote, or when a leader gives way."""
+    [(protocol, options)] = scenario["protocol"].items()
+    if protocol in WITH_SILENT_CHANGES:
+        return None
+    if protocol in WITHOUT_QUORUM or options.get("takeover") == "none":
+        return "none"
+    if protocol == "pbft":
+        nodes: int = scenario["nodes"]
+        is_too_small = options.get("variant") == "quorum-too-small"
+        return max(nodes // 3 * 2, 1) if is_too_small else nodes - (nodes - 1) // 3
+    has_changes = scenario["workload"].get("changes") or "leave" in json.dumps(scenario["faults"])
+    if has_changes or protocol in WITH_OWN_VOTERS or options.get("members") or options.get("learners"):
+        return None
+    if protocol != "multi-paxos":
+        return "majority"
     quorum = options.get("phase-2-quorum") or options.get("quorum")
     if isinstance(quorum, dict):
         raise Unsuitable("the seed draws the quorum")
-    return int(quorum) if quorum else None
+    return int(quorum or scenario["nodes"] // 2 + 1)
 
 
 def compare_headlines(
     scenario: Json, report: Json, evaluator: Evaluator, traffic: Traffic, outcome: Outcome
 ) -> None:
-    for metric, value in headline_measures(evaluator, traffic, leader_quorum(scenario)).items():
+    quorum = leader_quorum(scenario)
+    for metric, value in headline_measures(evaluator, traffic, quorum or "majority").items():
+        if quorum is None and metric == "failover.leader":
+            continue
         # A commit protocol times its transactions from facts, whose fields the tables lack.
         if outcome.family == "commit" and metric.startswith(("propagation.", "catchup.")):
             continue

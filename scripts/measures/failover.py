@@ -1,12 +1,15 @@
 """`failover.time` and `failover.leader`: see "Failover" in docs/headlines.md."""
 
-from dataclasses import dataclass
+from typing import Literal
 
 from .connectivity import Connectivity, Network
 from .tables import MISSING, REPAIRS, Fact, Fault, Operation, Tables
 from .values import NEVER
 
 ENDS = ("usual-speed", "usual-disk-speed", "room-on-disk", "usual-drift", "honest")
+
+# The nodes that a leader must reach, itself included.
+Quorum = int | Literal["majority", "none"]
 
 
 def fault_times(tables: Tables) -> list[int]:
@@ -74,19 +77,13 @@ def interruptions(tables: Tables) -> list[float]:
     return [service.outage_before(index) for index in later]
 
 
-@dataclass
-class Claim:
-    term: int
-    # The running nodes that were linked to the node at its announcement, with itself.
-    followers: int
-
-
 class Leadership:
-    def __init__(self, tables: Tables, quorum: int | None) -> None:
+    def __init__(self, tables: Tables, quorum: Quorum) -> None:
         self.quorum = quorum
         self.network = Network(tables)
         self.connected = self.network.connected()
-        self.claims: dict[int, Claim] = {}
+        # The term of each node that says that it leads.
+        self.claims: dict[int, int] = {}
 
     def apply(self, row: Fact | Fault) -> None:
         if isinstance(row, Fault):
@@ -95,33 +92,31 @@ class Leadership:
         match row:
             case Fact(leadership="begins"):
                 self.announce(row.node, row.term)
-            case Fact(leadership="ends") | Fault(kind="crash"):
+            case Fact(leadership="ends") | Fact(kind="suspects") | Fault(kind="crash"):
                 self.claims.pop(row.node, None)
 
     def announce(self, node: int, term: int) -> None:
         if node in self.connected:
             self.claims = {
-                other: claim
-                for other, claim in self.claims.items()
-                if other not in self.connected or claim.term > term
+                other: other_term
+                for other, other_term in self.claims.items()
+                if other not in self.connected or other_term > term
             }
-        self.claims[node] = Claim(term, len(self.network.linked(node)))
+        self.claims[node] = term
 
     def has_leader(self) -> bool:
-        majority = len(self.network.members) // 2 + 1
-        if self.quorum and self.quorum != majority:
-            running = self.network.running.intersection(self.claims)
-            return any(len(self.network.linked(node)) >= self.quorum for node in running)
-        return any(
-            len(self.network.linked(node)) >= min(majority, claim.followers)
-            for node, claim in self.claims.items()
-            if node in self.connected
-        )
+        if self.quorum == "none":
+            return not self.connected.isdisjoint(self.claims)
+        needed = len(self.network.members) // 2 + 1 if self.quorum == "majority" else self.quorum
+        running = self.network.running.intersection(self.claims)
+        return any(len(self.network.linked(node)) >= needed for node in running)
 
 
-def times_without_leader(tables: Tables, quorum: int | None) -> list[float]:
+def times_without_leader(tables: Tables, quorum: Quorum) -> list[float]:
     leadership = Leadership(tables, quorum)
-    rows: list[Fact | Fault] = [*(f for f in tables.facts if f.leadership), *tables.faults]
+    # A primary of PBFT that suspects its own view has given it up.
+    facts = [fact for fact in tables.facts if fact.leadership or fact.kind == "suspects"]
+    rows: list[Fact | Fault] = [*facts, *tables.faults]
     times: list[float] = []
     lost_ns, has_ever_had_leader, has_fault = None, False, False
     for row in sorted(rows, key=lambda row: row.seq):

@@ -5,7 +5,7 @@ from itertools import pairwise
 
 from .connectivity import Connectivity
 from .events import Evaluator, Measure, summarise
-from .failover import interruptions, times_without_leader
+from .failover import Quorum, interruptions, times_without_leader
 from .tables import REPAIRS, SECOND, Tables
 from .traffic import IDLE, READS, UNITS, UNREQUESTED, UPDATES, Purpose, Traffic, amount, kind_of
 from .values import NEVER, Value, Values, ratio, seconds_or_never
@@ -83,7 +83,7 @@ def propagation(evaluator: Evaluator) -> Values:
     }
 
 
-def headline_measures(evaluator: Evaluator, traffic: Traffic, leader_quorum: int | None) -> Values:
+def headline_measures(evaluator: Evaluator, traffic: Traffic, leader_quorum: Quorum) -> Values:
     tables = evaluator.tables
     return {
         **costs(tables, traffic),

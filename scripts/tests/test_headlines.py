@@ -36,7 +36,7 @@ def cluster(nodes: int, **rows: Any) -> Tables:
 class Headlines(unittest.TestCase):
     def check(self, tables: Tables, expected: dict[str, float | None]) -> None:
         traffic = Traffic(tables, {"beat"}, is_quiescent=False)
-        values = headline_measures(Evaluator(tables), traffic, leader_quorum=None)
+        values = headline_measures(Evaluator(tables), traffic, leader_quorum="majority")
         self.assertEqual({name: values[name] for name in expected}, expected)
 
     def test_links_connect_through_running_nodes(self) -> None:

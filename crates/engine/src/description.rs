@@ -38,8 +38,6 @@ pub struct RunDescription {
     pub has_bold_lies: bool,
     /// Whether the protocol sends nothing but heartbeats without work. All its other messages then count towards the cost.
     pub is_quiescent: bool,
-    /// See [`crate::internal::set_leader_quorum`].
-    pub(crate) leader_quorum: Option<u32>,
     /// See [`crate::internal::end_storms`].
     pub(crate) storm_queue_max: Option<u64>,
 }

@@ -4,7 +4,7 @@ pub use crate::abridge::abridge;
 pub use crate::actions::costs::{expected_costs, is_cost_name, judge_wait, judges_waits, set_expected_costs, starts_handler};
 pub use crate::additions::{CutShort, DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
 pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
-pub use crate::compat::stand_aside::stand_aside;
+pub use crate::compat::stand_aside::{hand_over, stand_aside};
 pub use crate::compat::sync_causes::link_syncs_across_crashes;
 pub use crate::context::repeats::{is_repeating, send_first};
 pub use crate::convergence::arrivals::HeadlineWaits;
@@ -27,6 +27,7 @@ pub use crate::events::{
 };
 pub use crate::groups::group_in_order;
 pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, OutsideView, TrafficSplit, Unobserved};
+pub use crate::leaders::report_voters;
 pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
 pub use crate::network::inbound::InboundQueue;
 pub use crate::omissions::{Limit, Omission, Share, ShareKind};
@@ -144,9 +145,9 @@ pub fn limit_recorded_script(setup: &mut crate::setup::Setup, bytes_max: usize) 
     setup.settings_mut().script_bytes_max = Some(bytes_max);
 }
 
-/// Gives the number of nodes, itself included, that a leader must reach to serve. `None` stands for a majority.
-pub fn set_leader_quorum(run: &mut crate::description::RunDescription, quorum: Option<u32>) {
-    run.leader_quorum = quorum;
+/// Passes on what the protocol declares about its leader. It changes measures, but no run.
+pub fn set_leader_quorum(settings: &mut crate::setup::Settings, quorum: crate::LeaderQuorum) {
+    settings.leader_quorum = quorum;
 }
 
 /// Lets a [`Storm`] end the run. Messages that multiply, but are no copies of each other, may first fill a queue of `queue_max`.

@@ -1,16 +1,71 @@
 //! Tracks which node has announced itself as the leader, and measures the gaps in which no leader is available.
 
-use crate::id::NodeId;
+use crate::actor::Actor;
+use crate::context::Context;
+use crate::id::{NodeId, NodeSet};
 use crate::outcome::LeaderlessTime;
 use crate::time::{Nanos, Time};
 
+/// The nodes that a leader must reach in order to serve. The time in which it reaches too few counts as time without a leader.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum LeaderQuorum {
+    /// `failover.leader` then assumes a majority, and the metrics `leader.*` ignore followers that are down.
+    #[default]
+    Unknown,
+    /// The leader serves however many others are down, as a single server does. A partition can still cut it off.
+    NotNeeded,
+    /// More than half of the members, the leader included.
+    Majority,
+    /// This many nodes, the leader included.
+    Nodes(u32),
+}
+
+impl LeaderQuorum {
+    /// `None` if the protocol declares no quorum.
+    pub(crate) fn size(self, member_count: u32) -> Option<u32> {
+        match self {
+            LeaderQuorum::Unknown | LeaderQuorum::NotNeeded => None,
+            LeaderQuorum::Majority => Some(member_count / 2 + 1),
+            LeaderQuorum::Nodes(count) => Some(count),
+        }
+    }
+}
+
+/// The nodes that vote, in a protocol that chooses them itself. A leader needs a majority of each set.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Voters(Vec<NodeSet>);
+
+impl Voters {
+    pub(crate) fn has_quorum(&self, is_reached: impl Fn(NodeId) -> bool) -> bool {
+        self.0.iter().all(|set| set.iter().filter(|node| is_reached(*node)).count() as u64 > set.len() / 2)
+    }
+}
+
+/// From the handler's next fact on, a leader needs a majority of each of these sets, instead of its [`LeaderQuorum`]. It does not
+/// change the run.
+pub fn report_voters<A: Actor>(ctx: &mut Context<'_, A>, sets: Vec<NodeSet>) {
+    ctx.observations.voters = Some(Voters(sets));
+}
+
+/// A node that says that it leads.
+#[derive(Clone, Copy, Debug)]
+struct Claim {
+    node: NodeId,
+    term: u128,
+    /// See [`crate::internal::hand_over`].
+    successor: Option<NodeId>,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LeaderTracker {
+    /// The last that a leader has reported.
+    pub(crate) voters: Option<Voters>,
     /// The most recent leader, unless it has stepped down or crashed. It may be paused or partitioned.
     leader: Option<NodeId>,
     term: u128,
-    /// See [`crate::internal::stand_aside`].
-    pub(crate) stands_aside: bool,
+    /// A node that is cut off replaces nobody, so there can be several.
+    claims: Vec<Claim>,
     /// The start of the current gap; `None` while a leader is available.
     leaderless_since: Option<Time>,
     /// The first node that announced itself, and when.
@@ -34,15 +89,36 @@ impl LeaderTracker {
         self.leader
     }
 
-    /// Records a node's claim to leadership, unless its term is older than the current leader's.
+    /// Makes the node [the leader](Self::leader), unless its term is older than the current leader's.
     pub(crate) fn record_leader(&mut self, node: NodeId, term: u128) {
         // Terms may start again from 0 after disks are lost, so accept any term while there is no leader.
         if term >= self.term || self.leader.is_none() {
-            (self.leader, self.term, self.stands_aside) = (Some(node), term, false);
+            (self.leader, self.term) = (Some(node), term);
         }
     }
 
+    /// The claim ends those without a higher term, of the nodes that this one `can_replace`.
+    pub(crate) fn record_claim(&mut self, node: NodeId, term: u128, can_replace: impl Fn(NodeId) -> bool) {
+        self.claims.retain(|claim| claim.node != node && (claim.term > term || !can_replace(claim.node)));
+        self.claims.push(Claim { node, term, successor: None });
+    }
+
+    pub(crate) fn record_successor(&mut self, node: NodeId, successor: NodeId) {
+        if let Some(claim) = self.claims.iter_mut().find(|claim| claim.node == node) {
+            claim.successor = Some(successor);
+        }
+    }
+
+    pub(crate) fn withdraw_claim(&mut self, node: NodeId) {
+        self.claims.retain(|claim| claim.node != node);
+    }
+
+    pub(crate) fn has_claim(&self, can_lead: impl Fn(NodeId) -> bool) -> bool {
+        self.claims.iter().any(|claim| can_lead(claim.node) && claim.successor.is_none_or(&can_lead))
+    }
+
     pub(crate) fn record_resignation(&mut self, node: NodeId) {
+        self.withdraw_claim(node);
         self.leader = self.leader.filter(|leader| *leader != node);
     }
 
@@ -53,7 +129,7 @@ impl LeaderTracker {
             Some(since) if is_available => {
                 let gap = now.since(since);
                 (self.longest_gap, self.total_gap) = (self.longest_gap.max(gap), self.total_gap + gap);
-                if self.had_leader {
+                if self.had_leader && gap > 0 {
                     self.last_recovery_time = gap;
                 }
                 (self.leaderless_since, self.had_leader) = (None, true);
@@ -99,6 +175,16 @@ mod tests {
                 recovery: availability[19].then_some(last_gap as u64),
             };
             assert_eq!(leaders.finish(Time(20)), expected, "{availability:?}");
+        }
+    }
+
+    #[test]
+    fn a_leader_that_is_cut_off_replaces_nobody() {
+        for can_replace in [true, false] {
+            let mut leaders = LeaderTracker::new();
+            leaders.record_claim(NodeId(0), 1, |_| true);
+            leaders.record_claim(NodeId(1), 2, |_| can_replace);
+            assert_eq!(leaders.has_claim(|node| node == NodeId(0)), !can_replace);
         }
     }
 

@@ -88,6 +88,7 @@ pub use context::{Context, Effect, Embeds, Peers};
 pub use description::RunDescription;
 pub use drivers::{bench, explore, replay, simulate};
 pub use id::{NodeId, NodeSet, OpId, UpdateId};
+pub use leaders::LeaderQuorum;
 pub use monitor::{Monitor, PropertyViolation, Violation};
 pub use observations::Metric;
 pub use roles::Roles;

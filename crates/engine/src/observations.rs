@@ -135,6 +135,8 @@ pub struct Observations {
     pub(crate) declined_updates: Vec<Time>,
     /// Those of the running handler, until it publishes its digest.
     pub(crate) sightings: Vec<crate::convergence::blur::Sighting>,
+    /// Those that the running handler has reported, until its next fact.
+    pub(crate) voters: Option<crate::leaders::Voters>,
     pub(crate) counters: crate::counters::Counters,
     pub(crate) coverage: Option<Box<Coverage>>,
     pub(crate) queues: Option<Box<ProtocolQueues>>,

@@ -140,8 +140,8 @@ impl Outcome {
 }
 
 /// Statistics of the gaps without an available leader. A replica counts as the leader from its announcement until it steps down,
-/// crashes, or is replaced by a leader with a later term. A leader is unavailable while it is paused, or while partitions let it
-/// reach fewer than half of the members, itself included.
+/// crashes, or is replaced by an available leader with a later term. A leader is unavailable while it is paused, or lacks its
+/// [quorum](crate::LeaderQuorum). If it has none, partitions must let it reach half of the members, itself included.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct LeaderlessTime {
     /// The longest gap. The wait for the first leader counts as a gap.

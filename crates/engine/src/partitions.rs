@@ -81,6 +81,11 @@ impl Partitions {
         self.blocked_from(from).contains(to)
     }
 
+    /// Whether the nodes are the same, or can exchange messages in both directions.
+    pub(crate) fn are_linked(&self, one: NodeId, other: NodeId) -> bool {
+        one == other || !self.blocks(one, other) && !self.blocks(other, one)
+    }
+
     #[inline(always)]
     pub(crate) fn blocked_from(&self, from: NodeId) -> BlockedRecipients<'_> {
         if !self.any_active {
@@ -114,13 +119,12 @@ impl Partitions {
         self.isolated >> self.classes[node.index()] & 1 != 0
     }
 
-    /// Finds the nodes that reach fewer members than `quorum` in both directions; by default, fewer than half.
-    pub(crate) fn update_isolated(&mut self, members: &NodeSet, quorum: Option<u32>) {
+    /// Finds the nodes that reach fewer than `needed` of `members` in both directions.
+    pub(crate) fn update_isolated(&mut self, members: &NodeSet, needed: u64) {
         self.isolated = 0;
-        if !self.any_active {
+        if !self.any_active && members.len() >= needed {
             return;
         }
-        let needed = quorum.map_or(members.len().div_ceil(2), u64::from);
         let mut class_sizes = vec![0; self.class_count];
         members.iter().for_each(|node| class_sizes[usize::from(self.classes[node.index()])] += 1);
         let is_blocked = |one: usize, other: usize| (self.blocked[one] >> other | self.blocked[other] >> one) & 1 != 0;
@@ -300,7 +304,7 @@ mod tests {
         let isolated = |partition: Partition, members: NodeSet| {
             let mut state = Partitions::new(8);
             state.add(0, partition, 0).unwrap();
-            state.update_isolated(&members, None);
+            state.update_isolated(&members, members.len().div_ceil(2));
             (0..5).filter(|node| state.is_isolated(NodeId(*node))).collect::<Vec<u32>>()
         };
         let five_members = || NodeSet::range(0, 5);

@@ -113,6 +113,8 @@ pub struct Settings {
     pub(crate) state_periods: Vec<(crate::Time, crate::Time)>,
     /// See [`crate::internal::limit_recorded_script`].
     pub(crate) script_bytes_max: Option<usize>,
+    /// See [`crate::internal::set_leader_quorum`].
+    pub(crate) leader_quorum: crate::LeaderQuorum,
     /// See [`crate::internal::allow_fingerprints`].
     pub(crate) allows_fingerprints: bool,
     /// See [`crate::internal::scenario_id`].

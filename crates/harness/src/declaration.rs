@@ -11,7 +11,7 @@ use crate::run::{self, CONVERGES, DIGESTS_MATCH_STATES, RunView};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::Model;
 use quorate_engine::nemesis::FaultModel;
-use quorate_engine::{Actor, Fact, FactKind, Message, MessageKind};
+use quorate_engine::{Actor, Fact, FactKind, LeaderQuorum, Message, MessageKind, RunDescription};
 
 /// The options type of a declared protocol.
 pub(crate) type OptionsOf<D> = <<D as Declaration>::Actor as Actor>::Options;
@@ -40,6 +40,8 @@ pub trait Declaration: 'static {
     /// Whether the protocol sends nothing but heartbeats while it has no work. `cost.messages` then also counts what it sends
     /// after an operation seems finished, such as the repeat of a lost decision. Otherwise that is idle traffic.
     const IS_QUIESCENT: bool = false;
+    /// The nodes that a leader must reach in order to serve. Declare it if a fact announces a leader.
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::Unknown;
     /// Whether a timer interrupts every update, as when a client holds a lock for a time. No chain of messages then leads from the
     /// request to the response, so `op.delays` has no value.
     const UPDATES_WAIT_FOR_TIMER: bool = false;
@@ -129,9 +131,9 @@ pub trait Declaration: 'static {
     /// recorded workload.
     const USES_RECORDED_SERVICE_TIMES: bool = false;
 
-    /// The number of nodes, itself included, that a leader must reach to serve, if the options make that other than a majority.
-    fn leader_quorum(_run: &quorate_engine::RunDescription) -> Option<u32> {
-        None
+    /// Overrides [`Declaration::LEADER_QUORUM`] if that depends on the options.
+    fn leader_quorum(_options: &OptionsOf<Self>, _run: &RunDescription) -> LeaderQuorum {
+        Self::LEADER_QUORUM
     }
 
     /// Whether a scenario may set the size of values. Return `true` if clients write values, and all messages and records mark

@@ -50,3 +50,14 @@ pub const fn fast_protocol<D: crate::declaration::Declaration>() -> crate::regis
         crate::registry::Protocol::on_shared_engine::<D>()
     }
 }
+
+/// The quorum that a class or an option names. Both have validated the name.
+pub fn leader_quorum_named(name: &str) -> quorate_engine::LeaderQuorum {
+    use quorate_engine::LeaderQuorum;
+    match name {
+        "unknown" => LeaderQuorum::Unknown,
+        "majority" => LeaderQuorum::Majority,
+        "none" => LeaderQuorum::NotNeeded,
+        _ => unreachable!("{name} is no quorum of a leader"),
+    }
+}

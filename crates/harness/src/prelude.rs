@@ -31,9 +31,9 @@ pub use quorate_engine::finding::Finding;
 pub use quorate_engine::latency::{Distribution, RandomDuration};
 pub use quorate_engine::nemesis::{FaultClass, FaultModel};
 pub use quorate_engine::{
-    Actor, Certificate, ClientStep, ClosedForm, Context, Embeds, Fact, FactKind, Forger, Leadership, Message, MessageKind,
-    MessagePurpose, Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles, SignatureCosts,
-    Signed, SingleTimer, Sink, StateSummary, Time, Timer, UpdateId, Wire,
+    Actor, Certificate, ClientStep, ClosedForm, Context, Embeds, Fact, FactKind, Forger, LeaderQuorum, Leadership, Message,
+    MessageKind, MessagePurpose, Metric, Monitor, Nanos, NoMessage, NoTimer, NodeId, NodeSet, OpId, PropertyViolation, Roles,
+    SignatureCosts, Signed, SingleTimer, Sink, StateSummary, Time, Timer, UpdateId, Wire,
 };
 pub use serde_json::{self, json};
 pub use std::collections::{BTreeMap, BTreeSet};

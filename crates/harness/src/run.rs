@@ -347,8 +347,8 @@ pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     initial::prepare::<D>(&mut run, &options)?;
     crate::compat::validation::stop_if_validating(job)?;
     add_options(&mut run, job, D::ADDED_OPTIONS, D::VARIANTS);
-    let leader_quorum = D::leader_quorum(&run);
-    quorate_engine::internal::set_leader_quorum(&mut run, leader_quorum);
+    let leader_quorum = D::leader_quorum(&options, &run);
+    quorate_engine::internal::set_leader_quorum(run.settings_mut(), leader_quorum);
     Ok(Prepared { run, setup, options, workload })
 }
 

@@ -26,6 +26,14 @@ const fn choice(name: &'static str, doc: &'static str) -> Choice {
     Choice { name, doc }
 }
 
+pub(crate) const LEADER_QUORUM: &str = "leader-quorum";
+
+const LEADER_QUORUMS: &[Choice] = &[
+    choice("unknown", "The measure failover.leader assumes a majority, and leader.* ignore followers that are down."),
+    choice("majority", "More than half of the nodes, as in etcd."),
+    choice("none", "The leader serves however many others are down, as an asynchronous primary does."),
+];
+
 /// The workloads, under Maelstrom's names.
 pub const WORKLOADS: &[Choice] = ALL_WORKLOADS.split_at(10).0;
 
@@ -116,6 +124,7 @@ pub(crate) const FIELDS: &[Field] = &[
     duration("ready-within", MILLISECOND, 60 * SECOND, "The time that a node has for `clone`, `bootstrap` and `ready` before time 0."),
     Field::words("leader", "", "A command that succeeds on a node whose server leads. Faults can then name \"leader\"."),
     duration("leader-every", MILLISECOND, 500 * MILLISECOND, "The pause between two runs of `leader` on a node."),
+    one_of(LEADER_QUORUM, LEADER_QUORUMS, "unknown", "The nodes that a leader must reach in order to serve. It decides when a run is without a leader."),
     Field::words("fault.NAME.command", "", "A command that disturbs the servers, such as a failover. It runs on one node, in its folder."),
     Field::distribution("fault.NAME.at", "constant 0", "When the command first runs. Required."),
     Field::integer("fault.NAME.times", 1, 10_000, 1, "How often it runs."),

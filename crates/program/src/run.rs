@@ -11,14 +11,14 @@ use crate::journal::Journal;
 use crate::judge::{self, Observation, format_time, separate_sessions, unjudged_checks};
 use crate::node::{Life, Node, tell_of_made_up_answers};
 use crate::operator::FaultCommands;
-use crate::options::{FIELDS, Options, declare_rules, invalid};
+use crate::options::{FIELDS, LEADER_QUORUM, Options, declare_rules, invalid};
 use crate::own::{self, OWN};
 use crate::trace::{add_clocks, describe_operations, rewrite, with_room_for_logs};
 use crate::workloads::{self, Clients, Request, history_adapter};
 use quorate_check::Verdict;
 use quorate_engine::Violation;
 use quorate_engine::fault::{Behaviour, Corruption, Fault};
-use quorate_engine::internal::{EventSource, Query, event_queries};
+use quorate_engine::internal::{EventSource, Query, event_queries, set_leader_quorum};
 use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::{self, Run};
@@ -28,6 +28,7 @@ use quorate_harness::capabilities::Capabilities;
 use quorate_harness::extension;
 use quorate_harness::history::history;
 use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
+use quorate_harness::internal::leader_quorum_named;
 use quorate_harness::judge::{DeclaredChecks, Finding, IntoFinding, apply_rules};
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
@@ -65,7 +66,7 @@ pub static PROTOCOLS: [Protocol; 1] = [Protocol {
 }];
 
 fn run(job: &Job<'_>, hindsight: &Hindsight) -> Result<Report, Abort> {
-    let job = &Job { setup: &with_preset(job)?, ..*job };
+    let job = &Job { setup: &complete_setup(job)?, ..*job };
     let (shared, workload) = prepare(job, hindsight, None)?;
     await_triggered_faults(job.setup, &shared, || prepare(job, hindsight, None))?;
     let run = simulate::simulate::<Node>(job.setup, &shared, workload)?;
@@ -73,7 +74,7 @@ fn run(job: &Job<'_>, hindsight: &Hindsight) -> Result<Report, Abort> {
 }
 
 fn trace(job: &Job<'_>, hindsight: &Hindsight, selection: TraceSelection) -> Result<(Report, Trace), Abort> {
-    let job = &Job { setup: &with_preset(job)?, ..*job };
+    let job = &Job { setup: &complete_setup(job)?, ..*job };
     let (shared, workload) = prepare(job, hindsight, Some(&selection))?;
     await_triggered_faults(job.setup, &shared, || prepare(job, hindsight, None))?;
     let describe = |calls: &[_]| describe_operations(shared.options.workload, calls);
@@ -88,13 +89,16 @@ fn trace(job: &Job<'_>, hindsight: &Hindsight, selection: TraceSelection) -> Res
     Ok((report, trace))
 }
 
-/// The job's setup with the faults of the nemesis's preset. A program declares no messages, so only its facts trigger faults.
-fn with_preset(job: &Job<'_>) -> Result<Setup, Abort> {
+/// The job's setup with the leader's quorum and the faults of the nemesis's preset. A program declares no messages, so only its facts
+/// trigger faults.
+fn complete_setup(job: &Job<'_>) -> Result<Setup, Abort> {
     let options = Options::of_job(job)?;
     let (is_real_time, facts) = (options.is_real_time, NodeFact::kinds(options.has_leaders()));
     let model =
         if is_real_time { FaultModel::CRASH_RECOVERY.without(FaultClass::ClockJumps) } else { FaultModel::CRASH_RECOVERY };
-    Ok(expand_preset(job.setup, ProtocolProfile::new(facts, &[], false, model)).unwrap_or_else(|| job.setup.clone()))
+    let mut setup = expand_preset(job.setup, ProtocolProfile::new(facts, &[], false, model)).unwrap_or_else(|| job.setup.clone());
+    set_leader_quorum(setup.settings_mut(), leader_quorum_named(job.options.choice(LEADER_QUORUM)));
+    Ok(setup)
 }
 
 /// `traced` is the selection of a run that is traced.

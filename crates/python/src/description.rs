@@ -26,6 +26,8 @@ pub(crate) struct Description {
     heartbeats: Vec<String>,
     /// `None` if the class does not say.
     pub(crate) is_quiescent: Option<bool>,
+    /// "majority" or "none", if the class says.
+    pub(crate) leader_quorum: Option<String>,
     /// The number of the first kinds of message at which the nemesis aims. The class may never send the others.
     pub(crate) aimed_message_count: usize,
     pub(crate) facts: Vec<DeclaredFact>,

@@ -15,13 +15,14 @@ use quorate_engine::internal::{HasAdditions, HeadlineWaits, Unseen, end_storms};
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
-use quorate_engine::{FactKind, MessageKind, OpId, Time};
+use quorate_engine::{FactKind, LeaderQuorum, MessageKind, OpId, RunDescription, Time};
 use quorate_harness::capabilities::Capabilities;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::extension::Extension;
 use quorate_harness::history::{HistoryAdapter, describe_operations, history};
 use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT};
 use quorate_harness::internal::answer_for_class;
+use quorate_harness::internal::leader_quorum_named;
 use quorate_harness::internal::machine_error;
 use quorate_harness::internal::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, judge_history, monitored};
@@ -48,6 +49,10 @@ impl Declaration for Python {
 
     fn converges(session: &Shared) -> bool {
         session.class.description.has_state
+    }
+
+    fn leader_quorum(session: &Shared, _: &RunDescription) -> LeaderQuorum {
+        session.class.description.leader_quorum.as_deref().map_or(LeaderQuorum::Unknown, leader_quorum_named)
     }
 
     fn counts_values(session: &Shared) -> bool {

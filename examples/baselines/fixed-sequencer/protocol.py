@@ -49,6 +49,7 @@ class FixedSequencer(Actor):
     send_before_sync = mistake("The sequencer announces numbers before they are on its disk.", caught_by="ordered")
     sequencing = Fact("became the sequencer", leadership="begins")
     heartbeat_kinds = (Beat,)
+    quorum_of_leader = "none"
 
     def on_start(self, ctx: Context) -> None:
         self.clients: dict[int, Broadcast] = {}

@@ -115,6 +115,7 @@ class Raft(Actor):
     deposed = Fact("stepped down", leadership="ends")
     invariants = (election_safety, leader_completeness, committed_entries_stay, state_machine_safety)
     heartbeat_kinds = (Heartbeat, HeartbeatAnswer)
+    quorum_of_leader = "majority"
 
     def on_start(self, ctx: Context) -> None:
         self.term = 0  # The term, the vote and the log are persistent.

@@ -120,6 +120,7 @@ fn main() {
         operator::programs_have_the_user_and_copies_of_folders,
         operator::clients_tests_and_faults_wait_until_servers_are_ready,
         operator::a_clone_precedes_the_server_and_begins_again_after_a_crash,
+        operator::a_leader_needs_only_its_declared_quorum,
         operator::faults_and_commands_find_the_leader,
         operator::commands_are_counted_awaited_and_shrunk,
         operator::logs_are_selected_by_node_and_time,

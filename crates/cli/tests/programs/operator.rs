@@ -138,6 +138,17 @@ pub(crate) fn a_clone_precedes_the_server_and_begins_again_after_a_crash() {
     }
 }
 
+pub(crate) fn a_leader_needs_only_its_declared_quorum() {
+    let scripts = [IDLE, ("leader", "test {node} = 0")];
+    for (quorum, expected) in [("none", None), ("majority", Some(3.0))] {
+        let options = format!("leader-every = '4s'\nleader-quorum = '{quorum}'");
+        let folder = scenario(2, "faults = [{ at = '5s', for = '3s', pause = 1 }]", &scripts, &options);
+        let report = run(&folder, "--format json").json();
+        assert_eq!(report["metrics"]["failover.leader"].as_f64(), expected);
+        assert_eq!(metric(&report, "leader.recovery"), expected.unwrap_or(0.0));
+    }
+}
+
 pub(crate) fn faults_and_commands_find_the_leader() {
     let scripts = [
         ("server", "test {node} = 1 && touch leads; test {node} = 2 && sleep 3 && touch leads; exec sleep 999"),

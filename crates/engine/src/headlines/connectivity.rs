@@ -102,6 +102,10 @@ impl Connectivity {
         (self.nodes().end - self.absent_count) / 2 + 1
     }
 
+    pub(super) fn reaches(&self, node: NodeId, other: NodeId) -> bool {
+        self.is_running(other) && self.cuts.are_linked(node, other)
+    }
+
     /// The number of running nodes that are linked to this running node, and the node itself.
     pub(super) fn reached_by(&self, node: NodeId) -> u32 {
         let class = self.cuts.class_of(node);

@@ -3,6 +3,7 @@
 use super::connectivity::Connectivity;
 use crate::actor::Leadership;
 use crate::id::NodeId;
+use crate::leaders::{LeaderQuorum, Voters};
 use crate::time::Time;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,12 +20,15 @@ struct Claim {
     term: u128,
     /// The nodes that it reached when it said so. A protocol that elects it without a majority evidently needs none.
     supporter_count: u32,
+    /// See [`crate::internal::hand_over`].
+    successor: Option<NodeId>,
 }
 
 #[derive(Clone, Default)]
 pub(super) struct LeaderWatch {
-    /// See [`crate::internal::set_leader_quorum`].
-    quorum: Option<u32>,
+    quorum: LeaderQuorum,
+    /// If the protocol has reported any, they take the place of `quorum`.
+    pub(super) voters: Option<Voters>,
     claims: Vec<Claim>,
     has_leader: bool,
     has_ever_had_leader: bool,
@@ -33,7 +37,7 @@ pub(super) struct LeaderWatch {
 }
 
 impl LeaderWatch {
-    pub(super) fn new(quorum: Option<u32>) -> LeaderWatch {
+    pub(super) fn new(quorum: LeaderQuorum) -> LeaderWatch {
         LeaderWatch { quorum, ..LeaderWatch::default() }
     }
 
@@ -49,6 +53,12 @@ impl LeaderWatch {
         self.claims.retain(|claim| claim.node != node);
     }
 
+    pub(super) fn note_successor(&mut self, node: NodeId, successor: NodeId) {
+        if let Some(claim) = self.claims.iter_mut().find(|claim| claim.node == node) {
+            claim.successor = Some(successor);
+        }
+    }
+
     pub(super) fn announce(&mut self, now: Time, node: NodeId, change: Leadership, connectivity: &Connectivity) {
         self.forget(node);
         if let Leadership::Begins { term } = change {
@@ -56,19 +66,26 @@ impl LeaderWatch {
             if connectivity.is_connected(node) {
                 self.claims.retain(|claim| claim.term > term || !connectivity.is_connected(claim.node));
             }
-            self.claims.push(Claim { node, term, supporter_count: connectivity.reached_by(node) });
+            self.claims.push(Claim { node, term, supporter_count: connectivity.reached_by(node), successor: None });
         }
         self.update(now, connectivity);
     }
 
     pub(super) fn update(&mut self, now: Time, connectivity: &Connectivity) {
-        let leads = |claim: &Claim| {
-            let (is_eligible, needed) = match self.quorum {
-                Some(quorum) => (connectivity.is_running(claim.node), quorum),
-                None => (connectivity.is_connected(claim.node), claim.supporter_count.min(connectivity.majority())),
-            };
-            is_eligible && connectivity.reached_by(claim.node) >= needed
+        let can_lead = |node: NodeId, supporter_count: u32| {
+            if let Some(voters) = &self.voters {
+                return connectivity.is_running(node) && voters.has_quorum(|voter| connectivity.reaches(node, voter));
+            }
+            let reaches = |count: u32| connectivity.reached_by(node) >= count;
+            match self.quorum {
+                LeaderQuorum::Unknown => connectivity.is_connected(node) && reaches(supporter_count.min(connectivity.majority())),
+                LeaderQuorum::NotNeeded => connectivity.is_connected(node),
+                LeaderQuorum::Majority => connectivity.is_running(node) && reaches(connectivity.majority()),
+                LeaderQuorum::Nodes(count) => connectivity.is_running(node) && reaches(count),
+            }
         };
+        let leads =
+            |claim: &Claim| std::iter::once(claim.node).chain(claim.successor).all(|node| can_lead(node, claim.supporter_count));
         let had_leader = std::mem::replace(&mut self.has_leader, self.claims.iter().any(leads));
         self.has_ever_had_leader |= self.has_leader;
         if self.has_fault && had_leader && !self.has_leader {

@@ -22,6 +22,7 @@ use crate::cuts::{as_cut, dead_links, reverse_cut};
 use crate::description::RunDescription;
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet, OpId};
+use crate::leaders::Voters;
 use crate::outcome::{OperationOutcome, OperationStatus};
 use crate::time::{Nanos, Time};
 use connectivity::Connectivity;
@@ -143,7 +144,7 @@ impl HeadlineMeter {
             running_count: nodes,
             has_cut: false,
             connections: ChunkMap::new(),
-            leader: LeaderWatch::new(run.leader_quorum),
+            leader: LeaderWatch::new(run.settings.leader_quorum),
             debts: Debts::default(),
             has_lagging_replica: false,
             observed: ObservedStates::default(),
@@ -260,6 +261,16 @@ impl HeadlineMeter {
     #[inline(never)]
     pub(crate) fn change_leadership(&mut self, now: Time, node: NodeId, change: Leadership) {
         self.leader.announce(now, node, change, &self.connectivity);
+    }
+
+    pub(crate) fn hand_over_leadership(&mut self, now: Time, node: NodeId, successor: NodeId) {
+        self.leader.note_successor(node, successor);
+        self.leader.update(now, &self.connectivity);
+    }
+
+    pub(crate) fn change_voters(&mut self, now: Time, voters: Voters) {
+        self.leader.voters = Some(voters);
+        self.leader.update(now, &self.connectivity);
     }
 
     pub(crate) fn crash(&mut self, now: Time, node: NodeId, convergence: &mut Convergence) {
@@ -391,22 +402,15 @@ impl HeadlineMeter {
         end: Time,
         is_quiet: bool,
         has_lost_messages: bool,
+        armed_timers: u64,
         operations: &[OperationOutcome],
         convergence: &mut Convergence,
     ) -> Headlines {
         self.count_time(end);
         self.leader.losses.retain(|loss| loss.until != Some(loss.from));
         let (is_busy, has_disconnected_node) = (self.traffic.is_busy(), self.is_connected.contains(&false));
-        let has_fault = !self.fault_times.is_empty();
-        let ending = Ending {
-            at: end,
-            running_count: self.running_count,
-            is_quiet,
-            is_busy,
-            has_disconnected_node,
-            has_lost_messages,
-            has_fault,
-        };
+        let running_count = self.running_count;
+        let ending = Ending { at: end, running_count, is_quiet, is_busy, has_disconnected_node, has_lost_messages, armed_timers };
         let (traffic, is_busy_at_end) = self.traffic.split(ending);
         Headlines {
             traffic,

@@ -8,13 +8,34 @@ use crate::time::{Nanos, Time};
 const SHARE_DIVISOR: u64 = 10;
 /// Periodic rounds that begin twice in the second half of the rest span over a third of that half.
 const ROUNDS_SHARE_DIVISOR: u64 = 6;
+const TIMERS_MAX: usize = u64::BITS as usize;
 
 #[derive(Clone)]
-pub(super) struct Rest {
+pub(crate) struct Rest {
     since: Time,
     planned_end: Time,
+    timers: [TimerUse; TIMERS_MAX],
+    /// The node whose timer fired last, and that timer.
+    last_firing: (NodeId, usize),
     /// These may be of an earlier rest.
     rounds: Option<Box<Rounds>>,
+}
+
+/// The last use of one timer, by any node.
+#[derive(Clone, Copy, Default)]
+struct TimerUse {
+    set_at: Time,
+    deadline: Time,
+    fired_at: Option<Time>,
+    /// Whether it has ever sent more than heartbeats and retries while nothing was outstanding.
+    has_sent: bool,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct SlowTimers {
+    pub(super) exist: bool,
+    /// Whether one has sent messages without work, and sets itself again.
+    pub(super) have_sent: bool,
 }
 
 /// The first timer's message in the second half begins a round, and so does each repetition. A rate between two of them does not
@@ -36,7 +57,13 @@ struct Mark {
 
 impl Rest {
     pub(super) fn new(duration: Nanos) -> Rest {
-        Rest { since: Time::ZERO, planned_end: Time(duration), rounds: None }
+        Rest {
+            since: Time::ZERO,
+            planned_end: Time(duration),
+            timers: [TimerUse::default(); TIMERS_MAX],
+            last_firing: (NodeId(0), 0),
+            rounds: None,
+        }
     }
 
     #[inline(always)]
@@ -47,6 +74,36 @@ impl Rest {
     #[inline(always)]
     pub(super) fn note_activity(&mut self, now: Time) {
         self.since = now;
+    }
+
+    #[inline(always)]
+    pub(crate) fn note_timer(&mut self, now: Time, timer: usize, deadline: Time) {
+        let timer = &mut self.timers[timer % TIMERS_MAX];
+        timer.set_at = now;
+        timer.deadline = deadline;
+    }
+
+    #[inline(always)]
+    pub(crate) fn note_firing(&mut self, now: Time, node: NodeId, timer: u8) {
+        let timer = usize::from(timer) % TIMERS_MAX;
+        self.timers[timer].fired_at = Some(now);
+        self.last_firing = (node, timer);
+    }
+
+    /// Call this for the first message of a chain, if nothing is outstanding.
+    pub(super) fn note_idle_chain(&mut self, now: Time, sender: NodeId) {
+        let (node, timer) = self.last_firing;
+        let timer = &mut self.timers[timer % TIMERS_MAX];
+        timer.has_sent |= node == sender && timer.fired_at == Some(now);
+    }
+
+    /// The armed timers that may not fire twice in the second half of the rest, or without a rest, ten times in the run.
+    pub(super) fn slow_timers(&self, ending: Ending) -> SlowTimers {
+        let delay_max = self.length(ending).map_or(ending.at.0 / SHARE_DIVISOR, |rest| rest / 4);
+        let armed = (0..TIMERS_MAX).filter(|index| ending.armed_timers >> index & 1 == 1).map(|index| self.timers[index]);
+        let mut slow = armed.filter(|timer| timer.deadline.since(timer.set_at) > delay_max).peekable();
+        let exist = slow.peek().is_some();
+        SlowTimers { exist, have_sent: slow.any(|timer| timer.has_sent && timer.fired_at == Some(timer.set_at)) }
     }
 
     #[inline(always)]

@@ -21,6 +21,14 @@ pub struct Amount {
     pub syncs: u64,
 }
 
+impl Amount {
+    /// The share of an even flow that falls into `part` of the time `whole`.
+    fn share(self, part: Nanos, whole: Nanos) -> Amount {
+        let of = |amount: u64| (u128::from(amount) * u128::from(part) / u128::from(whole.max(1))) as u64;
+        Amount { messages: of(self.messages), bytes: of(self.bytes), syncs: of(self.syncs) }
+    }
+}
+
 impl Add for Amount {
     type Output = Amount;
 
@@ -59,10 +67,15 @@ pub struct TrafficSplit {
     pub at_rest: Amount,
     pub rest_node_time: u128,
     pub unobserved: Unobserved,
+    /// Traffic that is not periodic, but may be a round of a timer that the rest is too short to show; and the part that counts as work.
+    pub possible_rounds: Amount,
+    pub possible_rounds_as_work: Amount,
     /// Whether the run ended before it could show rounds that the protocol may have.
     pub may_hide_rounds: bool,
-    /// Whether the run had a fault, and no rest. Rates over the whole run then mix times in which the nodes behaved differently.
-    pub is_unsettled: bool,
+    /// Whether the run shows no whole round at rest, and ends with a slow timer, which may go on with the work.
+    pub has_unseen_timer: bool,
+    /// Whether such a timer may begin rounds that the rest lacks.
+    pub misses_rounds: bool,
     /// Whether the work of a protocol without rounds may include retries that would go on for ever.
     pub may_be_stuck: bool,
 }
@@ -72,6 +85,8 @@ pub struct TrafficSplit {
 pub struct Unobserved {
     /// Heartbeats, and the idle traffic of a protocol that declares no rounds.
     pub always_idle: Amount,
+    /// The part of it that one more round or one less would change.
+    pub one_round: Amount,
     /// The other idle traffic before the first successful update, and after it.
     pub early: Amount,
     pub late: Amount,
@@ -93,6 +108,8 @@ struct Counts {
     longest_age: Nanos,
     /// The same, without the current disturbance.
     longest_undisturbed_age: Nanos,
+    /// The longest time without one, until `last_at`.
+    longest_silence: Nanos,
     /// [`Counts::unrequested`] at the last activity before `last_at`.
     at_activity: [Amount; 3],
 }
@@ -118,6 +135,7 @@ impl Counts {
         if self.last_at <= rest.since() {
             self.at_activity = self.unrequested();
         }
+        self.longest_silence = self.longest_silence.max(now.since(self.last_at));
         self.last_at = now;
         self.longest_age = self.longest_age.max(now.since(rest.since()));
     }
@@ -133,7 +151,8 @@ pub(super) struct Ending {
     pub(super) is_busy: bool,
     pub(super) has_disconnected_node: bool,
     pub(super) has_lost_messages: bool,
-    pub(super) has_fault: bool,
+    /// A bitmask of the timers that a running node has armed.
+    pub(super) armed_timers: u64,
 }
 
 #[derive(Clone)]
@@ -148,7 +167,7 @@ pub(crate) struct TrafficMeter {
     syncs: Counts,
     /// The protocol's declaration that it has no rounds.
     is_quiescent: bool,
-    pub(super) rest: Rest,
+    pub(crate) rest: Rest,
     /// For each node, the full depth of its last message that was work. Empty unless retries have kinds of their own.
     last_depths: Vec<u16>,
 }
@@ -217,6 +236,9 @@ impl TrafficMeter {
             self.start_round(now, from, kind);
         }
         let counts = &mut self.kinds[kind];
+        if chain.depth() == 1 && !work.is_passed_on() && !counts.is_heartbeat && !counts.is_retry {
+            self.rest.note_idle_chain(now, from);
+        }
         counts.by_work[work.index()].messages += 1;
         counts.by_work[work.index()].bytes += bytes;
         if work.is_passed_on() {
@@ -264,14 +286,18 @@ impl TrafficMeter {
         let rest = self.rest.length(ending);
         let (rounds, length) = rest.and_then(|rest| self.rest.whole_rounds(rest)).unwrap_or_default();
         let rest_node_time = u128::from(length) * u128::from(ending.running_count);
+        let slow_timers = self.rest.slow_timers(ending);
+        let has_unseen_timer = slow_timers.exist && length == 0;
+        let may_have_rounds = !self.is_quiescent || self.kinds.iter().any(|counts| counts.is_heartbeat);
         let mut split = TrafficSplit {
             rest_node_time,
             may_hide_rounds: rest.is_none() && !self.is_quiescent,
-            is_unsettled: rest.is_none() && ending.has_fault,
+            misses_rounds: may_have_rounds && has_unseen_timer && rest.is_some(),
+            has_unseen_timer,
             may_be_stuck: rest.is_none() && self.is_quiescent && ending.has_disconnected_node,
             ..TrafficSplit::default()
         };
-        let mut is_sending = rest.is_none();
+        let mut is_sending = rest.is_none() || has_unseen_timer;
         for (index, counts) in self.kinds.iter().chain([&self.syncs]).enumerate() {
             let is_periodic = self.is_periodic(counts, rest, ending);
             let has_rounds = is_periodic && (counts.is_heartbeat || !self.is_quiescent);
@@ -295,9 +321,18 @@ impl TrafficMeter {
             }
             is_sending |= is_periodic && !counts.is_heartbeat;
             match rounds.get(index).filter(|amount| amount.messages > 0) {
+                _ if !is_periodic && counts.is_heartbeat && slow_timers.exist => split.possible_rounds += idle,
+                _ if !is_periodic && !self.is_quiescent && slow_timers.have_sent => {
+                    split.possible_rounds += idle + late;
+                    split.possible_rounds_as_work += late;
+                }
                 _ if !is_periodic => {}
                 Some(amount) => split.at_rest += *amount,
-                None if counts.is_heartbeat || !has_rounds => split.unobserved.always_idle += idle,
+                None if counts.is_heartbeat || !has_rounds => {
+                    let period = counts.longest_silence.max(ending.at.since(counts.last_at));
+                    split.unobserved.always_idle += idle;
+                    split.unobserved.one_round += idle.share(period, ending.at.0);
+                }
                 None => {
                     split.unobserved.early += counts.of(Work::IDLE);
                     split.unobserved.late += counts.of(Work::LATE);

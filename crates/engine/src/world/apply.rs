@@ -11,7 +11,7 @@ use crate::actions::CostEvent;
 use crate::actor::{Actor, Fact, Message, Timer, TimerRole};
 use crate::chain::Chain;
 use crate::compat::repeats::nesting_step;
-use crate::compat::stand_aside::STANDS_ASIDE;
+use crate::compat::stand_aside::{HANDS_OVER, STANDS_ASIDE};
 use crate::context::Effect;
 use crate::hint::cold_path;
 use crate::id::{NodeId, OpId, UpdateId};
@@ -160,6 +160,10 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         match take_effect(&mut self.effects[index]) {
             Effect::Broadcast(message) => self.broadcast(id, chain.extended(), &message),
             Effect::AddRecipient(STANDS_ASIDE) => self.record_standing_aside(id),
+            Effect::AddRecipient(HANDS_OVER) => {
+                let successor = self.multicast_recipients.pop().expect("the successor precedes a hand-over");
+                self.record_hand_over(id, successor);
+            }
             Effect::AddRecipient(to) => match nesting_step(to) {
                 Some(step) => self.retries.nest(step),
                 None => self.multicast_recipients.push(to),
@@ -245,6 +249,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             let key = Key::new(deadline, node.rank, sequence);
             self.schedule.push_timer(key, id, timer.index() as u8);
         }
+        if let Some(meter) = self.headlines.as_mut().filter(|_| S::TIMED) {
+            meter.traffic.rest.note_timer(self.now, timer.index(), Time(deadline));
+        }
         self.recorder.waits(|waits| waits.set_timer(id, timer.index() as u8, Time(deadline)));
         self.log_step(|now| StepEntry::Wait(id, Event::Timer(timer.index() as u8), deadline - now.0, low..=high));
     }
@@ -276,6 +283,9 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     #[inline(never)]
     fn record_fact(&mut self, id: NodeId, chain: Chain, index: usize) {
         let fact = take_content!(&mut self.effects[index], Effect::Fact(fact) => fact);
+        if let Some(voters) = self.observations.voters.take() {
+            self.record_voters(voters);
+        }
         self.emit(WorldEvent::Fact(id, &fact));
         let kind = fact.kind();
         if let Some(change) = fact.leadership() {

@@ -1,4 +1,4 @@
-//! Tracks whether the system has an available leader: one that is up and reaches its quorum, by default half of the members.
+//! Tracks whether the system has an available leader: one that is up and reaches its quorum, or else half of the members.
 
 use super::{NodeStatus, World};
 use crate::activations::EndedActivations;
@@ -6,7 +6,9 @@ use crate::actor::{Actor, Leadership};
 use crate::cuts::{as_cut, dead_links};
 use crate::fault::Fault;
 use crate::id::{NodeId, NodeSet};
+use crate::leaders::Voters;
 use crate::ledger::Observer;
+use crate::partitions::Partitions;
 use crate::schedule::Schedule;
 
 impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
@@ -16,6 +18,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             Leadership::Begins { term } => {
                 self.leaders.first.get_or_insert((node, self.now));
                 self.leaders.record_leader(node, term);
+                let (can_lead, cuts) = (self.can_lead(node), self.cuts.as_deref().unwrap_or(&self.partitions));
+                self.leaders.record_claim(node, term, |other| can_lead || cuts.are_linked(node, other));
                 if S::TIMED && self.leaders.changes.last().is_none_or(|(_, last)| *last != node) {
                     self.leaders.changes.push((self.now, node));
                 }
@@ -30,8 +34,28 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     }
 
     #[cold]
+    pub(super) fn record_voters(&mut self, voters: Voters) {
+        if let Some(meter) = &mut self.headlines {
+            meter.change_voters(self.now, voters.clone());
+        }
+        self.leaders.voters = Some(voters);
+        self.record_leader_availability();
+    }
+
+    #[cold]
     pub(super) fn record_standing_aside(&mut self, node: NodeId) {
-        self.leaders.stands_aside |= self.leaders.leader() == Some(node);
+        self.leaders.withdraw_claim(node);
+        if let Some(meter) = &mut self.headlines {
+            meter.change_leadership(self.now, node, Leadership::Ends);
+        }
+        self.record_leader_availability();
+    }
+
+    pub(super) fn record_hand_over(&mut self, node: NodeId, successor: NodeId) {
+        self.leaders.record_successor(node, successor);
+        if let Some(meter) = &mut self.headlines {
+            meter.hand_over_leadership(self.now, node, successor);
+        }
         self.record_leader_availability();
     }
 
@@ -48,12 +72,19 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
             NodeStatus::Paused => self.rivals.pause(node),
             NodeStatus::Down => self.rivals.remove(node),
         }
-        if self.leaders.leader() == Some(node) {
-            if self.nodes[node.index()].status == NodeStatus::Down {
-                self.leaders.record_resignation(node);
-            }
+        if self.nodes[node.index()].status == NodeStatus::Down {
+            self.leaders.record_resignation(node);
+        }
+        if self.leader_quorum().is_some() {
+            self.update_leader_reachability();
+        } else if self.leaders.first.is_some() {
             self.record_leader_availability();
         }
+    }
+
+    /// The size of the quorum that the protocol declares. A search measures no time, and needs none.
+    fn leader_quorum(&self) -> Option<u32> {
+        self.run.settings.leader_quorum.size(self.run.nodes - self.absent.len() as u32).filter(|_| S::TIMED)
     }
 
     fn has_leaders(&self) -> bool {
@@ -84,19 +115,37 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         self.update_leader_reachability();
     }
 
-    /// Updates the leader's availability after the cuts or the membership have changed.
+    /// Updates the leader's availability after the cuts, the membership or the running nodes have changed.
     pub(super) fn update_leader_reachability(&mut self) {
-        if self.has_leaders() {
-            let members = NodeSet::range(0, self.run.nodes).without(&self.absent);
-            self.cuts.as_deref_mut().unwrap_or(&mut self.partitions).update_isolated(&members, self.run.leader_quorum);
-            self.record_leader_availability();
+        if !self.has_leaders() {
+            return;
         }
+        let members = NodeSet::range(0, self.run.nodes).without(&self.absent);
+        let is_up = |node: &NodeId| self.nodes[node.index()].status == NodeStatus::Up;
+        let (needed, supporters) = match self.leader_quorum() {
+            Some(quorum) => (u64::from(quorum), members.iter().filter(is_up).collect()),
+            None => (members.len().div_ceil(2), members),
+        };
+        self.cuts.as_deref_mut().unwrap_or(&mut self.partitions).update_isolated(&supporters, needed);
+        self.record_leader_availability();
+    }
+
+    fn cuts(&self) -> &Partitions {
+        self.cuts.as_deref().unwrap_or(&self.partitions)
+    }
+
+    fn can_lead(&self, node: NodeId) -> bool {
+        let cuts = self.cuts();
+        let is_up = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Up;
+        let has_quorum = match &self.leaders.voters {
+            Some(voters) => voters.has_quorum(|voter| is_up(voter) && cuts.are_linked(node, voter)),
+            None => !cuts.is_isolated(node),
+        };
+        is_up(node) && has_quorum
     }
 
     fn record_leader_availability(&mut self) {
-        let cuts = self.cuts.as_deref().unwrap_or(&self.partitions);
-        let is_available = |node: NodeId| self.nodes[node.index()].status == NodeStatus::Up && !cuts.is_isolated(node);
-        let has_available_leader = self.leaders.leader().is_some_and(is_available) && !self.leaders.stands_aside;
+        let has_available_leader = self.leaders.has_claim(|node| self.can_lead(node));
         self.leaders.record_availability(self.now, has_available_leader);
     }
 }

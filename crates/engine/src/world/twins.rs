@@ -220,7 +220,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let effects = std::mem::replace(&mut self.effects, outer_effects);
         let twin = self.byzantine.twins.nodes.get_mut(&id).and_then(|twinned| twinned.twin.as_mut());
         twin.expect("a handler cannot remove the twin").actor = Some(actor);
-        self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, TWIN_MARK | effects.len() as u64);
+        let mark = TWIN_MARK | crate::compat::stand_aside::count_without_hand_overs(&effects) as u64;
+        self.observer.on_event(&mut self.nodes[id.index()].observer_state, self.now.0, mark);
         self.apply_twin_effects(id, chain, effects);
     }
 

@@ -193,6 +193,10 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
         FaultModel::CRASH_RECOVERY.with_byzantine(options.faulty_max())
     }
 
+    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+        LeaderQuorum::Nodes(options.quorum())
+    }
+
     fn counts_values(options: &Options) -> bool {
         options.object.has_values()
     }

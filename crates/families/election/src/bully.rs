@@ -306,6 +306,7 @@ impl Declaration for BullyNode {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("the highest node that is up always leads");
     const SUMMARY: &'static str = "the highest node that answers in time leads; each side of a partition elects its own";
     const SOURCE: &'static str = "Garcia-Molina, \"Elections in a Distributed Computing System\", 1982";
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER_IF_SYNCHRONOUS, LEADER_AGREED];
     const TIMED_CHECKS: &'static [&'static str] = &["one-leader"];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["elected"]), &["one-leader", "leader-agreed", "leader-actions"])];

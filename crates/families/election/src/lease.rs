@@ -323,6 +323,7 @@ impl Declaration for LeaseNode {
     const SUMMARY: &'static str = "a node leads while a majority grants it a lease; needs a bound on clock drift";
     const SOURCE: &'static str =
         "Gray and Cheriton, \"Leases: An Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency\", 1989";
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::Majority;
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER, LEADER_AGREED];
     const TIMED_CHECKS: &'static [&'static str] = &["one-leader", "leader-actions"];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["elected"]), &["one-leader", "leader-agreed", "leader-actions"])];

@@ -114,6 +114,7 @@ impl Declaration for ReplicatedLock {
     const NAME: &'static str = "replicated-lock";
     const SUMMARY: &'static str = "a primary grants leases and replicates them asynchronously; a failover may lose grants";
     const SOURCE: &'static str = "Redis documentation, Distributed locks with Redis";
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[MUTUAL_EXCLUSION, SECTIONS_DISJOINT, FENCING_TOKENS];
     const TIMED_CHECKS: &'static [&'static str] = &["mutual-exclusion"];
     const CASES: &'static [CasesOfChecks] = CASES;

@@ -95,6 +95,8 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
     }
     require_heirs!(SETUP: setup, CLONE: clone, BOOTSTRAP: bootstrap, READY: ready, LEADER: leader, USER: user);
     rules.require("ready-within", custom("clone, bootstrap or ready", |scope| has_node(scope, |node| node.steps.delays_run())));
-    rules.require("leader-every", custom("leader", |scope| has_node(scope, Duties::has_leader_command)));
+    for option in ["leader-every", crate::options::LEADER_QUORUM] {
+        rules.require(option, custom("leader", |scope| has_node(scope, Duties::has_leader_command)));
+    }
     faults::declare_rules(rules);
 }

@@ -133,10 +133,14 @@ impl<'r> HeadlineRun<'r> {
         let is_unfinished = self.data.is_busy_at_end && since_last_request >= self.data.busy_time / NOTABLE_SHARE_DIVISOR;
         let timed = part(traffic.unrequested + traffic.idle - traffic.heartbeats);
         let may_be_work = is_notable(part(traffic.unobserved.late)) && self.estimate_idle_rate(part).1;
-        let may_be_idle = traffic.may_be_stuck && is_notable(part(traffic.unrequested));
+        let may_be_retries = traffic.may_be_stuck && is_notable(part(traffic.unrequested));
+        let may_be_idle = may_be_retries || is_notable(part(traffic.possible_rounds_as_work));
+        let is_left_to_timers =
+            part(traffic.unrequested) > 0 && !is_notable(part(work).saturating_sub(part(traffic.unrequested)));
+        let may_go_on = traffic.has_unseen_timer && is_left_to_timers;
         let limits = [
             (is_unfinished || self.has_not_begun(), Limit::LowerBound),
-            (may_be_work || may_be_idle, Limit::RarelyIdle),
+            (may_be_work || may_be_idle || may_go_on, Limit::RarelyIdle),
             (self.data.outside_view.is_some() && traffic.idle.messages > 0 && is_notable(timed), Limit::UnknownCauses),
         ];
         HeadlineValue::limited(Reading::Number(part(work) as f64 / count as f64), limits)
@@ -151,7 +155,7 @@ impl<'r> HeadlineRun<'r> {
     /// traffic turns into work then, and so counts against the idle time alone.
     fn estimate_idle_rate(&self, part: fn(Amount) -> u64) -> (f64, bool) {
         let Headlines { traffic, node_time, idle_node_time, .. } = self.data;
-        let Unobserved { always_idle, early, late, unrequested } = traffic.unobserved;
+        let Unobserved { always_idle, one_round, early, late, unrequested } = traffic.unobserved;
         let at_rest = per_second(part(traffic.at_rest), traffic.rest_node_time);
         let certain = at_rest + self.rate(part(always_idle));
         // What happens only once, like the first election, must not be spread over a short idle time.
@@ -164,10 +168,11 @@ impl<'r> HeadlineRun<'r> {
         let doubt = while_idle.map_or(overall, |rate| (rate - overall).abs().min(estimated));
         // What began only with the work may be its tail.
         let doubt = if part(early) == 0 { doubt.max(estimated) } else { doubt };
-        let is_vague = doubt * NOTABLE_SHARE_DIVISOR as f64 > rate || rate == 0.0 && (overall > 0.0 || traffic.may_hide_rounds);
+        let doubt = doubt + self.rate(part(one_round + traffic.possible_rounds));
         // An average over the whole run includes the time of a fault, in which the nodes send more or less.
-        let includes_fault = self.has_fault && (rate - at_rest) * NOTABLE_SHARE_DIVISOR as f64 > rate;
-        (rate, is_vague || includes_fault || traffic.is_unsettled)
+        let doubt = if self.has_fault { doubt.max(rate - at_rest) } else { doubt };
+        let may_have_traffic = overall > 0.0 || traffic.may_hide_rounds || traffic.may_be_stuck;
+        (rate, doubt * NOTABLE_SHARE_DIVISOR as f64 > rate || rate == 0.0 && may_have_traffic || traffic.misses_rounds)
     }
 
     fn idle_rate(&self, part: fn(Amount) -> u64) -> HeadlineValue {

@@ -67,7 +67,7 @@ declare! {
         "99th percentile of the time from request to response, over the answered operations of the run"),
     [OperationLatency, Tail] latency("op.latency_max",
         "Longest time from request to response, over the answered operations of the run"),
-    [] number("op.delays", "Mean message delays per operation: the longest chain of messages from request to response. No value if updates wait for a timer, as for a lock"),
+    [] number("op.delays", "Mean message delays per operation: the longest chain of messages from request to response. A timer ends a chain, so protocols that hold a lock or wait for a block have no value"),
     [HigherIsBetter, InEveryRun] count("ops.ok", "Operations that succeeded"),
     [InEveryRun] count("ops.refused", "Operations that were refused and had no effect"),
     [InEveryRun] count("ops.unknown", "Operations whose client never learned the result"),
@@ -126,5 +126,5 @@ declare! {
     [] seconds("leader.longest_gap", "Longest time without a leader, including the time before the first one"),
     [] seconds("leader.total_gap", "Total time without a leader, including the time before the first one"),
     [Censored] seconds("leader.recovery",
-        "Time from the last loss of a leader (by a crash, pause, partition or resignation) until there was a leader again; 0 if no leader was lost. leader.longest_gap also covers earlier losses"),
+        "Time from the last loss of a leader (by a crash, pause, partition, resignation or lost quorum) until there was a leader again; 0 if no leader was lost. leader.longest_gap also covers earlier losses"),
 }

@@ -5,7 +5,7 @@ use crate::actor::{Actor, Timer};
 use crate::chain::Chain;
 use crate::collections::ChunkSet;
 use crate::compat::repeats::nesting_step;
-use crate::compat::stand_aside::STANDS_ASIDE;
+use crate::compat::stand_aside::{HANDS_OVER, STANDS_ASIDE};
 use crate::context::Effect;
 use crate::id::{NodeId, OpId};
 use crate::ledger::Observer;
@@ -28,6 +28,7 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 Effect::Send(to, message) => self.send_as_twin(id, to, chain.extended(), message),
                 Effect::Broadcast(message) => self.multicast_as_twin(id, (0..self.run.nodes).map(NodeId), chain, &message),
                 Effect::AddRecipient(STANDS_ASIDE) => {}
+                Effect::AddRecipient(HANDS_OVER) => recipients.clear(),
                 Effect::AddRecipient(to) => match nesting_step(to) {
                     Some(step) => self.retries.nest(step),
                     None => _ = recipients.insert(to),

@@ -10,8 +10,9 @@ use crate::id::OpId;
 use crate::ledger::{LinkClass, Observer};
 use crate::schedule::Schedule;
 use crate::time::Time;
+use crate::timers::Slots;
 use crate::workload::Access;
-use crate::world::World;
+use crate::world::{NodeStatus, World};
 
 /// `generated` holds the kinds of the operations that follow the planned ones.
 fn is_read(run: &RunDescription, generated: &[Access], operation: OpId) -> bool {
@@ -86,7 +87,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
                 meter.end_operation(now, operation, &operations.outcomes[operation.index()], convergence)
             }
             Reported(..) => meter.update_lag(now, convergence),
-            Relaying | Copied { .. } | Delivered { .. } | ResponseDelivered { .. } | Dropped { .. } | TimerFired(..) => {}
+            TimerFired(node, timer) => meter.traffic.rest.note_firing(now, node, timer),
+            Relaying | Copied { .. } | Delivered { .. } | ResponseDelivered { .. } | Dropped { .. } => {}
             SyncCompleted { .. } | SyncNotified { .. } | ApplyingFault(_) | FaultApplied { changed: None, .. } => {}
         }
     }
@@ -94,6 +96,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
     pub(crate) fn finish_headlines(&mut self, end: Time, is_quiet: bool) -> Option<Box<Headlines>> {
         let meter = self.headlines.take()?;
         let has_lost_messages = self.observer.ledger().is_some_and(|ledger| ledger.between_replicas().lost() > 0);
-        Some(Box::new(meter.finish(end, is_quiet, has_lost_messages, &self.operations.outcomes, &mut self.convergence)))
+        let running = self.nodes.iter().filter(|node| node.status == NodeStatus::Up);
+        let timers = running.flat_map(|node| node.timers.slots().iter().enumerate());
+        let armed_timers = timers.fold(0, |mask, (index, slot)| mask | u64::from(slot.is_armed()) << index);
+        Some(Box::new(meter.finish(
+            end,
+            is_quiet,
+            has_lost_messages,
+            armed_timers,
+            &self.operations.outcomes,
+            &mut self.convergence,
+        )))
     }
 }

@@ -8,7 +8,7 @@ use crate::monitor::Fact;
 use crate::service::Timer;
 use crate::vote::highest_view_reached_by;
 use quorate::prelude::NodeId;
-use quorate_engine::internal::stand_aside;
+use quorate_engine::internal::{hand_over, stand_aside};
 
 impl Replica {
     /// Leaders rotate in node order. Views count from 1.
@@ -62,6 +62,9 @@ impl Replica {
     }
 
     pub(super) fn enter_view(&mut self, ctx: &mut Ctx<'_>, view: u32) {
+        if self.leader_of(self.hard_state.view) == self.id && self.leader_of(view) != self.id {
+            hand_over(ctx, self.leader_of(view));
+        }
         (self.hard_state.view, self.hard_state.requested_view) = (view, view.max(self.hard_state.requested_view));
         self.entered_views[self.id.index()] = view;
         if self.leader_of(view) == self.id {

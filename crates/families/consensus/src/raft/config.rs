@@ -83,6 +83,11 @@ impl Configuration {
         [&self.voters, &self.outgoing].into_iter().filter(|set| !set.is_empty())
     }
 
+    /// The nodes of each set of voters.
+    pub(super) fn voting_nodes(&self) -> Vec<NodeSet> {
+        self.voter_sets().map(|set| set.iter().map(|server| server.node).collect()).collect()
+    }
+
     /// Returns the highest `v` such that a quorum of servers has `value_of(server) >= v`.
     pub fn reached_by_quorum(&self, value_of: impl Fn(Server) -> u64) -> u64 {
         let reached_by_voters = reached_by_majority(&self.voters, &value_of);

@@ -12,6 +12,7 @@ use crate::round_trips::CAMPAIGN;
 use quorate::options::Field;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkSet;
+use quorate_engine::internal::report_voters;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ElectionCause {
@@ -213,6 +214,7 @@ impl Raft {
         // If the votes needed longer timeouts, so do the first responses.
         ctx.set_timer(Timer::QuorumCheck, self.election_timer.scale(ctx.options().election_max));
         self.election_timer.end_backoff(ctx);
+        report_voters(ctx, self.configuration.voting_nodes());
         ctx.fact(Fact::Elected(self.term));
         if ctx.options().leader_noop || self.configuration.is_joint() {
             self.append_entry(ctx, Payload::Noop);

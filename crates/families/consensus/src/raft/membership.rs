@@ -11,6 +11,7 @@ use super::options::{Membership, Mistake, Options};
 use super::server::{Ctx, Raft, Role};
 use quorate::machine::Response;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::internal::report_voters;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId, SharedContent};
 use std::collections::BTreeSet;
@@ -264,6 +265,9 @@ impl Raft {
         } else {
             latest
         };
+        if matches!(self.role, Role::Leader(_)) {
+            report_voters(ctx, self.configuration.voting_nodes());
+        }
         ctx.fact(Fact::Configured(Box::new(self.configuration.clone())));
         let is_member = includes_this_server(&self.configuration);
         // Only members take part in the simulator's convergence check: enter or leave that check.

@@ -26,6 +26,7 @@ use quorate::options::{Field, OptionRules, Options as _, Tuning, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::RunView;
+use quorate_engine::LeaderQuorum;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 use quorate_patterns::sums::{Request, Sums};
@@ -48,6 +49,7 @@ impl Declaration for Payments {
         "idempotent payments: delivered at least once, but charged only once thanks to deduplication by id";
     const SOURCE: &'static str = "Helland 2012";
     const CONVERGES: bool = true;
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(CHARGED_ONCE, "no payment is charged more than once, however often it is delivered"),
         CheckInfo::new(

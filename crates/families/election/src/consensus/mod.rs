@@ -337,6 +337,7 @@ impl Declaration for ConsensusNode {
     const FAMILY: &'static str = "election";
     const SUMMARY: &'static str = "Paxos chooses the leader of each epoch; a deposed leader may not know it yet";
     const SOURCE: &'static str = "Lamport, \"Paxos Made Simple\", 2001";
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::Majority;
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER_PER_EPOCH, LEADER_AGREED];
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["elected"]), &["one-leader-per-epoch", "leader-agreed", "leader-actions"])];

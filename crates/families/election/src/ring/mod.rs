@@ -228,6 +228,7 @@ impl Declaration for RingNode {
     const SUMMARY: &'static str =
         "ids travel around a ring, and the node that receives its own id leads; each side of a partition elects its own";
     const SOURCE: &'static str = "Chang and Roberts, \"An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes\", 1979";
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[ONE_LEADER_IF_SYNCHRONOUS, LEADER_AGREED];
     const TIMED_CHECKS: &'static [&'static str] = &["one-leader"];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["elected"]), &["one-leader", "leader-agreed", "leader-actions"])];

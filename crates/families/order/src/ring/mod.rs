@@ -116,6 +116,10 @@ impl Declaration for TokenRing {
         report::report(run, report);
     }
 
+    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+        options.leader_quorum()
+    }
+
     fn counts_values(_: &Options) -> bool {
         true
     }
@@ -156,6 +160,10 @@ impl Declaration for MovingSequencer {
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+        options.leader_quorum()
     }
 
     fn counts_values(_: &Options) -> bool {

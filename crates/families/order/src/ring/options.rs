@@ -71,6 +71,10 @@ pub enum Mistake {
 }
 
 impl Options {
+    pub(super) fn leader_quorum(&self) -> LeaderQuorum {
+        if self.regenerates_token() { LeaderQuorum::Majority } else { LeaderQuorum::NotNeeded }
+    }
+
     /// Whether a lost token is replaced.
     pub(super) fn regenerates_token(&self) -> bool {
         self.regeneration == RegenerationPolicy::Quorum

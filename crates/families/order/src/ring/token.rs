@@ -309,6 +309,7 @@ impl Process {
         let successor = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
         let Some(to) = successor.map(|member| member.node) else { return };
         ctx.send(to, Message::Token(token.clone()));
+        quorate_engine::internal::hand_over(ctx, to);
         let least = ctx.options().ack_timeout;
         self.hand_overs.retain(|_, _| false);
         self.hand_overs.sent(ctx, to, token.position, least);

@@ -129,6 +129,10 @@ impl Declaration for FixedSequencer {
         report::report(run, report);
     }
 
+    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+        options.leader_quorum()
+    }
+
     fn counts_values(_: &Options) -> bool {
         true
     }
@@ -188,6 +192,10 @@ impl Declaration for SequencerPerChannel {
 
     fn report(run: &RunView<'_, Process>, report: &mut Report) {
         report::report(run, report);
+    }
+
+    fn leader_quorum(options: &Options, _: &quorate_engine::RunDescription) -> LeaderQuorum {
+        options.leader_quorum()
     }
 
     fn counts_values(_: &Options) -> bool {

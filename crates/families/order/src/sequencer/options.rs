@@ -95,6 +95,10 @@ pub enum Mistake {
 }
 
 impl Options {
+    pub(super) fn leader_quorum(&self) -> LeaderQuorum {
+        if self.allows_takeover() { LeaderQuorum::Majority } else { LeaderQuorum::NotNeeded }
+    }
+
     /// Sets the default placement: a single channel that every node replicates.
     fn place_single_channel(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         let node_count = job.setup.nodes;

@@ -35,6 +35,7 @@ impl Declaration for ChattyWorker {
     const SUMMARY: &'static str =
         "sends a job's items to a worker: one at a time with eight messages each, pipelined, or in one batch";
     const CONVERGES: bool = true;
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(PROCESSED_ONCE, "no item is processed more than once, however often it is sent"),
         CheckInfo::new(

@@ -65,6 +65,7 @@ use quorate::options::OptionRules;
 use quorate::options::conditions::is;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
+use quorate_engine::LeaderQuorum;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
@@ -82,6 +83,7 @@ impl Declaration for PrimaryBackupNode {
     /// Empty because the applicable checks depend on the `object` and `mode` options; `report` runs those checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(
             ONE_PRIMARY_PER_VIEW,

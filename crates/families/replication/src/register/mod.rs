@@ -27,6 +27,7 @@ use actor::{RECOVERS_ACKED_WRITES, RegisterNode};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::registry::{CheckInfo, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
+use quorate_engine::LeaderQuorum;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 
@@ -45,6 +46,7 @@ impl Declaration for RegisterNode {
     /// Empty because `report` builds the history once, and runs the linearizability check along with the other checks.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
+    const LEADER_QUORUM: LeaderQuorum = LeaderQuorum::NotNeeded;
     const CHECKS: &'static [CheckInfo] = &[
         CheckInfo::new(RECOVERS_ACKED_WRITES, "a restarted node has every write that it ever acknowledged"),
         LINEARIZABLE,

@@ -44,7 +44,7 @@ use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
 use quorate::options::conditions::above;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
-use quorate::prelude::Tuning;
+use quorate::prelude::{LeaderQuorum, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
 use quorate_harness::declaration::Declaration;
@@ -126,9 +126,8 @@ impl Declaration for MultiPaxos {
         rules.promise(PROGRESS, unlimited_queues());
     }
 
-    fn leader_quorum(run: &quorate_engine::RunDescription) -> Option<u32> {
-        let quorum = quorums::Quorums::of_run(run).phase_2(run.nodes) as u32;
-        (quorum != run.nodes / 2 + 1).then_some(quorum)
+    fn leader_quorum(_: &Options, run: &quorate_engine::RunDescription) -> LeaderQuorum {
+        LeaderQuorum::Nodes(quorums::Quorums::of_run(run).phase_2(run.nodes) as u32)
     }
 
     fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {
