@@ -84,7 +84,8 @@ fn a_generation_is_never_used_twice() {
         "nodes = 3\nduration = '30s'\nprotocol = 'g-counter'\nfaults = [{faults}]\n\
          workload.updates = {{ at = '100ms', from = 0, count = 5, every = '2s' }}"
     ));
-    for protocol in sample(2, ["g-counter", "riak-counter", "or-set", "hybrid-counter"]) {
+    // By default, `hybrid-counter` keeps an increment on one disk for a minute, so a wipe would lose it with any generation.
+    for protocol in sample(2, ["g-counter", "riak-counter", "or-set", "hybrid-counter --set sync-interval=200ms"]) {
         assert_eq!(report(&folder, &format!("--set protocol={protocol}"))["verdict"], "held", "{protocol}");
     }
     assert_says(&folder.run(&words("run s.toml --set protocol=bounded-counter")), 3, &["n0 has used up its rising generations"]);

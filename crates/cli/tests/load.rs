@@ -267,7 +267,7 @@ fn a_latency_comes_with_a_large_share_of_unanswered_operations() {
     );
     // Each case has a command, the file that it writes (or none for standard output), a phrase, and the number of its occurrences.
     for (command, file, phrase, count) in [
-        ("run s.toml --out after", None, "380 updates got no answer", 1),
+        ("run s.toml --out after", None, effort("380 updates got no answer", "3,800 updates got no answer"), 1),
         ("run s.toml --full", None, one_run, 3),
         ("run s.toml --seeds 2", None, two_runs, 1),
         ("run s.toml --seeds 2 --full", None, two_runs, 2),

@@ -83,7 +83,7 @@ fn every_protocol_places_its_first_leader_or_says_why_not() {
     let folder = folder();
     let mut placing = Vec::new();
     for protocol in protocols() {
-        let output = run(&folder, &format!("lan.toml --set protocol={protocol} --set first-leader=1 --full"));
+        let output = run(&folder, &format!("lan.toml --set protocol={protocol} --set first-leader=1 --set duration=8s --full"));
         if output.status == 2 {
             check(&output, 2, &["first-leader: ", "remove this key"]);
         } else if !output.stderr.is_empty() {

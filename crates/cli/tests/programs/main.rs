@@ -470,7 +470,7 @@ fn convergence_can_be_bounded() {
     let bounded = |bound: &str| {
         test(&folder(), &format!("{BROADCAST} --rate 100 --converges-within {bound}").replace("--rate 10 ", ""), "gossip retries")
     };
-    assert_says(&bounded("0.7"), 0, &["reads show that 3 live replicas agreed at most"]);
+    assert_says(&bounded("0.7"), 0, &["the 3 live replicas have converged", "convergence.time"]);
     assert_says(&bounded("0.02"), 1, &["convergence.time"]);
     let single = "-w broadcast --node-count 1 --time-limit 3 --rate 1 --converges-within 0.11 --seeds 5";
     assert_says(&test(&folder(), single, "gossip retries"), 0, &["HELD"]);
@@ -478,7 +478,7 @@ fn convergence_can_be_bounded() {
         test(&folder(), &format!("{BROADCAST} --format json").replace("--rate 10", "--rate 100"), "gossip retries").json();
     assert!((0.05..0.3).contains(&metric(&report, "stable.latency_p50")) && metric(&report, "stable.latency_max") < 0.42);
     let sparse = test(&folder(), &format!("{BROADCAST} --set expect.soon=convergence.time<=1s"), "gossip retries");
-    assert_says(&sparse, 1, &["only an upper bound from reads or probes"]);
+    assert_says(&sparse, 1, &["too high; read or probe more often"]);
     // Each node keeps its values to itself, so every value is missing somewhere.
     let apart = test(&folder(), &format!("{BROADCAST} --env NODE_WORKLOAD=broadcast --format json"), "store memory").json();
     assert_eq!(metric(&apart, "updates.lost"), apart["operations"]["writes"]["ok"].as_f64().unwrap_or(f64::NAN));

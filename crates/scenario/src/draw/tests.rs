@@ -1,13 +1,26 @@
 //! Compares edited plans with those that the parser makes of the whole changed scenario.
 
 use super::*;
-use crate::text::Source;
+use crate::text::{Override, Source, cases};
 use quorate_effort::{effort, sample};
 use std::path::{Path, PathBuf};
 
 fn parse(text: &str) -> Result<Plan, Errors> {
+    parse_changed(text, &[])
+}
+
+/// One plan for each case, or the only one.
+fn parse_cases(text: &str) -> Vec<Plan> {
     let source = Source { name: "swarm.toml".to_string(), bytes: text.as_bytes() };
-    crate::scenario::parse_with(&quorate_protocols::registry::builtin(), &source, &[], &Files::default())
+    let tree = crate::text::parse_tree(&source, &[]).unwrap();
+    let choose = |name: &str| Override { key: cases::CASE.to_string(), value: name.to_string() };
+    let plans = Vec::from_iter(cases::case_names(&tree).into_iter().map(|name| parse_changed(text, &[choose(name)]).unwrap()));
+    if plans.is_empty() { vec![parse(text).unwrap()] } else { plans }
+}
+
+fn parse_changed(text: &str, overrides: &[Override]) -> Result<Plan, Errors> {
+    let source = Source { name: "swarm.toml".to_string(), bytes: text.as_bytes() };
+    crate::scenario::parse_with(&quorate_protocols::registry::builtin(), &source, overrides, &Files::default())
 }
 
 fn check(plan: &Plan, seeds: u64) {
@@ -48,7 +61,7 @@ fn built_in_swarms_draw_the_plans_of_the_parser() {
     paths.compact_sort();
     let texts = paths.iter().map(|path| std::fs::read_to_string(path).unwrap());
     let drawing = texts.filter(|text| text.contains("\n[draw") || text.contains("\ndraw = true"));
-    let plans: Vec<Plan> = sample(6, drawing).iter().map(|text| parse(text).unwrap()).collect();
+    let plans: Vec<Plan> = sample(6, drawing).iter().flat_map(|text| parse_cases(text)).collect();
     assert!(plans.len() >= effort(4, 100), "only {} swarms", plans.len());
     plans.iter().for_each(|plan| check(plan, effort(5, 16)));
 }
