@@ -27,7 +27,7 @@ def idle_tail(protocol: Protocol) -> Iterator[Trial]:
         elif metric.name.startswith("idle."):
             yield protocol.trial(metric, worlds, abs(a - b) > max(0.1 * a, IDLE_NOISE[metric.name]), shown(a, b), {"rarely-idle"})
         elif metric.is_time or metric.is_unit_cost or metric.unit == "ratio" or metric.name == "messages.own":
-            kinds = {"includes-idle", "reads-differ", "state-moves-on", "lower-bound", "partial", "never", "rarely-idle"}
+            kinds = {"includes-idle", "reads-differ", "state-moves-on", "lower-bound", "partial", "never"}
             yield protocol.trial(metric, worlds, not is_close(a, b, 0.05), shown(a, b), kinds)
 
 
