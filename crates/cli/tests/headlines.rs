@@ -519,10 +519,13 @@ fn rounds_that_a_run_is_too_short_for_change_no_value_in_silence() {
     for protocol in ["protocol=kademlia", slow_raft] {
         let report = |seconds: u32| report(&folder, &format!("--set {protocol} --set duration={seconds}s"));
         let long = report(6000);
-        for short in [40, 49, 60, 80, 120].map(report) {
-            for name in ["cost.messages", "idle.messages"].into_iter().filter(|name| short["qualifiers"].get(name).is_none()) {
-                assert_near(metric(&short, name), plain(&long, name), 0.12);
-            }
+        let shorter = [40, 49, 60, 80, 120].map(report);
+        for name in ["cost.messages", "idle.messages"] {
+            let expected = plain(&long, name);
+            let is_off = |short: &&Value| (metric(short, name) - expected).abs() > 0.12 * expected;
+            let marks = Vec::from_iter(shorter.iter().filter(is_off).map(|short| &short["qualifiers"][name]["is"]));
+            assert!(marks.iter().all(|mark| *mark == "rarely-idle"), "{name} of {protocol}: {marks:?}");
+            assert!(name == "cost.messages" || !marks.is_empty(), "every run of {protocol} is long enough");
         }
     }
 }
