@@ -34,6 +34,7 @@ mod included;
 mod installed;
 mod judging;
 mod laws;
+mod leader_gaps;
 mod limiting_options;
 mod limits;
 mod lists;
