@@ -35,11 +35,15 @@ pub const OPERATION: &str = "operation";
 #[doc(hidden)]
 pub const FIRST_BODY_KEY: u32 = 0xF000_0000;
 
+/// The checks that a hang violates: of a class in Python, and of a program.
+pub const HANDLERS_RETURN: &str = "handlers-return";
+pub const YIELDS: &str = "yields";
+
 /// The checks of a protocol in Python whose violation ends the run.
 #[doc(hidden)]
 pub const PYTHON_CONDUCT: [CheckInfo; 2] = [
     CheckInfo::new("no-exceptions", "no handler raises an exception"),
-    CheckInfo::new("handlers-return", "every handler returns within the class's handler_limit, in real time"),
+    CheckInfo::new(HANDLERS_RETURN, "every handler returns within the class's handler_limit, in real time"),
 ];
 
 /// The summary of a check that a scenario declares.

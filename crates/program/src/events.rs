@@ -262,8 +262,10 @@ pub(crate) const WELL_FORMED: CheckInfo = CheckInfo::new(
 pub(crate) const INITIALISES: CheckInfo =
     CheckInfo::new("initialises", "every node answers init, and topology, within 10 s of its start");
 pub(crate) const KEEPS_RUNNING: CheckInfo = CheckInfo::new("keeps-running", "no program ends by itself");
-pub const YIELDS: CheckInfo =
-    CheckInfo::new("yields", "no node computes for longer than compute-limit without reading, writing or waiting");
+pub const YIELDS: CheckInfo = CheckInfo::new(
+    quorate_harness::hosted::YIELDS,
+    "no node computes for longer than compute-limit without reading, writing or waiting",
+);
 pub(crate) const NO_FLOOD: CheckInfo =
     CheckInfo::new("no-flood", "no node writes more than lines-per-second, or falls far behind with its input");
 

@@ -4,6 +4,7 @@ use super::RunResults;
 use crate::metrics::Trait;
 use quorate_check::Verdict;
 use quorate_engine::internal::HasAdditions;
+use quorate_harness::hosted::{HANDLERS_RETURN, YIELDS};
 use quorate_harness::internal::finding_behind;
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::registry::CheckInfo;
@@ -33,6 +34,11 @@ pub const CUT_SHORT: &str = "the simulator cut the run short";
 
 pub fn is_cut_short(run: &impl RunResults) -> bool {
     [NO_STORM, NO_OVERFLOW].iter().any(|check| run.check(check).is_some())
+}
+
+/// Whether the user's code ran into its limit of real time. Each further such run would take as long.
+pub fn has_hung(run: &impl RunResults) -> bool {
+    [HANDLERS_RETURN, YIELDS].iter().any(|check| matches!(run.check(check), Some(Verdict::Violation(_))))
 }
 
 /// The name of the check of an assertion.
