@@ -1,5 +1,6 @@
-"""The ten measures of docs/headlines.md. Unlike a general metric, each tells `NEVER` from no value."""
+"""The measures of docs/headlines.md. Unlike a general metric, each tells `NEVER` from no value."""
 
+import math
 from collections import Counter
 from itertools import pairwise
 
@@ -23,6 +24,22 @@ def costs(tables: Tables, traffic: Traffic) -> Values:
     successes = sum(o.ok for o in updates or tables.operations)
     work = UPDATES if updates else (*UPDATES, *READS)
     return {f"cost.{unit}": ratio(traffic.total(unit, *work), successes) for unit in UNITS}
+
+
+def reads_and_remainders(tables: Tables, traffic: Traffic) -> Values:
+    updates = [o for o in tables.operations if o.is_update]
+    read_count = sum(o.ok for o in tables.operations if not o.is_update)
+    has_cost = any(o.ok for o in updates or tables.operations)
+    values: Values = {}
+    for unit in UNITS:
+        of_updates, of_reads = traffic.total(unit, *UPDATES), traffic.total(unit, *READS)
+        rate = 0 if unit == "syncs" else idle_rate(traffic, unit)
+        assert not isinstance(rate, str)
+        steady = math.floor((rate or 0) * traffic.node_times()[0] / SECOND + 0.5)
+        total = sum(amount(row)[unit] for row in traffic.rows)
+        values[f"reads.{unit}"] = ratio(of_reads, read_count)
+        values[f"other.{unit}"] = max(0, total - of_updates * has_cost - of_reads * bool(read_count) - steady)
+    return values
 
 
 def idle_rate(traffic: Traffic, unit: str) -> Value:
@@ -87,6 +104,7 @@ def headline_measures(evaluator: Evaluator, traffic: Traffic, leader_quorum: Quo
     tables = evaluator.tables
     return {
         **costs(tables, traffic),
+        **reads_and_remainders(tables, traffic),
         "idle.messages": idle_rate(traffic, "messages"),
         "idle.bytes": idle_rate(traffic, "bytes"),
         **propagation(evaluator),

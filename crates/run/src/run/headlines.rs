@@ -100,7 +100,7 @@ impl<'r> HeadlineRun<'r> {
         }
     }
 
-    fn sees_forced_writes(&self) -> bool {
+    pub(super) fn sees_forced_writes(&self) -> bool {
         self.data.outside_view.is_none_or(|view| view.sees_forced_writes)
     }
 
@@ -144,6 +144,31 @@ impl<'r> HeadlineRun<'r> {
             (self.data.outside_view.is_some() && traffic.idle.messages > 0 && is_notable(timed), Limit::UnknownCauses),
         ];
         HeadlineValue::limited(Reading::Number(part(work) as f64 / count as f64), limits)
+    }
+
+    pub(super) fn cost_of_read(&self, part: fn(Amount) -> u64) -> Option<f64> {
+        let count = self.data.operations.successful_reads;
+        (count > 0).then(|| part(self.data.traffic.reads) as f64 / count as f64)
+    }
+
+    /// The idle traffic, and the work that no successful operation shares.
+    pub(super) fn outside_costs(&self) -> Amount {
+        let Headlines { traffic, operations, .. } = self.data;
+        let mut outside = traffic.idle;
+        if self.work().1 == 0 {
+            outside += traffic.updates;
+        }
+        if operations.successful_reads == 0 {
+            outside += traffic.reads;
+        }
+        outside
+    }
+
+    /// The traffic outside the costs that exceeds the idle rate over the whole run.
+    pub(super) fn other_traffic(&self, part: fn(Amount) -> u64) -> f64 {
+        let (rate, _) = self.estimate_idle_rate(part);
+        let steady = libm::round(rate * self.data.node_time as f64 / SECOND as f64);
+        (part(self.outside_costs()) as f64 - steady).max(0.0)
     }
 
     /// An amount for each running node and second of the whole run.

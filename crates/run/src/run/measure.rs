@@ -110,6 +110,7 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         || inputs.all_operations.get_or_init(|| ServiceTimeline::new(window.setup, outcome.operations.iter(), outcome.end()));
     let reads = || inputs.reads.get_or_init(|| service_of(Access::Read));
     let writes = || inputs.writes.get_or_init(|| service_of(Access::Write));
+    let headlines = || HeadlineRun::of(outcome);
     let convergence = &outcome.convergence;
     // Without replicated state, convergence is undefined.
     let replicated = convergence.replicated.then_some(convergence);
@@ -138,6 +139,14 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "messages.per_node_max" => count(u64::from(outcome.busiest.1.sent) + u64::from(outcome.busiest.1.received)),
         "bytes.total" => count(messages.bytes),
         "bytes.per_op" => per_operation(messages.bytes, outcome),
+        "reads.messages" => headlines().and_then(|run| run.cost_of_read(|amount| amount.messages)),
+        "reads.bytes" => headlines().and_then(|run| run.cost_of_read(|amount| amount.bytes)),
+        "reads.syncs" => {
+            headlines().filter(HeadlineRun::sees_forced_writes).and_then(|run| run.cost_of_read(|amount| amount.syncs))
+        }
+        "other.messages" => headlines().map(|run| run.other_traffic(|amount| amount.messages)),
+        "other.bytes" => headlines().map(|run| run.other_traffic(|amount| amount.bytes)),
+        "other.syncs" => headlines().map(|run| run.outside_costs().syncs as f64),
         "links.wait_mean" => Some(outcome.link_waits.mean_s().unwrap_or(0.0)),
         "links.wait_max" => Some(seconds(outcome.link_waits.longest)),
         "links.utilisation" => window.utilisation(&outcome.additions().link_load),
