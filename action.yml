@@ -29,6 +29,9 @@ inputs:
   margin:
     description: By how much the main costs and times may exceed those of the base, such as 5%.
     default: ""
+  accept-removed:
+    description: Scenarios, cases, checks or expectations of the base that are gone on purpose, one name on each line.
+    default: ""
   vary:
     description: Keys to vary, one on each line, such as nodes=3,5,9.
     default: ""
@@ -163,6 +166,7 @@ runs:
         SEEDS: ${{ inputs.seeds }}
         AGAINST: ${{ inputs.against }}
         MARGIN: ${{ inputs.margin }}
+        ACCEPT_REMOVED: ${{ inputs.accept-removed }}
         VARY: ${{ inputs.vary }}
         ALLOW_PROGRAMS: ${{ inputs.allow-programs }}
         JUNIT: ${{ inputs.junit }}
@@ -181,6 +185,9 @@ runs:
         [ "${ALLOW_PROGRAMS:-}" != true ] || runs+=(--allow-programs)
         [ -z "${AGAINST:-}" ] || flags+=(--against "$AGAINST")
         [ -z "${AGAINST:-}${BASE:-}" ] || [ -z "${MARGIN:-}" ] || flags+=(--margin "$MARGIN")
+        while IFS= read -r name; do
+            [ -z "${AGAINST:-}${BASE:-}" ] || [ -z "$name" ] || flags+=(--accept-removed "$name")
+        done <<< "${ACCEPT_REMOVED:-}"
         [ -z "$JUNIT" ] || flags+=(--junit "$JUNIT")
         [ -z "$SUMMARY" ] || flags+=(--summary "$SUMMARY")
         [ -z "$REPORT" ] || flags+=(--report "$REPORT")

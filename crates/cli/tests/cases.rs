@@ -152,7 +152,8 @@ fn shares_that_agree_in_a_few_seeds_prove_nothing() {
 fn the_totals_count_what_was_not_compared() {
     let folder = folder("");
     folder.write("renamed.toml", folder.read("cases.toml").replace("slow-4", "slow"));
-    assert_contains(&run(&folder, "check renamed.toml --against cases.toml --seeds 6").success(), &["0 failed, 1 not compared"]);
+    let output = run(&folder, "check renamed.toml --against cases.toml --seeds 6");
+    assert_contains(&output.with_status(3), &["0 failed, 1 undecided, 1 not compared"]);
 }
 
 #[test]
@@ -224,8 +225,12 @@ fn a_stored_base_gives_the_verdicts_of_its_scenario() {
     let [stored, written] =
         ["bases", "plain.toml"].map(|base| document(&folder, &format!("check plain.toml --against {base} {slower}")));
     let comparisons = &stored["experiments"][0]["comparisons"];
-    assert_eq!(*comparisons, written["experiments"][0]["comparisons"]);
-    assert_eq!([&comparisons[0]["text"], &comparisons[0]["verdict"]], ["convergence.time <= 1.1 * base", "failed"]);
+    // A number that was read from JSON may differ in its last bit.
+    let observed =
+        |report: &Value| Vec::from_iter(items(&report["files"][0]["cases"]).iter().map(|case| case["observed"].clone()));
+    assert_eq!(observed(&stored), observed(&written));
+    let propagation = items(comparisons).iter().find(|row| row["text"] == "propagation.max <= 1.1 * base");
+    assert_eq!(propagation.unwrap()["verdict"], "failed");
     assert_contains(&folder.read("out.md"), &["| before | after | change |"]);
     run(&folder, "check plain.toml --against bases/plain --margin 0% --set expect.x=p99(convergence.time)<=base").success();
     crate::common::assert_says(

@@ -1,9 +1,7 @@
-//! Tests `check --against` with and without `ci.gate = "headlines"`.
+//! Tests `check --against`: what it compares, and with how many seeds.
 
-use crate::common::{Output, TestFolder, assert_contains, assert_says, capture, check, file_names, items, words};
+use crate::common::{Output, TestFolder, assert_says, capture, check, file_names, items, root, variables, words};
 use serde_json::Value;
-
-const GATE: &str = "--set ci.gate=headlines";
 
 const HEAL: &str = "schema = 2\nname = 'heal'\nduration = '50s'\nnodes = 4\nnetwork.latency = '5ms'\nprotocol.gossip.fanout = 1
 workload.updates = { at = '2s', from = 'all', key = 'fresh' }
@@ -22,37 +20,113 @@ fn comparison<'d>(document: &'d Value, name: &str) -> &'d Value {
     found.unwrap_or_else(|| panic!("no comparison of {name} in {}", document["experiments"]))
 }
 
+/// Checks a change of the options of `scripts/gate/store.py`.
+fn change_store(setting: &str) -> Output {
+    let line = format!("check store.toml --against store.toml --seeds 6 --allow-programs --set {setting}");
+    let folder = TestFolder::new();
+    for name in ["store.toml", "store.py"] {
+        folder.write(name, std::fs::read(root().join("scripts/gate").join(name)).unwrap());
+    }
+    capture(folder.command(&words(&line)).envs(variables(&["PATH", "QUORATE_PYTHON"])))
+}
+
 #[test]
-fn a_slower_catch_up_fails_the_gate_and_gets_a_warning_without_it() {
-    let warning = "warning: worse than the base, but compared only with ci.gate = \"headlines\":";
-    assert_says(&against(HEAL, "--set interval=3s"), 0, &[warning, "catchup.time ("]);
-    assert_says(
-        &against(HEAL, &format!("--set interval=3s {GATE}")),
-        1,
-        &["FAIL catchup.time <= 1.1 * base", "error rate of 5 %"],
-    );
+fn a_slower_catch_up_fails_the_gate() {
+    assert_says(&against(HEAL, "--set interval=3s --seeds 12"), 1, &["FAIL catchup.time <= 1.1 * base", "error rate of 5 %"]);
+}
+
+#[test]
+fn the_traffic_of_reads_and_of_the_start_is_compared() {
+    // A read and a greeting go to two other nodes, and three nodes greet.
+    assert_says(&change_store("reports=10"), 1, &["FAIL reads.messages <= 1.1 * base observed 20 against 2 of base"]);
+    assert_says(&change_store("greetings=5"), 1, &["FAIL other.messages <= 1.1 * base observed 30 against 0 of base"]);
+}
+
+#[test]
+fn the_margin_applies_to_the_operations_that_fail() {
+    // One of 20 reads and 4 updates.
+    assert_says(&change_store("refuses=true"), 1, &["FAIL 1 - availability <= 1.1 * base observed 0.0417 against 0 of base"]);
+}
+
+#[test]
+fn a_leader_that_survives_counts_as_no_time_without_one() {
+    let scenario = |has_pre_vote: bool| {
+        format!(
+            "schema = 2\nname = 's'\nduration = '2s'\nnodes = 3\nfirst-leader = 0\nprotocol.raft.pre-vote = {has_pre_vote}
+            faults = [{{ at = '200ms', for = '800ms', partition.isolate = 2 }}]"
+        )
+    };
+    assert_says(&against(&scenario(true), "--set pre-vote=false --seeds 10"), 1, &["FAIL failover.leader", "against 0s of base"]);
+    assert_says(&against(&scenario(false), "--set pre-vote=true --seeds 10"), 0, &["failover.leader"]);
+}
+
+#[test]
+fn a_stored_scenario_may_choose_a_gate() {
+    for gate in ["totals", "headlines"] {
+        let output = against(&format!("{HEAL}ci.gate = '{gate}'"), "--set interval=3s --seeds 12");
+        check(&output, 1, &["the key gate no longer has an effect"]);
+    }
 }
 
 #[test]
 fn a_slower_failover_fails_the_gate() {
-    let slower = format!("--set election-min=400ms --set election-max=500ms --seeds 12 {GATE}");
+    let slower = format!("--set election-min=400ms --set election-max=500ms --seeds 12");
     assert_says(&against(FAILOVER, &slower), 1, &["FAIL failover.leader <= 1.1 * base"]);
 }
 
+/// Two nodes, and one message whose latency each seed draws.
+const ONE_MESSAGE: &str = "schema = 2\nname = 's'\nduration = '2s'\nnodes = 2\nprotocol = 'best-effort-broadcast'
+network.latency = { uniform = ['10ms', '20ms'] }\nworkload.updates = { at = '10ms', from = 0 }\n";
+
 #[test]
-fn the_gate_adds_seeds_until_it_is_decided() {
-    // With another interval, the seeds differ as much as independent ones do.
-    let scenario = format!("{}expect.soon = 'catchup.time <= 10s'", HEAL.replace("'50s'", "'36s'"));
-    let document = against(&scenario, &format!("--set interval=970ms {GATE} --format json")).json();
+fn the_gate_passes_only_with_seeds_that_show_a_rare_change() {
+    let document = against(&format!("{ONE_MESSAGE}expect.soon = 'convergence.time <= 1s'"), "--format json").json();
     let gate = &document["experiments"][0]["gate"];
-    assert_eq!((&document["failed"], &document["undecided"], &gate["seed_limit"]), (&0.into(), &0.into(), &5_120.into()));
-    assert!(gate["seeds"].as_u64() > Some(20) && comparison(&document, "catchup.time")["pairs"] == gate["seeds"], "{gate}");
+    assert_eq!([&document["undecided"], &gate["seeds"], &gate["seed_limit"]], [0, 320, 5_120]);
+    assert!(((1.0 - gate["may_miss"].as_f64().unwrap()).powi(320) - 0.05).abs() < 1e-9, "{gate}");
     assert_eq!(document["files"][0]["seeds"], 20, "the scenario's own bounds keep their seeds");
-    for limit in ["--seeds 20", "--set ci.seeds=20"] {
-        assert_says(&against(&scenario, &format!("--set interval=970ms {GATE} {limit}")), 3, &["used 20 of at most 20 seeds"]);
+}
+
+#[test]
+fn the_user_may_set_fewer_seeds() {
+    for limit in ["--seeds 30", "--set ci.seeds=30", "--seeds 30 --all"] {
+        assert_says(&against(ONE_MESSAGE, limit), 0, &["used 30 of at most 30 seeds", "missed a change in under 9.6 % of runs"]);
     }
-    assert_says(&against(&scenario, &format!("{GATE} --seeds 30")), 0, &["used 20 of at most 30 seeds"]);
-    assert_says(&against(&scenario, &format!("{GATE} --seeds 30 --all")), 0, &["used 30 of at most 30 seeds"]);
+}
+
+#[test]
+#[ignore = "slow: 1,280 seeds on both sides"]
+fn a_change_in_one_seed_of_fifty_fails() {
+    let scenario = std::fs::read_to_string(root().join("scripts/gate/rare.toml")).unwrap();
+    assert_says(&against(&scenario, "--set rare=20s --seeds 20"), 0, &["Every run is identical"]);
+    assert_says(&against(&scenario, "--set rare=20s"), 1, &["FAIL propagation.max"]);
+}
+
+#[test]
+fn a_base_takes_no_seed_from_an_expectation() {
+    let folder = TestFolder::with("s.toml", format!("{ONE_MESSAGE}expect.soon = 'convergence.time <= 19.6ms'"));
+    let status = |flags: &str| folder.run_line(&format!("check s.toml {flags}")).status;
+    assert_eq!([status(""), status("--seeds 100")], [0, 1], "only a later seed misses the bound");
+    folder.run_line("run s.toml --seeds 6 --out few").success();
+    for flags in ["--against s.toml --seeds 100", "--against s.toml --set ci.seeds=100", "--against few --seeds 100"] {
+        assert_eq!(status(flags), 1, "{flags}");
+    }
+    let worst = &folder.run_line("check s.toml --seeds 100 --format json").json()["files"][0]["cases"][0]["worst"]["seed"];
+    assert_eq!(status(&format!("--against few --seeds 6 --set seed={worst}")), 1, "the file's own first seed runs too");
+}
+
+#[test]
+fn a_further_run_fails_by_a_bound_that_the_base_kept() {
+    let folder = TestFolder::with("s.toml", ONE_MESSAGE);
+    let bound = "--set expect.soon=convergence.time<=19.6ms";
+    folder.run_line("run s.toml --seeds 100 --out kept").success();
+    folder.run_line(&format!("run s.toml --seeds 100 --out missed {bound}")).with_status(1);
+    assert_says(&folder.run_line(&format!("check s.toml --against kept {bound}")), 1, &["FAIL convergence.time<=19.6ms"]);
+    assert_says(
+        &folder.run_line(&format!("check s.toml --against missed {bound}")),
+        0,
+        &["miss an expectation, as runs of the base do"],
+    );
 }
 
 #[test]
@@ -60,14 +134,14 @@ fn a_wait_that_never_ends_fails_the_gate() {
     // The run ends so soon after the repair that the unfinished waits are no longer than the base's.
     let scenario = HEAL.replace("'50s'", "'3040ms'").replace("fanout = 1", "fanout = 3\nprotocol.gossip.interval = '20ms'");
     let scenario = scenario.replace("'30s'", "'2s'");
-    let document = against(&scenario, &format!("--set interval=10s --margin 500% {GATE} --format json")).json();
+    let document = against(&scenario, "--set interval=10s --margin 500% --seeds 20 --format json").json();
     assert_eq!(comparison(&document, "catchup.time")["verdict"], "failed");
 }
 
 #[test]
 fn the_replay_of_a_rate_fails() {
     let folder = TestFolder::with("s.toml", FAILOVER);
-    let document = folder.json(&words(&format!("check s.toml --against s.toml --set heartbeat=50ms --seeds 8 {GATE}")));
+    let document = folder.json(&words("check s.toml --against s.toml --set heartbeat=50ms --seeds 8"));
     for name in ["idle.messages", "idle.bytes"] {
         let case = items(&document["files"][0]["cases"]).iter().find(|case| case["expectation"] == name).unwrap();
         let bound = case["worst"]["replay"].as_str().unwrap().split('\'').nth(1).unwrap();
@@ -78,56 +152,36 @@ fn the_replay_of_a_rate_fails() {
 }
 
 #[test]
-fn a_bound_of_the_users_says_what_it_replaces() {
-    let scenario = format!("{HEAL}expect.cheap = 'cost.bytes <= 10 * base'");
-    assert_says(&against(&scenario, "--set interval=3s"), 0, &["cheap replaces all default comparisons", "catchup.time ("]);
-    let gated = against(&scenario, &format!("--set interval=3s {GATE}"));
-    assert_says(&gated, 1, &["FAIL catchup.time", "cheap: cost.bytes <= 10 * base"]);
-    assert!(!gated.stdout.contains("cost.bytes <= 1.1"), "{}", gated.stdout);
+fn a_bound_of_the_users_replaces_only_its_own_measure() {
+    let output = against(&format!("{HEAL}expect.cheap = 'cost.bytes <= 10 * base'"), "--set interval=3s --seeds 12");
+    assert_says(&output, 1, &["FAIL catchup.time", "cheap: cost.bytes <= 10 * base"]);
+    assert!(!output.stdout.contains("cost.bytes <= 1.1"), "{}", output.stdout);
 }
 
 #[test]
 fn a_base_with_other_faults_cannot_show_a_change() {
     let doubt = "the base differs in faults, so the two sides do not measure the same";
-    assert_says(&against(HEAL, "--set faults.0.for=29s"), 0, &[&format!("warning: {doubt}")]);
-    assert_says(
-        &against(HEAL, &format!("--set faults.0.for=5s --set interval=3s {GATE}")),
-        3,
-        &[doubt, "used 20 of", "1 undecided"],
-    );
+    assert_says(&against(HEAL, "--set faults.0.for=5s --set interval=3s"), 3, &[doubt, "used 20 of", "1 undecided"]);
 }
 
 #[test]
 fn a_gate_that_compares_nothing_is_undecided() {
     let silent = "schema = 2\nname = 's'\nduration = '2s'\nnodes = 3\nprotocol = 'two-phase-commit'";
-    assert_says(&against(silent, GATE), 3, &["no headline measure to compare"]);
-}
-
-#[test]
-fn a_scenario_without_a_base_is_checked_alone() {
-    let folder = TestFolder::with("scenarios/s.toml", HEAL);
-    folder.write("base/README", "");
-    let output = folder.run(&words("check scenarios --against base --seeds 2"));
-    check(&output, 0, &["nothing is compared"]);
-    assert!(
-        output.stdout.starts_with("Not compared, because the base lacks the scenario: scenarios/s.toml\n"),
-        "{}",
-        output.stdout
-    );
-    assert_contains(&output.stdout, &["PASS 3 built-in checks", "1 not compared"]);
+    assert_says(&against(silent, ""), 3, &["no headline measure to compare"]);
 }
 
 #[test]
 fn a_stored_base_is_compared_on_what_it_has() {
     let folder = TestFolder::with("s.toml", HEAL.replace("'50s'", "'45s'"));
     folder.run(&words("run s.toml --seeds 20 --out before")).success();
-    let gate = |flags: &str| folder.run(&words(&format!("check s.toml --against before {GATE} {flags}")));
-    assert_says(&gate(""), 0, &["Every run is identical"]);
+    let gate = |flags: &str| folder.run(&words(&format!("check s.toml --against before {flags}")));
+    assert_says(&gate(""), 0, &["Every run is identical", "store the base with --seeds 320"]);
     assert_says(&gate("--set interval=1030ms"), 3, &["used 20 of at most 20 seeds", "store the base with --seeds 80"]);
     let as_released = |line: &str| {
         let mut run: Value = serde_json::from_str(line).unwrap();
-        let is_headline =
-            |name: &str| ["cost.", "idle.", "propagation.", "failover.", "catchup."].iter().any(|it| name.starts_with(it));
+        let is_headline = |name: &str| {
+            ["cost.", "idle.", "other.", "propagation.", "failover.", "catchup."].iter().any(|it| name.starts_with(it))
+        };
         run["metrics"].as_object_mut().unwrap().retain(|name, _| !is_headline(name));
         run.as_object_mut().unwrap().retain(|key, _| !["caveats", "qualifiers"].contains(&key.as_str()));
         format!("{run}\n")
@@ -137,17 +191,14 @@ fn a_stored_base_is_compared_on_what_it_has() {
 }
 
 #[test]
-fn the_gate_survives_a_resolved_scenario_and_starters_set_it() {
-    let folder = TestFolder::new();
-    folder.write("s.toml", folder.run(&words("new s --protocol gossip")).success());
-    let shown = folder.run(&words("show s.toml")).success();
-    assert!(shown.contains("gate = \"headlines\"") && !shown.contains("seeds ="), "{shown}");
-    check(&folder.run(&words("show s.toml --set ci.gate=headline")), 2, &["headlines"]);
+fn a_resolved_scenario_does_not_limit_the_gate() {
+    let shown = TestFolder::with("s.toml", HEAL).run_line("show s.toml").success();
+    assert!(shown.contains("[ci]") && !shown.contains("seeds ="), "{shown}");
 }
 
 #[test]
 fn a_result_is_found_in_a_deeper_folder() {
-    let folder = TestFolder::with("scenarios/s.toml", format!("{FAILOVER}ci.gate = 'headlines'"));
+    let folder = TestFolder::with("scenarios/s.toml", FAILOVER);
     let slower = |base: &str| folder.run(&words(&format!("check scenarios --set heartbeat=30ms --against {base}")));
     for (base, place) in [("by-path", "download/scenarios/s"), ("by-name", "download/before")] {
         folder.run(&words(&format!("run scenarios/s.toml --seeds 8 --out {base}/{place}"))).success();
@@ -166,9 +217,8 @@ fn a_base_that_does_not_fit_leaves_the_check_undecided() {
     folder.write("unreadable/s.toml", HEAL.replace("fanout", "fan"));
     folder.write("without-runs/s/runs.jsonl", "");
     folder.write("interrupted/s/log", "");
-    folder.write("other-grid/s.toml", format!("{HEAL}cases = {{ one = {{}}, other = {{}} }}"));
     folder.run(&words("run s.toml --seeds 6 --set duration=40s --out other-experiment/s")).success();
-    for base in ["unreadable", "without-runs", "interrupted", "other-grid", "other-experiment"] {
+    for base in ["unreadable", "without-runs", "interrupted", "other-experiment"] {
         assert_says(
             &folder.run(&words(&format!("check s.toml --seeds 6 --against {base}"))),
             3,
@@ -182,7 +232,7 @@ fn a_base_that_does_not_fit_leaves_the_check_undecided() {
 /// Each seed has one chance to pass the update on.
 const ONE_CHANCE: &str = "schema = 2\nname = 's'\nduration = '60s'\nnodes = 2
 protocol.best-effort-broadcast = { resend = '100s', adaptive-resend = false }
-network.latency = { uniform = ['100ms', '110ms'] }\nworkload.updates = { at = '1s', from = 0 }\nci.gate = 'headlines'\n";
+network.latency = { uniform = ['100ms', '110ms'] }\nworkload.updates = { at = '1s', from = 0 }\n";
 
 #[test]
 fn unfinished_runs_of_the_base_excuse_no_slowdown() {
@@ -201,14 +251,12 @@ fn a_few_more_unfinished_runs_take_more_seeds_and_fail() {
 
 #[test]
 fn seeds_that_can_decide_nothing_do_not_limit_the_gate() {
-    let scenario = format!("{HEAL}ci = {{ gate = 'headlines', seeds = 3 }}");
-    assert_says(&against(&scenario, ""), 0, &["used 20 of at most 5,120"]);
-    assert_says(&against(&scenario, "--set interval=3s"), 1, &["FAIL catchup.time"]);
+    assert_says(&against(&format!("{ONE_MESSAGE}ci.seeds = 3"), "--set network.latency=100ms"), 1, &["used 20 of at most 5,120"]);
 }
 
 #[test]
 fn kept_runs_change_no_output() {
-    let folder = TestFolder::with("s.toml", format!("{FAILOVER}window.warm-up = '1s'\nci.gate = 'headlines'"));
+    let folder = TestFolder::with("s.toml", format!("{FAILOVER}window.warm-up = '1s'"));
     let line = |seeds: u32| {
         format!("check s.toml --against s.toml --set heartbeat=99ms --vary nodes=3,5 --all --seeds {seeds} --format json")
     };
@@ -237,7 +285,7 @@ fn a_scenario_takes_the_protocol_of_another() {
 
 #[test]
 fn a_base_whose_protocol_is_gone_still_shows_its_experiment() {
-    let folder = TestFolder::with("s.toml", format!("{FAILOVER}ci.gate = 'headlines'"));
+    let folder = TestFolder::with("s.toml", FAILOVER);
     folder.run(&words("run s.toml --seeds 8 --out before")).success();
     folder.write("before/report.json", folder.read("before/report.json").replace("\"heartbeat\":", "\"pulse\":"));
     assert_says(&folder.run(&words("check s.toml --against before")), 0, &[]);

@@ -101,7 +101,7 @@ fn traffic_to_a_node_that_is_cut_off_counts() {
     let flood = scenario(
         "duration = '10s'\nnodes = 8\nprotocol.flooding-broadcast = { resend = '200ms', adaptive-resend = false }\n\
          network.topology = 'ring'\nworkload.updates = { at = '1s', from = 0, count = 20, every = '250ms' }\n\
-         faults = [{ at = '2s', for = '2s', crash = 5 }]\nci.gate = 'headlines'",
+         faults = [{ at = '2s', for = '2s', crash = 5 }]\nci.seeds = 6",
     );
     let run = report(&flood, "--set resend=15ms");
     assert_eq!(plain(&run, "cost.messages"), metric(&run, "messages.total") / 20.0);
@@ -378,7 +378,7 @@ fn nothing_compares_the_earlier_definitions_with_these() {
         folder.write(name, std::fs::read_to_string(path).unwrap());
     }
     let gate = folder.run(&words("check s.toml --against base"));
-    assert_says(&gate, 3, &["not compared: the headline measures", "messages.total", "measured the base in another way"]);
+    assert_says(&gate, 3, &["an earlier release stored the base", "messages.total", "measured the base in another way"]);
     check(&folder.run(&words("run s.toml --seeds 2 --out new")), 0, &[]);
     check(&folder.run(&words("diff base new")), 0, &["not compared: cost.messages"]);
     check(&folder.run(&words("diff base new --metric cost.messages")), 2, &["cannot compare cost.messages"]);

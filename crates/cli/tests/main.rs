@@ -2,6 +2,7 @@
 
 mod authoring;
 mod baselines;
+mod bases;
 mod bills;
 mod bottlenecks;
 mod by_hand;

@@ -5,7 +5,7 @@ use crate::common::{Output, TestFolder, assert_contains, assert_says, capture, c
 use std::process::Command;
 
 const SCENARIO: &str = "schema = 2\nname = 's'\nduration = '10s'\nnodes = 5\nprotocol.gossip.interval = '100ms'
-network.latency = { uniform = ['5ms', '10ms'] }\nworkload.updates = { at = '1s', from = 0 }\nci.gate = 'headlines'\n";
+network.latency = { uniform = ['5ms', '10ms'] }\nworkload.updates = { at = '1s', from = 0 }\nci.seeds = 12\n";
 
 /// Stands for a command whose code is the file `interval`, and notes its calls.
 const COMMAND: &str = r#"#!/bin/sh
@@ -87,21 +87,23 @@ fn a_base_that_cannot_run_is_no_pass() {
 fn the_trees_take_turns_at_one_installation() {
     use std::os::unix::fs::PermissionsExt;
 
-    let repository = Repository::new(&[("s.toml", SCENARIO), ("interval", "100ms")]);
+    let scenario = SCENARIO.replace("ci.seeds = 12", "").replace("'10s'", "'3s'").replace("nodes = 5", "nodes = 2");
+    let repository = Repository::new(&[("s.toml", &scenario), ("interval", "100ms")]);
     repository.0.write("command", COMMAND);
     let command = repository.0.path("command");
     std::fs::set_permissions(&command, std::fs::Permissions::from_mode(0o755)).unwrap();
     let options = ["--quorate", command.to_str().unwrap(), "--build", "cp interval \"$INSTALLED\""];
     repository.write("interval", "500ms");
     assert_says(&repository.compare_with(&options, "HEAD s.toml"), 1, &["FAIL propagation.max"]);
-    // So small a change needs further seeds, which the base's own build must run.
+    // A pass needs further seeds, which the base's own build must run.
     repository.write("interval", "103ms");
     let output = repository.compare_with(&options, "HEAD s.toml -- --format json");
     check(&output, 0, &[]);
     let comparisons = output.json()["experiments"][0]["comparisons"].clone();
     let idle = comparisons.as_array().unwrap().iter().find(|comparison| comparison["name"] == "idle.messages").unwrap();
     assert!((idle["before"].as_f64().unwrap() / idle["after"].as_f64().unwrap() - 1.03).abs() < 0.001, "{idle}");
-    assert_contains(&repository.0.read("calls"), &["--seed 21 --seeds 60"]);
+    assert!(idle["pairs"].as_u64() >= Some(320), "{idle}");
+    assert_contains(&repository.0.read("calls"), &["--seed 21 --seeds "]);
 }
 
 #[test]
@@ -127,4 +129,25 @@ fn a_flag_never_makes_the_trees_run_different_sizes() {
     let repository = Repository::new(&[("s.toml", SCENARIO)]);
     assert_says(&repository.compare("--set nodes=3 HEAD s.toml -- --vary network.loss=0,0.1"), 0, &["Every run is identical"]);
     assert_says(&repository.compare("HEAD s.toml -- --set nodes=3"), 3, &["the base differs in nodes"]);
+}
+
+#[test]
+fn the_first_scenarios_of_a_project_are_checked_alone() {
+    let repository = Repository::new(&[("README", "")]);
+    repository.write("scenarios/s.toml", SCENARIO);
+    check(&repository.compare("HEAD scenarios -- --margin 5%"), 0, &["checked alone"]);
+}
+
+#[test]
+fn what_the_working_tree_has_lost_is_named() {
+    let small = SCENARIO.replace("= 12", "= 6").replace("'10s'", "'2s'");
+    let with_cases = format!("{small}cases = {{ a = {{}}, b = {{}} }}\nexpect.soon = 'convergence.time <= 1s'");
+    let files = [("s/deleted.toml", &*small), ("s/skipped.toml", &small), ("s/cases.toml", &with_cases)];
+    let repository = Repository::new(&files);
+    std::fs::remove_file(repository.0.path("lab/s/deleted.toml")).unwrap();
+    repository.write("s/skipped.toml", &format!("{small}ci.skip = true"));
+    repository.write("s/cases.toml", &format!("{small}cases.a = {{}}"));
+    let flags = ["s/deleted", "s/skipped", "b", "soon"].map(|name| format!("--accept-removed {name}"));
+    assert_says(&repository.compare("HEAD s"), 3, &flags.each_ref().map(String::as_str));
+    assert_says(&repository.compare(&format!("HEAD s -- {}", flags.join(" "))), 0, &[]);
 }

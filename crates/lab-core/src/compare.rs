@@ -4,6 +4,7 @@
 
 pub(crate) mod doubt;
 pub(crate) mod gate;
+pub(crate) mod looks;
 pub(crate) mod measured_runs;
 mod paired_test;
 pub(crate) mod relative;

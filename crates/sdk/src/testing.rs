@@ -1,6 +1,6 @@
 //! Runs scenarios as `cargo test` tests of a protocol.
 
-use crate::experiment::subjects::{Subject, load_subjects};
+use crate::experiment::subjects::{Subject, check_collection, load_subjects};
 use crate::flags::CheckFlags;
 use crate::loading::{Loader, Permission, ScenarioInput, programs};
 use crate::resources::executor::collect;
@@ -88,6 +88,12 @@ impl ScenarioTest {
         self
     }
 
+    /// Accepts that a scenario, case, check or expectation of the base is gone, as `--accept-removed` does.
+    pub fn accept_removed(mut self, name: &str) -> ScenarioTest {
+        self.flags.accept_removed.push(name.to_string());
+        self
+    }
+
     /// Asserts that all expectations and all checks of the protocol hold. Warns of each comparison that it has not judged.
     ///
     /// # Panics
@@ -96,7 +102,7 @@ impl ScenarioTest {
     #[track_caller]
     pub fn assert_holds(self) {
         let checked = self.check();
-        assert!(checked.iter().all(|point| point.verdict == VerdictStatus::Held), "\n{}", describe(&checked));
+        assert!(checked.iter().all(CheckedFile::has_held), "\n{}", describe(&checked));
         for point in &checked {
             let notes = point.warnings.iter().chain(&point.remarks);
             notes.for_each(|note| print_to_stderr(&format!("{}: warning: {note}\n", point.file.to_text())));
@@ -163,6 +169,7 @@ impl ScenarioTest {
         for subject in &subjects {
             checked.extend(expect_success(subject.check(&loader, &self.flags)).into_iter().map(|(point, _)| point));
         }
+        checked.extend(check_collection(&self.flags, &subjects));
         checked
     }
 }

@@ -181,20 +181,27 @@ fn against(change: (&str, &str), flags: &str) -> Output {
 
 fn a_late_read_is_only_a_bound() {
     assert_says(&pushed(PUSH, "--columns convergence.time --seeds 1"), 0, &["2.35s*", "up to 2.35s too high"]);
-    assert_says(&against(("'200'", "'800'"), "--set ci.gate=headlines"), 3, &["one late read cannot measure", "probe = true"]);
+    assert_says(&against(("'200'", "'800'"), ""), 3, &["one late read cannot measure", "probe = true"]);
 }
 
 fn a_log_line_is_no_regression() {
-    assert_says(&against(("'200'", "'200', 'verbose'"), ""), 0, &["op.latency: within the resolution of 1ms"]);
+    let document = against(("'200'", "'200', 'verbose'"), "--format json").json();
+    let comparisons = document["experiments"][0]["comparisons"].as_array().unwrap();
+    assert!(comparisons.iter().all(|comparison| comparison["verdict"] == "held"), "{comparisons:?}");
+    assert!(comparisons.iter().any(|comparison| comparison["remarks"][0] == "within the resolution of 1ms"));
     let demands_gain = against(("'200'", "'200', 'verbose'"), "--set expect.faster=op.latency<base");
-    assert!([1, 3].contains(&demands_gain.status), "{}{}", demands_gain.stdout, demands_gain.stderr);
+    assert!(
+        ["FAIL", "OPEN"].iter().any(|word| demands_gain.stdout.contains(&format!("{word} op.latency<base"))),
+        "{}",
+        demands_gain.stdout
+    );
 }
 
 fn the_same_program_on_both_sides_shows_no_change() {
     let folder = folder();
     let scenario = format!("{PUSH}probe = true\n").replace("./node", &std::env::current_exe().unwrap().to_string_lossy());
     ["s.toml", "base/s.toml"].iter().for_each(|file| folder.write(file, &scenario));
-    let line = "check s.toml --against base --allow-programs --seeds 6 --set ci.gate=headlines";
+    let line = "check s.toml --against base --allow-programs --seeds 6";
     assert_says(&folder.line(line), 3, &["both sides run the same build of your code"]);
 }
 

@@ -5,6 +5,7 @@ use super::{Compared, ComparisonRules, MetricComparison};
 use crate::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
 use crate::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
 use crate::methods::*;
+use crate::metrics::headlines::FAILOVER_LEADER;
 use crate::metrics::{self, Direction, Unit};
 use crate::omissions::Omission;
 use crate::plan::Plan;
@@ -61,8 +62,20 @@ impl MeasuredRuns {
         self.runs.push(RunRow { seed, slices, notes: notes.clone(), ..RunRow::default() });
     }
 
-    pub fn is_time(&self) -> bool {
-        self.measure.unit == Unit::Seconds
+    pub fn needs_leaders(&self) -> bool {
+        self.measure.needs(FAILOVER_LEADER)
+    }
+
+    /// A run that kept its leader has no `failover.leader`, but was without one for no time. `recoveries` has the `leader.recovery`
+    /// of each run, which tells such a run from one that never had a leader.
+    pub fn count_kept_leaders(&mut self, recoveries: &[Option<f64>]) {
+        assert_eq!(recoveries.len(), self.runs.len(), "each run has one entry");
+        for (run, recovery) in self.runs.iter_mut().zip(recoveries) {
+            let has_leader = recovery.is_some() && run.notes.reading(FAILOVER_LEADER).is_none();
+            for (_, time) in run.slices.iter_mut().filter(|(name, _)| has_leader && &**name == FAILOVER_LEADER) {
+                time.get_or_insert(0.0);
+            }
+        }
     }
 
     pub fn needs_latencies(&self) -> bool {

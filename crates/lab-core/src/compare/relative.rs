@@ -18,16 +18,20 @@ pub type Pair = (u64, [usize; 2]);
 /// The gate ignores a rise of one part in so many of the standard deviation between seeds. So about a thousand seeds decide any
 /// comparison without a change, however much its runs vary.
 const DEVIATION_DIVISOR: f64 = 5.0;
+/// A measure is rare if under one in so many runs of the base has it.
+const RARITY: usize = 10;
 
 /// What a comparison tolerates, and how it guards against chance, beyond what its text says.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Terms {
     /// A mean may rise by this much, even if that exceeds the bound's factor.
     pub(super) resolution: f64,
+    /// Likewise, if the measure is a time.
+    pub(super) resolution_of_times: f64,
     /// Only the gate has one. A failure needs this confidence, because any one of many comparisons fails it.
     pub(super) level_of_failure: Option<f64>,
     /// The question is whether anything got worse, so more finished runs make up for nothing.
-    pub(super) is_against_base: bool,
+    pub is_against_base: bool,
 }
 
 #[easy_ext::ext(RelativeBoundExt)]
@@ -59,7 +63,8 @@ impl RelativeBound {
             result.change = Some(ratio.map_or_else(|| Change::Difference(contrast.interval(1.0)), Change::Ratio));
         }
         let of_runs = if is_gate { before.mean_resolution().max(sample.deviation_before() / DEVIATION_DIVISOR) } else { 0.0 };
-        let resolution = terms.resolution.max(of_runs);
+        let of_times = if result.unit == Unit::Seconds { terms.resolution_of_times } else { 0.0 };
+        let resolution = terms.resolution.max(of_times).max(of_runs);
         let floor = rule.tolerating(resolution);
         if let Some(decision) =
             floor.filter(|_| result.verdict != VerdictStatus::Held).and_then(|floor| sample.decide(&floor, are_identical))
@@ -82,6 +87,13 @@ impl RelativeBound {
                 result
                     .remarks
                     .push("beyond the margin, but one of so many comparisons may be by chance; more seeds decide".to_string());
+            }
+            // So few values may never decide. Only a mean that seems worse is worth more seeds.
+            let is_rare = pairs.iter().filter(|(_, [index, _])| before.value(*index).is_some()).count() * RARITY < pairs.len();
+            let seems_worse =
+                result.values.is_some_and(|[before, after]| after > (before * rule.factor).max(before + resolution));
+            if is_rare && !seems_worse {
+                result.excuse("no worse on average, but under a tenth of the base's runs have it".to_string());
             }
             sample.weigh_unfinished(&rule, level, &mut result);
         } else if !sample.weigh_missing_values(&rule, terms, &mut result) {

@@ -64,6 +64,11 @@ impl ComparisonVerdict {
         (self.verdict, self.seeds_needed, self.worst) = (VerdictStatus::Undecided, None, None);
     }
 
+    /// Whether it is undecided, and no expectation asks for it.
+    pub fn is_open_default(&self) -> bool {
+        self.verdict == VerdictStatus::Undecided && self.bound.name == self.bound.measure
+    }
+
     /// Whether more seeds may decide the comparison.
     pub fn wants_seeds(&self) -> bool {
         self.verdict == VerdictStatus::Undecided && self.values.is_some()

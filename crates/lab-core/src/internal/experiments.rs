@@ -1,12 +1,13 @@
 //! What the command needs for experiments and comparisons.
 
 pub use crate::compare::doubt::Doubt;
-pub use crate::compare::gate::{COMPARED_SEEDS_MIN, coarse_probes, is_base_lifeless, unmeasured_convergence};
-pub use crate::compare::gate::{GATE_ERROR_RATE, Looks, Lookup, Presence, bounds_on_headlines, bounds_on_totals};
+pub use crate::compare::gate::{Gate, LEADER_RECOVERY};
+pub use crate::compare::looks::{GATE_ERROR_RATE, Looks, share_that_may_be_missed};
 pub use crate::compare::relative::{Pair, RelativeBoundExt, Terms};
 pub use crate::compare::sides::Sides;
 pub use crate::compare::stored::StoredComparisons;
 pub use crate::compare::verdict::ComparisonVerdict;
+pub use crate::expect::checks::has_hung;
 pub use crate::expect::relative::RelativeBound;
 pub use crate::figures::sweep::point_table::PointTable;
 pub use crate::report::grid::Grid;
@@ -65,8 +66,9 @@ pub fn whole_stored_runs(sweep: &Sweep, rows: &Rows, evidence: &Evidence) -> Opt
     (0..rows.len()).map(|index| sweep.whole_stored_run(rows, index, evidence)).collect()
 }
 
-pub fn violated_checks(evidence: &Evidence, point: u64, row: u64) -> Option<Vec<String>> {
-    evidence.violated_checks(point, row)
+/// The name of each check of a row, with that of its verdict.
+pub fn check_verdicts(evidence: &Evidence, point: u64, row: u64) -> Option<impl Iterator<Item = (&'static str, &'static str)>> {
+    Some(evidence.check_verdicts(point, row)?.iter().map(|(check, verdict)| (*check, verdict.name())))
 }
 
 /// Like [`SweepChart::draw`]. Also returns the source of its CSV.

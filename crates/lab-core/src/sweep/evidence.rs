@@ -105,10 +105,8 @@ impl Evidence {
         evidence.outcomes.get(evidence.outcome_of(row)?)
     }
 
-    pub(crate) fn violated_checks(&self, point: u64, row: u64) -> Option<Vec<String>> {
-        let verdicts = self.checks(point, row)?.verdicts.iter();
-        let violations = verdicts.filter(|(_, verdict)| matches!(verdict, quorate_check::Verdict::Violation(_)));
-        Some(violations.map(|(check, _)| check.to_string()).collect())
+    pub(crate) fn check_verdicts(&self, point: u64, row: u64) -> Option<&[(&'static str, quorate_check::Verdict)]> {
+        Some(&self.checks(point, row)?.verdicts)
     }
 
     /// `None` if an earlier release stored the row.

@@ -261,6 +261,18 @@ impl Sweep {
     /// # Errors
     /// Like [`Sweep::run_rows`].
     pub fn run_rows_with_evidence(&self, range: Range<u64>) -> Result<(Rows, Evidence), (u64, RunFailure)> {
+        self.run_rows_through(range, |row, result| result.map_err(|failure| (row, failure)))
+    }
+
+    /// Like [`Sweep::run_rows_with_evidence`], but passes each row's result through `inspect`.
+    ///
+    /// # Errors
+    /// Stops at the first error of `inspect`.
+    pub fn run_rows_through<E>(
+        &self,
+        range: Range<u64>,
+        inspect: impl Fn(u64, Result<RunRow, RunFailure>) -> Result<RunRow, E>,
+    ) -> Result<(Rows, Evidence), E> {
         let mut evidence = Evidence::default();
         let (count, width) = ((range.end - range.start) as usize, self.manifest.columns.len());
         let mut rows = Rows::empty(range.start, 0);
@@ -269,7 +281,7 @@ impl Sweep {
         // Columns that a run's protocol does not have stay empty.
         let mut table = vec![Cell::MISSING; count * width];
         for (index, row) in range.enumerate() {
-            let result = self.run_row(row).map_err(|failure| (row, failure))?;
+            let result = inspect(row, self.run_row(row))?;
             let (point, _) = self.manifest.point_and_seed(row);
             let (cells, indices) = (&mut table[index * width..][..width], &self.column_indices[point as usize][..]);
             result.values().zip(indices).for_each(|(value, index)| {

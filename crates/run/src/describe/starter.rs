@@ -120,7 +120,7 @@ fn render(template: &Template<'_>, base: &Base, option_count: usize, bounds: &st
             text += &format_tables(&["protocol", protocol.name, key], tables);
         }
     }
-    text += &format!("\n{}\n[expect]\n{bounds}\n[ci]\ngate = \"headlines\"\n", base.world);
+    text += &format!("\n{}\n[expect]\n{bounds}", base.world);
     tighten(text)
 }
 

@@ -205,7 +205,7 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
     for check in not_held {
         write_expectation(&mut text, protocol, check, "# ");
     }
-    text += "# A bound on any metric (see quorate list metrics):\n# cheap = \"messages.total <= nodes * 1000\"\n\n[ci]\ngate = \"headlines\"\n";
+    text += "# A bound on any metric (see quorate list metrics):\n# cheap = \"messages.total <= nodes * 1000\"\n";
     text
 }
 

@@ -29,10 +29,9 @@ pub struct Additions {
     pub(crate) schema: Schema,
     /// The entries of `[inputs]`. They describe one file, so a plan is written without them.
     pub inputs: Vec<(String, String)>,
-    pub gate: Gate,
     /// `ci.points`, which is 0 unless the scenario is graded.
     pub points: u32,
-    /// Whether `[ci]` omits `seeds`, and the gate or a statistic may choose their number.
+    /// Whether `[ci]` omits `seeds`, so that the gate or a statistic may choose their number.
     pub has_default_seeds: bool,
     /// Whether the plan is one seed of a scenario with `draw`.
     pub is_drawn: bool,
@@ -43,12 +42,4 @@ pub struct Additions {
     pub(crate) draw_template: Memo,
     /// Enabled in the plan of one seed, whose draws are validated with the faults that its run needs again.
     pub(crate) nemesis_faults: Memo,
-}
-
-/// What `check --against` compares.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub enum Gate {
-    #[default]
-    Totals,
-    Headlines,
 }

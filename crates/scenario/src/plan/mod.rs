@@ -22,7 +22,6 @@ mod unlinked;
 pub(crate) mod window;
 
 pub(crate) use additions::Additions;
-pub use additions::Gate;
 pub use branches::branch_off;
 pub(crate) use data_files::{ColumnUsage, DataFiles, Skipped};
 pub use data_files::{DataContent, DataFile, Direction, DurationRange, Reading};

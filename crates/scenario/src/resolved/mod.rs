@@ -19,7 +19,7 @@ use crate::text::explore::bounds_of;
 use crate::text::latency::random_duration_json;
 use crate::text::network::bandwidth_json;
 use crate::text::schema::improved::{IMPROVED_KEYS, hide_old_defaults};
-use crate::text::schema::scenario::{ALERT, CI, CI_GATE, CI_POINTS, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
+use crate::text::schema::scenario::{ALERT, CI, CI_POINTS, CLOCKS, DISKS, EXPLORE, TOP_LEVEL, WINDOW};
 use crate::text::schema::{declared::Declared, section::Section, workload::WORKLOAD};
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::float_to_rational;
@@ -179,7 +179,6 @@ fn ci_json(plan: &Plan) -> Value {
     if plan.additions().has_default_seeds && plan.ci.seeds == plan.default_seeds() {
         table.shift_remove("seeds");
     }
-    table.extend(CI_GATE.write(Some(&plan.additions().gate)).map(|gate| (CI_GATE.key.name.to_string(), gate)));
     table.extend(CI_POINTS.write(Some(&plan.additions().points)).map(|points| (CI_POINTS.key.name.to_string(), points)));
     table.into()
 }

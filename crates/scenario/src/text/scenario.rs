@@ -16,7 +16,7 @@ use super::monitoring::parse_monitoring;
 use super::nodes::Cluster;
 use super::request_trace::warn_of_unused_data;
 use super::schedule::{parse_late_timers, parse_schedule};
-use super::schema::scenario::{CI, CI_GATE, CI_POINTS, TOP_LEVEL, WINDOW};
+use super::schema::scenario::{CI, CI_POINTS, TOP_LEVEL, WINDOW};
 use super::spanned_value::{SpannedValue, ValueContext};
 use super::steps::parse_step;
 use super::window::check_window;
@@ -26,7 +26,7 @@ use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::methods::*;
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Additions, Ci, Gate, Plan, ProtocolRef, Region, engine_network};
+use crate::plan::{Additions, Ci, Plan, ProtocolRef, Region, engine_network};
 use quorate_engine::internal::{Bottlenecks, Initial, NamedStep, Writes};
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_harness::internal::Entry;
@@ -49,7 +49,6 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     duration.iter().for_each(|duration| parameters.add_top_level("duration", *duration, Dimension::Time));
     nodes.flatten().iter().for_each(|nodes| parameters.add_top_level("nodes", *nodes, Dimension::Plain));
     let ci = CI.read_all(&root.table_or_empty("ci"), Ci { seeds: 0, skip: false }, problems);
-    let gate = problems.record(CI_GATE.read(&root.table_or_empty("ci"))).unwrap_or_default();
     let points = problems.record(CI_POINTS.read(&root.table_or_empty("ci"))).unwrap_or_default();
     let parse_inputs = |table: &SpannedValue<'_>| {
         table.entries().map(|(name, hash)| Ok((name.to_string(), hash.text_as_typed()?.to_string()))).collect()
@@ -176,7 +175,6 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     plan.additions_mut().schema = schema;
     plan.additions_mut().inputs = inputs;
     plan.additions_mut().fault_ranges = fault_ranges;
-    plan.additions_mut().gate = gate;
     plan.additions_mut().only_measures = problems.optional(root, "judge-histories", SpannedValue::boolean) == Some(false);
     plan.additions_mut().points = points;
     plan.additions_mut().shared_bandwidths = shared_bandwidths;
@@ -186,8 +184,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     problems.record(questions.add_to(&mut plan, root, scope))?;
     if root.table_or_empty("ci").get("seeds").is_none() {
         plan.ci.seeds = plan.default_seeds();
-        let needs_seeds = plan.expectations.iter().any(|expectation| expectation.runs_needed(plan.duration) > 1);
-        plan.additions_mut().has_default_seeds = needs_seeds || gate == Gate::Headlines;
+        plan.additions_mut().has_default_seeds = true;
     }
     super::other_protocol::ignore_value_size(&mut plan, root);
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));

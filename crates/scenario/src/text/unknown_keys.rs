@@ -75,7 +75,9 @@ impl<'k> KnownKeys<'k> {
     pub(super) fn report_others(&self, table: &SpannedValue<'_>, problems: &mut Problems) -> Vec<&'k str> {
         let mut meant_keys = Vec::new();
         for entry in table.node.entries().iter().filter(|entry| !self.names.contains(&entry.key.as_str())) {
-            if problems.list.len() >= Errors::LISTED {
+            if schema::RETIRED.contains(&table.child_path(&entry.key).as_str()) {
+                table.warn(&format!("the key {} no longer has an effect; delete it", entry.key));
+            } else if problems.list.len() >= Errors::LISTED {
                 // Problems beyond the limit are never shown, so skip the costly search for a suggestion.
                 problems.add(table.problem("unknown key"));
             } else if self.declared.is_empty() && is_first_word_of_override(entry) {

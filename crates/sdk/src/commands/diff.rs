@@ -184,7 +184,7 @@ fn compare_point(
         (violation, replay)
     };
     let row_pairs = || indices.iter().map(|[old_index, new_index]| (&old_rows[*old_index], &new_rows[*new_index]));
-    let has_passed = |row: &Row| row.verdict != "failed";
+    let has_passed = |row: &Row| !row.has_failed();
     let mut unanswered = [None, None];
     if names.iter().any(|name| Unanswered::affects(name)) {
         unanswered = [before.unanswered(settings, &paired.indices(0))?, after.unanswered(settings, &paired.indices(1))?];
@@ -205,7 +205,7 @@ fn compare_point(
 }
 
 fn failure_indicators(rows: &[Row]) -> Vec<Option<f64>> {
-    rows.iter().map(|row| Some(f64::from(row.verdict == "failed"))).collect()
+    rows.iter().map(|row| Some(f64::from(row.has_failed()))).collect()
 }
 
 /// Metrics and points that only one result contains.

@@ -28,19 +28,21 @@ pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliE
     let points: Vec<CheckedFile> =
         experiment.run(loader, flags.threads, flags.out.as_deref(), false)?.into_iter().map(|(point, _)| point).collect();
     flags.junit.iter().try_for_each(|path| write_file(path, &junit::report(&points, &[])?))?;
-    let overview = points[0].overview.as_ref().expect("the points of an experiment have its overview");
+    // After a hang, there is no table.
+    let overview = points[0].overview.as_ref();
     let verdict = points.iter().map(|point| point.verdict).fold(points[0].verdict, Ord::max);
     match flags.format {
         TableFormat::Text => print(&format!("{}  {}", print::headline(verdict), print::experiment(&points, flags.full)))?,
         TableFormat::Json => {
             let mut document = json!({ "quorate": env!("CARGO_PKG_VERSION"), "verdict": verdict.name() });
-            overview.to_json().as_object().into_iter().flatten().for_each(|(key, value)| document[key] = value.clone());
+            let fields = overview.map(|overview| overview.to_json()).unwrap_or_default();
+            fields.as_object().into_iter().flatten().for_each(|(key, value)| document[key] = value.clone());
             document["points"] = print::json(&points, &VerdictCounts::of(&points))["files"].take();
             print_json(&with_commit(document))?
         }
-        TableFormat::Md => print(&overview.format(Grid::to_markdown))?,
-        TableFormat::Csv => print(&overview.table.to_csv())?,
-        TableFormat::Latex => print(&overview.table.to_latex())?,
+        TableFormat::Md => overview.map_or(Ok(()), |overview| print(&overview.format(Grid::to_markdown)))?,
+        TableFormat::Csv => overview.map_or(Ok(()), |overview| print(&overview.table.to_csv()))?,
+        TableFormat::Latex => overview.map_or(Ok(()), |overview| print(&overview.table.to_latex()))?,
     }
     if !matches!(flags.format, TableFormat::Text | TableFormat::Json) {
         print_to_stderr(&print::findings(&points, false, false));

@@ -53,7 +53,7 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let progress = progress_bar(rows, "runs");
     progress.set_position(rows - parts_to_run.iter().copied().map(count_rows).sum::<u64>());
     progress.reset_eta();
-    let result = work::run_and_write(&sweep, &folder, &parts_to_run, &pool, &progress);
+    let result = work::run_and_write(&sweep, &folder, &parts_to_run, &pool, &progress, work::NEVER);
     progress.finish_and_clear();
     result.map_err(|error| describe_work_error(loader, &request, &sweep.manifest, error))?;
     let Some(Shard { number, of }) = flags.shard else {

@@ -1,167 +1,154 @@
 //! Compares the runs of one point with those of the base.
 
-use super::base::{Base, DEFAULT_MARGIN};
+use super::base::Base;
+use super::coverage::{removed_checks, removed_expectations, removed_measures};
 use super::differences::{self, Change};
 use super::shared_code::runs_same_code;
+use crate::running::verdicts::CheckedFile;
 use crate::sweeps::comparisons::{NewViolation, PairedRuns};
+use crate::sweeps::stored_result::Row;
 use crate::terminal::CliError;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{ComparisonVerdict, Looks, Lookup, RelativeBound, Terms, relative_bounds};
-use quorate_lab::internal::{bounds_on_headlines, bounds_on_totals, coarse_probes, is_base_lifeless, unmeasured_convergence};
+use quorate_engine::collections::ChunkMap;
+use quorate_lab::expect::VerdictStatus::{Failed, Held};
+use quorate_lab::internal::{ComparisonVerdict, Gate, NO_STORM};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use std::path::Path;
 
-const GATE_KEY: &str = "ci.gate = \"headlines\"";
-
 /// What the comparison of a point with the base has found.
 #[derive(Default)]
 pub(super) struct Findings {
-    pub(super) difference: String,
     pub(super) comparisons: Vec<ComparisonVerdict>,
-    /// The test cases that are no comparisons of a measure.
-    pub(super) cases: Vec<Case>,
-    /// What was not compared, and why.
-    pub(super) remarks: Vec<String>,
-    pub(super) warnings: Vec<String>,
-    /// Whether no number of seeds could make the gate hold.
-    pub(super) is_futile: bool,
+    pub(super) new_violations: Option<Case>,
+    /// Whether the base violated a check that now holds.
+    pub(super) is_repair: bool,
+    /// The seeds that the point, and the base, need for a final verdict.
+    pub(super) seeds_wanted: u64,
+    pub(super) base_seeds_wanted: u64,
 }
 
 pub(super) struct Comparison<'a> {
     pub(super) base: &'a Base,
-    pub(super) file: &'a Path,
     pub(super) plan: &'a Plan,
     pub(super) paired: PairedRuns<'a>,
-    /// `None` unless the scenario has the gate on headlines.
-    pub(super) looks: Option<&'a Looks>,
-    pub(super) does_not_repeat: bool,
 }
 
 impl Comparison<'_> {
-    pub(super) fn judge(&self) -> Result<Findings, CliError> {
-        let changes = differences::changes(&self.paired);
-        let mut findings = Findings {
-            difference: differences::describe_difference(changes.as_deref(), &self.paired, self.does_not_repeat),
-            cases: vec![case_of_new_violations(&self.paired)],
-            ..Findings::default()
-        };
-        let lookup: Lookup<'_> = &|metric| self.paired.presence(metric);
-        match self.looks {
-            Some(looks) => self.compare_headlines(looks, lookup, &mut findings)?,
-            None => self.compare_totals(lookup, &mut findings)?,
+    /// Adds its notes to the point, which has the verdict of its own expectations and checks.
+    pub(super) fn judge(&self, point: &mut CheckedFile) -> Result<Findings, CliError> {
+        let Comparison { base, plan, paired } = self;
+        let gate = Gate { plan, margin: base.margin, looks: &base.looks, means: &|metric| paired.means(metric) };
+        let comparisons =
+            gate.comparisons().iter().map(|(bound, terms)| paired.judge(bound, *terms)).collect::<Result<_, _>>()?;
+        let new_violations = case_of_new_violations(paired);
+        let is_violated = new_violations.standing == Failed;
+        let mut found = Findings { comparisons, new_violations: Some(new_violations), ..Findings::default() };
+        let changes = differences::changes(paired);
+        point.difference = Some(differences::describe_difference(changes.as_deref(), paired, point.does_not_repeat));
+        let mut removals = removed_expectations(paired, plan)?;
+        // A failure may end the runs before a check has a case, or a measure a value.
+        if point.verdict != Failed {
+            removals.extend(removed_checks(paired));
+            removals.extend(removed_measures(paired, &mut found.comparisons));
         }
-        self.doubt_base(&changes.unwrap_or_default(), lookup, &mut findings);
-        Ok(findings)
-    }
-
-    fn margin(&self) -> f64 {
-        self.base.margin.unwrap_or(DEFAULT_MARGIN)
-    }
-
-    /// The entries of `[expect]` that name the base.
-    fn own_bounds(&self) -> Vec<RelativeBound> {
-        relative_bounds(self.plan).iter().filter(|bound| bound.reference_case.is_none()).cloned().collect()
-    }
-
-    fn judge_plainly(&self, bound: &RelativeBound) -> Result<ComparisonVerdict, CliError> {
-        self.paired.judge(bound, |runs| Terms::against_base(self.plan, runs.is_time()))
-    }
-
-    fn judge_as_gate(
-        &self,
-        looks: &Looks,
-        bounds: Vec<RelativeBound>,
-        lookup: Lookup<'_>,
-    ) -> Result<Vec<ComparisonVerdict>, CliError> {
-        let count = bounds.len();
-        let judge = |bound| {
-            let bound = looks.adjust(bound);
-            self.paired.judge(&bound, |_| looks.terms(self.plan, &bound.measure, count, lookup))
-        };
-        bounds.into_iter().map(judge).collect()
-    }
-
-    /// A bound of the user's replaces only the comparison of its own measure.
-    fn compare_headlines(&self, looks: &Looks, lookup: Lookup<'_>, findings: &mut Findings) -> Result<(), CliError> {
-        let (mut defaults, remarks) = bounds_on_headlines(self.margin(), lookup);
-        findings.remarks.extend(remarks);
-        for own in self.own_bounds() {
-            defaults.retain(|default| default.measure != own.measure.trim());
-            findings.comparisons.push(self.judge_plainly(&looks.adjust(own))?);
+        let mut doubts = self.doubt_sides(&changes.unwrap_or_default(), &point.file, &mut found);
+        let (seeds, pairs, looks) = (paired.rows[1].len() as u64, paired.pairs.len() as u64, &base.looks);
+        if let Some(repaired) = self.repaired_checks() {
+            let worse = found.comparisons.drain(..).filter(|comparison| comparison.verdict == Failed);
+            let worse = Vec::from_iter(worse.map(|comparison| comparison.describe_change()));
+            let worse = if worse.is_empty() { String::new() } else { format!("; worse now: {}", worse.join(", ")) };
+            point.remarks.push(format!("the base violated {repaired}, so its costs were not compared{worse}"));
+            doubts.extend((paired.means("availability")[1] == Some(0.0)).then(|| "no operation succeeds now".to_string()));
+            // The repair must hold in every seed in which the base may have failed.
+            let seeds_of_base = self.rows_of_base().map(|row| row.seed - paired.rows[1][0].seed + 1).max().unwrap_or(0);
+            (found.is_repair, found.seeds_wanted) = (true, seeds_of_base.max(looks.passing_seeds));
+        } else {
+            doubts.extend(self.doubt_measures(&gate, &mut found));
+            point.warnings.extend(gate.coarse_probes());
+            if gate.is_base_incomplete() {
+                point
+                    .remarks
+                    .push("not compared: some measures, since an earlier release stored the base; store it again".to_string());
+            }
+            if pairs < seeds {
+                let count = seeds - pairs;
+                point
+                    .remarks
+                    .push(format!("not compared: {count} seeds, since the base has only {pairs}; store it with more --seeds"));
+            }
+            let has_failed = is_violated || found.comparisons.iter().any(|it| it.verdict == Failed);
+            let is_open = !has_failed && found.comparisons.iter().any(ComparisonVerdict::wants_seeds);
+            // Even a failure needs those seeds of the base, since one of them may show that the change is a repair.
+            found.base_seeds_wanted = if is_open { looks.after(pairs) } else { looks.passing_seeds }.max(seeds);
+            found.seeds_wanted = base.within_stored_seeds(found.base_seeds_wanted);
         }
-        findings.comparisons.extend(self.judge_as_gate(looks, defaults, lookup)?);
-        findings.warnings.extend(coarse_probes(self.plan, lookup));
-        Ok(())
+        if !doubts.is_empty() {
+            (found.seeds_wanted, found.base_seeds_wanted) = (0, 0);
+        }
+        doubts.into_iter().for_each(|reason| doubt_base(point, reason));
+        removals.iter().for_each(|removal| removal.add_to(point, &base.accepted));
+        Ok(found)
     }
 
-    fn compare_totals(&self, lookup: Lookup<'_>, findings: &mut Findings) -> Result<(), CliError> {
-        let mut bounds = self.own_bounds();
-        match bounds.first().filter(|_| self.base.margin.is_none()) {
-            Some(own) => findings.warnings.push(format!(
-                "the expectation {} replaces all default comparisons with the base; {GATE_KEY}, or --margin, keeps them beside it",
-                own.name
-            )),
-            None => bounds.extend(bounds_on_totals(self.plan, self.margin(), lookup)),
-        }
-        findings.comparisons = bounds.iter().map(|bound| self.judge_plainly(bound)).collect::<Result<_, _>>()?;
-        let (mut headlines, _) = bounds_on_headlines(self.margin(), lookup);
-        headlines.retain(|headline| bounds.iter().all(|bound| bound.measure != headline.measure));
-        let judged = self.judge_as_gate(&Looks::once(self.paired.pairs.len() as u64), headlines, lookup)?;
-        let worse = judged.iter().filter(|comparison| comparison.verdict == VerdictStatus::Failed);
-        let worse: Vec<String> = worse.map(ComparisonVerdict::describe_change).collect();
-        if !worse.is_empty() {
-            findings.warnings.push(format!("worse than the base, but compared only with {GATE_KEY}: {}", worse.join(", ")));
-        }
-        Ok(())
+    /// Those within the gate's limit, also if the checked scenario has not run their seeds yet.
+    fn rows_of_base(&self) -> impl Iterator<Item = &Row> {
+        let first_seed = self.paired.rows[1][0].seed;
+        self.paired.rows[0].iter().filter(move |row| (0..self.base.looks.limit()).contains(&row.seed.wrapping_sub(first_seed)))
     }
 
-    /// Leaves the check undecided if the base cannot show a change. Without the gate, a user may mean to compare two experiments.
-    fn doubt_base(&self, changes: &[Change], lookup: Lookup<'_>, findings: &mut Findings) {
-        let (is_gate, mut doubts) = (self.looks.is_some(), Vec::new());
-        let is_found_result = self.base.is_looked_up && self.base.stored_seeds().is_some();
-        let sections = differences::changed_experiment(changes, is_found_result);
-        if !sections.is_empty() {
-            let doubt = format!("the base differs in {}, so the two sides do not measure the same", sections.join(" and "));
-            if is_gate || is_found_result {
-                findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
-                doubts.push(doubt);
-            } else {
-                findings.warnings.push(doubt);
+    /// Describes the checks that failed the base, and that hold now.
+    fn repaired_checks(&self) -> Option<String> {
+        let mut counts: ChunkMap<&str, usize> = ChunkMap::new();
+        for row in self.rows_of_base() {
+            for (check, _) in
+                row.checks().filter(|(check, standing)| *standing == Failed && row.has_failed() || *check == NO_STORM)
+            {
+                *counts.entry(check).or_default() += 1;
             }
         }
-        if self.hides_change_of_code(changes) {
-            doubts.push(
-                "both sides run the same build of your code, so a change of it cannot show; store a result of the base's own build \
-                 with run --seeds N --out DIR, and check against that"
-                    .to_string(),
-            );
-        }
-        if is_base_lifeless(lookup) {
-            findings.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
-            doubts.push("nothing succeeded in the runs of the base; see whether it can run this scenario".to_string());
-        }
-        let unmeasured = unmeasured_convergence(self.plan, lookup).map(String::from);
-        if is_gate { &mut doubts } else { &mut findings.warnings }.extend(unmeasured);
-        if is_gate && findings.comparisons.is_empty() {
-            doubts.push("its runs have no headline measure to compare; give the scenario a workload".to_string());
-        }
-        findings.is_futile = !doubts.is_empty();
-        findings.cases.extend(doubts.into_iter().map(case_of_unfit_base));
+        let now = || self.paired.rows[1].iter().flat_map(Row::checks);
+        // A run without a storm does not have that check, and one with a storm halts the experiment.
+        let holds = |check| check == NO_STORM || now().any(|it| it == (check, Held)) && now().all(|it| it != (check, Failed));
+        let total = self.rows_of_base().count();
+        let repaired = counts.into_iter().filter(|(check, _)| holds(*check));
+        let repaired = Vec::from_iter(repaired.map(|(check, count)| format!("{check} in {count} of {total} runs")));
+        (!repaired.is_empty()).then(|| repaired.join(", "))
     }
 
-    /// Two scenarios of one folder that differ in their settings are meant to compare those.
-    fn hides_change_of_code(&self, changes: &[Change]) -> bool {
+    /// Why the two sides cannot show a change, whatever their runs measure.
+    fn doubt_sides(&self, changes: &[Change], file: &Path, found: &mut Findings) -> Vec<String> {
+        let mut doubts = Vec::new();
+        let is_stored = self.base.stored_seeds().is_some();
+        let sections = differences::changed_experiment(changes, self.base.is_looked_up && is_stored);
+        if !sections.is_empty() {
+            found.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
+            doubts.push(format!("the base differs in {}, so the two sides do not measure the same", sections.join(" and ")));
+        }
+        // Two scenarios of one folder that differ in their settings are meant to compare those.
         let folder_of = |file: &Path| Some(file.canonicalize().ok()?.parent()?.to_path_buf());
-        let compares_settings = !changes.is_empty() && folder_of(&self.base.path) == folder_of(self.file);
-        let base_plan = self.paired.plans()[0].as_ref().filter(|_| self.base.stored_seeds().is_none());
-        !compares_settings && base_plan.is_some_and(|base_plan| runs_same_code(base_plan, self.plan))
+        let compares_settings = !changes.is_empty() && folder_of(&self.base.path) == folder_of(file);
+        let base_plan = self.paired.plans()[0].as_ref().filter(|_| !is_stored && !compares_settings);
+        if base_plan.is_some_and(|base_plan| runs_same_code(base_plan, self.plan)) {
+            let advice = "store a result of the base's own build with run --seeds N --out DIR, and check against that";
+            doubts.push(format!("both sides run the same build of your code, so a change of it cannot show; {advice}"));
+        }
+        doubts
+    }
+
+    /// Why the measures of the base cannot show a change.
+    fn doubt_measures(&self, gate: &Gate<'_>, found: &mut Findings) -> Option<String> {
+        let means = ["ops.ok", "messages.total"].map(|metric| self.paired.means(metric).map(|mean| mean.unwrap_or(0.0)));
+        if means.into_iter().find(|means| *means != [0.0; 2]).is_some_and(|[before, _]| before == 0.0) {
+            found.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
+            return Some("nothing succeeded in the runs of the base; see whether it can run this scenario".to_string());
+        }
+        let no_measure = "its runs have no headline measure to compare; give the scenario a workload";
+        gate.unmeasured_convergence().or(found.comparisons.is_empty().then_some(no_measure)).map(String::from)
     }
 }
 
-pub(super) fn case_of_unfit_base(reason: String) -> Case {
-    let text = "the base can show a change".to_string();
-    Case { text, expectation: None, standing: VerdictStatus::Undecided, observed: reason, seed: None }
+pub(super) fn doubt_base(point: &mut CheckedFile, reason: String) {
+    point.add_open_case("the base can show a change".to_string(), reason);
 }
 
 /// Fails even if an expectation tolerates some violations.
@@ -173,7 +160,7 @@ fn case_of_new_violations(paired: &PairedRuns<'_>) -> Case {
     Case {
         text: "no check newly fails".to_string(),
         expectation: None,
-        standing: if violations.is_empty() { VerdictStatus::Held } else { VerdictStatus::Failed },
+        standing: if violations.is_empty() { Held } else { Failed },
         observed: if violations.is_empty() { "none".to_string() } else { observed },
         seed: violations.first().map(|violation| violation.seeds[0]),
     }

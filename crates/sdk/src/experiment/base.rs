@@ -1,31 +1,33 @@
 //! The base of `check --against`: a stored result, or a scenario that runs with the same seeds and varied keys.
 
 use super::Experiment;
-use super::growing_sweep::GrowingSweep;
+use super::coverage::Removal;
+use super::growing_sweep::{GrowingSweep, with_seeds};
 use crate::flags::CheckFlags;
 use crate::loading::Loader;
 use crate::sweeps::request::{SweepRequest, key_of};
-use crate::sweeps::stored_result::StoredResult;
+use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::{plan_sweep, varied_set_args};
 use crate::terminal::CliError;
-use quorate_lab::internal::stands_for;
-use quorate_lab::internal::{CASE, COMPARED_SEEDS_MIN, Looks, named_measures, relative_bounds};
-use quorate_lab::sweep::{Manifest, Sweep};
-use std::borrow::Cow;
+use quorate_lab::internal::{CASE, Looks, named_measures, relative_bounds, stands_for};
+use quorate_lab::sweep::{Axis, Manifest, Sweep, grid};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-pub(super) const DEFAULT_MARGIN: f64 = 0.1;
+const DEFAULT_MARGIN: f64 = 0.1;
 
 pub(super) struct Base {
     pub(super) path: PathBuf,
     /// Whether it was found in a folder of bases, and not named by the user.
     pub(super) is_looked_up: bool,
-    pub(super) margin: Option<f64>,
-    /// `None` unless the scenario has the gate on headlines.
-    pub(super) looks: Option<Looks>,
+    pub(super) margin: f64,
+    pub(super) looks: Looks,
     /// The varied settings of each point.
     pub(super) points: Vec<Vec<String>>,
+    /// The cases and varied values that only the base has.
+    pub(super) removed_values: Vec<Removal>,
+    /// The arguments of `--accept-removed`.
+    pub(super) accepted: Vec<String>,
     source: Source,
 }
 
@@ -34,18 +36,34 @@ enum Source {
     Scenario(Box<SweepRequest>, Arc<Sweep>),
 }
 
-pub(super) enum BaseRuns<'b> {
-    Stored(&'b StoredResult),
-    Growing(Box<GrowingSweep<'b>>),
+/// The runs of a base so far.
+pub(super) struct BaseRuns<'b> {
+    base: &'b Base,
+    /// `None` if no further seed can run.
+    sweep: Option<GrowingSweep<'b>>,
+    result: Option<StoredResult>,
 }
 
-impl<'b> BaseRuns<'b> {
-    /// A stored result has all its seeds.
-    pub(super) fn up_to(&mut self, seeds: u64) -> Result<Cow<'b, StoredResult>, CliError> {
-        Ok(match self {
-            BaseRuns::Stored(stored) => Cow::Borrowed(*stored),
-            BaseRuns::Growing(sweep) => Cow::Owned(StoredResult::Sweep(Box::new(sweep.run(seeds, None)?))),
-        })
+impl BaseRuns<'_> {
+    pub(super) fn can_grow_to(&self, seeds: u64) -> bool {
+        self.sweep.is_some() && self.result.as_ref().is_none_or(|result| result.seeds().1 < seeds)
+    }
+
+    /// Runs the missing seeds of a scenario. A stored result has all its seeds, and a scenario that hangs has only that run.
+    pub(super) fn up_to(&mut self, seeds: u64) -> Result<&StoredResult, CliError> {
+        if let Some(mut sweep) = self.sweep.take_if(|_| self.result.as_ref().is_none_or(|result| result.seeds().1 < seeds)) {
+            match sweep.run(seeds, None, super::is_endless)? {
+                Ok(results) => (self.sweep, self.result) = (Some(sweep), Some(StoredResult::Sweep(Box::new(results)))),
+                Err(halt) => {
+                    let (rows, columns, values) = (vec![Row::of_run(*halt.run)], Vec::new(), Vec::new());
+                    self.result = Some(StoredResult::Runs { report: PathBuf::new(), rows, columns, values });
+                }
+            }
+        }
+        match &self.base.source {
+            Source::Stored(stored) => Ok(stored),
+            Source::Scenario(..) => Ok(self.result.as_ref().expect("the scenario has run")),
+        }
     }
 }
 
@@ -60,35 +78,52 @@ impl Experiment {
         path: &Path,
         flags: &CheckFlags,
     ) -> Result<Experiment, CliError> {
+        let is_plain = request.vary.is_empty() && flags.columns.is_empty();
         let stored = StoredResult::is_at(path).then(|| StoredResult::open(loader, path)).transpose()?;
-        request.seeds_min = COMPARED_SEEDS_MIN;
-        if let Some(stored) = &stored {
-            let (first, count) = stored.seeds();
-            request.seed = Some(first);
-            request.seeds_min = count;
-            // A stored sweep brings its grid, unless the scenario has one.
-            if let StoredResult::Sweep(results) = stored {
-                let is_free =
-                    |key: &str| key != CASE && request.set.iter().chain(&request.vary).all(|flag| !stands_for(key_of(flag), key));
-                let axes: Vec<String> =
-                    results.manifest.axes.iter().filter(|axis| is_free(&axis.key)).map(|axis| axis.text()).collect();
-                request.vary.splice(0..0, axes);
+        let is_free = |key: &str, given: &[&[String]]| given.concat().iter().all(|flag| !stands_for(key_of(flag), key));
+        let axes = match &stored {
+            Some(StoredResult::Runs { .. }) => Vec::new(),
+            Some(StoredResult::Sweep(results)) => {
+                // A stored sweep brings its grid, unless the scenario has one.
+                let brings = |axis: &&Axis| axis.key != CASE && is_free(&axis.key, &[&request.set, &request.vary]);
+                let brought = Vec::from_iter(results.manifest.axes.iter().filter(brings).map(Axis::text));
+                request.vary.splice(0..0, brought);
+                results.manifest.axes.clone()
             }
-        }
-        let experiment = Experiment::plan(loader, request)?;
-        let source = match stored {
-            Some(stored) => Source::Stored(stored),
-            None => experiment.plan_base(loader, path)?,
+            None => grid(&SweepRequest::read(path, &[], &[], &[])?.vary, &[]).map_err(CliError::Input)?,
         };
+        let mut experiment = Experiment::plan(loader, request)?;
+        experiment.own_seeds.is_sequential = is_plain && !flags.all;
+        experiment.own_seeds.may_grow = is_plain && !flags.all && flags.seeds.is_none();
+        let own = &experiment.sweep.manifest;
+        let mut removed_values = Vec::new();
+        // A flag chooses among the values of a key, and removes none.
+        for Axis { key, values, .. } in axes.iter().filter(|axis| is_free(&axis.key, &[&flags.set, &flags.vary])) {
+            let is_gone = |value: &&String| own.axes.iter().all(|axis| axis.key != *key || !axis.values.contains(value));
+            removed_values.extend(values.iter().filter(is_gone).map(|value| Removal::of_value(key, value)));
+        }
+        if let Some((first_seed, _)) = stored.as_ref().map(StoredResult::seeds).filter(|(first, _)| *first != own.first_seed) {
+            let (request, sweep) = (experiment.request.clone(), Arc::new(with_seeds(&experiment.sweep, first_seed, own.seeds)?));
+            let own_seeds = experiment.own_seeds;
+            experiment =
+                Experiment { request, sweep, own_seeds, base: None, unfit_base: None, alone: Some(Box::new(experiment)) };
+        }
+        let source = stored.map_or_else(|| experiment.plan_base(loader, path), |stored| Ok(Source::Stored(stored)))?;
         let points = match &source {
             Source::Stored(StoredResult::Runs { .. }) => vec![Vec::new()],
             Source::Stored(StoredResult::Sweep(results)) => points_of(&results.manifest),
             Source::Scenario(_, sweep) => points_of(&sweep.manifest),
         };
-        let looks = Looks::of_plan(&experiment.sweep.plans()[0], experiment.request.seeds);
-        let looks = looks.map(|looks| if flags.all { Looks::once(looks.limit()) } else { looks });
-        let is_looked_up = flags.against.as_deref() != Some(path);
-        let base = Base { path: path.to_path_buf(), is_looked_up, margin: flags.margin, looks, points, source };
+        let base = Base {
+            path: path.to_path_buf(),
+            is_looked_up: flags.against.as_deref() != Some(path),
+            margin: flags.margin.unwrap_or(DEFAULT_MARGIN),
+            looks: Looks::new(&experiment.sweep.plans()[0], experiment.request.seeds, flags.all),
+            points,
+            removed_values,
+            accepted: flags.accept_removed.clone(),
+            source,
+        };
         Ok(Experiment { base: Some(base), ..experiment })
     }
 
@@ -101,7 +136,8 @@ impl Experiment {
         {
             return Some(format!("the base does not vary {}; store it with --vary {}", axis.key, axis.text()));
         }
-        if points_of(manifest).iter().all(|point| base.counterpart(&[&self.request.set[..], point].concat()).is_none()) {
+        let lacks_counterpart = |point: &Vec<String>| base.counterpart(&[&self.request.set[..], point].concat()).is_none();
+        if base.removed_values.is_empty() && points_of(manifest).iter().all(lacks_counterpart) {
             let advice = "give both the same cases and --vary, or take one point of the base with --set";
             return Some(format!("the base has only other points, such as {}; {advice}", first.join(" ")));
         }
@@ -144,11 +180,16 @@ impl Base {
         }
     }
 
+    pub(super) fn within_stored_seeds(&self, seeds: u64) -> u64 {
+        self.stored_seeds().map_or(seeds, |stored| stored.min(seeds))
+    }
+
     pub(super) fn runs<'b>(&'b self, loader: &'b Loader, threads: Option<u16>) -> BaseRuns<'b> {
-        match &self.source {
-            Source::Stored(stored) => BaseRuns::Stored(stored),
-            Source::Scenario(request, sweep) => BaseRuns::Growing(Box::new(GrowingSweep::new(loader, request, sweep, threads))),
-        }
+        let sweep = match &self.source {
+            Source::Stored(_) => None,
+            Source::Scenario(request, sweep) => Some(GrowingSweep::new(loader, request, sweep, threads)),
+        };
+        BaseRuns { base: self, sweep, result: None }
     }
 
     /// The point whose settings are all among `sets`.

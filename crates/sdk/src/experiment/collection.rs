@@ -1,22 +1,32 @@
-//! Finds the base of a scenario in a *collection*: a folder that `--against` names, with scenarios or results at any depth.
+//! Matches scenarios and their bases in a *collection*: a folder that `--against` names, with scenarios or results at any depth.
 
+use super::coverage::Removal;
 use crate::built_in::library;
+use crate::files::scenario_files;
 use crate::loading::written_keys::written_keys;
-use crate::sweeps::stored_result::StoredResult;
-use crate::terminal::PathText;
-use serde_json::Value;
+use crate::sweeps::stored_result::{StoredResult, read_report};
+use crate::terminal::{PathText, SourceTexts};
+use quorate_engine::collections::ChunkSet;
+use quorate_lab::internal::Design;
+use quorate_lab::text::is_table;
 use std::path::{Component, Path, PathBuf};
 
 /// Bounds the search, also in a cycle of links.
 const DEPTH_MAX: usize = 12;
 const FOLDERS_OF_TOOLS: [&str; 3] = [".git", "node_modules", "target"];
 
+/// A base that cannot be compared with.
+pub(super) struct UnfitBase {
+    pub(super) path: PathBuf,
+    pub(super) reason: String,
+}
+
 pub(super) fn is_collection(against: &Path) -> bool {
     against.is_dir() && !StoredResult::is_at(against)
 }
 
-/// `argument` names the file, or a folder above it. The error says why the collection's base for the file is of no use.
-pub(super) fn find_base(collection: &Path, argument: &Path, file: &Path) -> Result<Option<PathBuf>, String> {
+/// `argument` names the file, or a folder above it.
+pub(super) fn find_base(collection: &Path, argument: &Path, file: &Path) -> Result<Option<PathBuf>, UnfitBase> {
     let places = Vec::from_iter(endings(argument, file).map(|ending| collection.join(ending)));
     let base_at = |scenario: &PathBuf| {
         let result = scenario.with_extension("");
@@ -39,14 +49,72 @@ pub(super) fn find_base(collection: &Path, argument: &Path, file: &Path) -> Resu
     match found[..] {
         [only] => Ok(Some(only.clone())),
         [one, other, ..] => {
-            Err(format!("both {} and {} may be the base; name the folder of one", one.to_text(), other.to_text()))
+            let reason = format!("both {} and {} may be the base; name the folder of one", one.to_text(), other.to_text());
+            Err(UnfitBase { path: one.clone(), reason })
         }
         [] => {
             let is_void = |folder: &PathBuf| folder.is_dir() && !entries.iter().any(|entry| entry.starts_with(folder));
             let void = places.iter().map(|place| place.with_extension("")).find(is_void);
-            void.map_or(Ok(None), |folder| Err(format!("{} holds no result", folder.to_text())))
+            void.map_or(Ok(None), |path| Err(UnfitBase { reason: format!("{} holds no result", path.to_text()), path }))
         }
     }
+}
+
+/// The scenarios that the collection has for a checked folder, and that are gone from it or skipped. `bases` has each checked file
+/// that has a base, with that base.
+pub(super) fn removed_scenarios(collection: &Path, folder: &Path, bases: &[(&Path, &Path)]) -> Vec<Removal> {
+    // The bases of the other files show which part of the collection stands for the folder.
+    let root_of = |(file, base): &(&Path, &Path)| {
+        let below = stem(file.strip_prefix(folder).ok()?);
+        let depth = if stem(base).ends_with(&below) { below.iter().count() } else { 1 };
+        base.ancestors().nth(depth).filter(|root| root.starts_with(collection)).map(Path::to_path_buf)
+    };
+    let by_path = endings(folder, folder).take(1).map(|ending| collection.join(ending)).filter(|root| root.is_dir());
+    let mut roots = ChunkSet::from_iter(bases.iter().filter_map(root_of).chain(by_path));
+    if roots.is_empty() && bases.is_empty() {
+        roots.insert(collection.to_path_buf());
+    }
+    let mut known = ChunkSet::from_iter(bases.iter().map(|(_, base)| stem(base)));
+    let mut removals = Vec::new();
+    for root in &roots {
+        let mut entries = Vec::new();
+        collect_entries(root, DEPTH_MAX, &mut entries);
+        let scenarios = ChunkSet::from_iter(scenario_files(root).unwrap_or_default());
+        for entry in entries.iter().filter(|entry| entry.is_dir() || scenarios.contains(*entry)) {
+            let below = entry.strip_prefix(root).expect("the entry lies below its root");
+            let owner = owner(entry.strip_prefix(collection).unwrap_or(entry), [Path::new(""), folder]);
+            let is_foreign = owner.is_some_and(|owner| !is_below(&owner, folder)) || StoredResult::is_at(&folder.join(below));
+            if !is_foreign && was_checked(entry) && known.insert(stem(entry)) {
+                let name = if entry.is_dir() { below.to_path_buf() } else { below.with_extension("") };
+                let spellings = [folder.join(&name), name, stem(entry)].map(|path| path.to_text());
+                let names =
+                    ["", ".toml", ".json"].iter().flat_map(|suffix| spellings.iter().map(move |name| format!("{name}{suffix}")));
+                removals.push(Removal { kind: "scenario", names: names.collect() });
+            }
+        }
+    }
+    removals
+}
+
+/// A result and its scenario have the same stem.
+fn stem(path: &Path) -> PathBuf {
+    if path.is_dir() { path.to_path_buf() } else { path.with_extension("") }
+}
+
+/// Whether a check of the entry's folder would not have skipped its scenario.
+fn was_checked(entry: &Path) -> bool {
+    let is_runnable = |texts: SourceTexts| {
+        !is_table(&texts.source()) && !Design::of(&texts.source(), &[]).is_ok_and(|design| design.is_skipped)
+    };
+    let mut files = [entry.to_path_buf(), entry.join("scenario.toml"), entry.join("scenario.json")].into_iter();
+    match files.find(|file| file.is_file()) {
+        Some(file) => SourceTexts::read(&file).is_ok_and(is_runnable),
+        None => read_report(&entry.join("report.json")).is_none_or(|report| report["scenario"]["ci"]["skip"] != true),
+    }
+}
+
+fn is_below(file: &Path, folder: &Path) -> bool {
+    file.canonicalize().is_ok_and(|file| folder.canonicalize().is_ok_and(|folder| file.starts_with(folder)))
 }
 
 /// The paths that the base of a file usually has in a collection.
@@ -61,7 +129,7 @@ fn endings(argument: &Path, file: &Path) -> impl Iterator<Item = PathBuf> {
 /// Adds the folders of results, and the files that may be scenarios, in the order of their names.
 fn collect_entries(folder: &Path, depth: usize, entries: &mut Vec<PathBuf>) {
     let children = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    for path in quorate_engine::collections::ChunkSet::from_iter(children.map(|child| child.path())) {
+    for path in ChunkSet::from_iter(children.map(|child| child.path())) {
         if path.is_dir() && !StoredResult::is_at(&path) {
             if depth > 0 && !FOLDERS_OF_TOOLS.iter().any(|name| path.ends_with(name)) {
                 collect_entries(&path, depth - 1, entries);
@@ -85,9 +153,6 @@ fn is_same_file(one: &Path, other: &Path) -> bool {
 
 /// `None` unless the entry is a result.
 fn scenario_name(entry: &Path) -> Option<String> {
-    let name_in = |file: &str, pointer: &str| {
-        let document: Value = serde_json::from_slice(&std::fs::read(entry.join(file)).ok()?).ok()?;
-        Some(document.pointer(pointer)?.as_str()?.to_string())
-    };
+    let name_in = |file: &str, pointer: &str| Some(read_report(&entry.join(file))?.pointer(pointer)?.as_str()?.to_string());
     name_in("report.json", "/scenario/name").or_else(|| name_in("sweep.json", "/scenario"))
 }

@@ -2,7 +2,7 @@
 
 use crate::loading::written_keys::parse_keys;
 use crate::sweeps::comparisons::PairedRuns;
-use crate::sweeps::stored_result::StoredResult;
+use crate::sweeps::stored_result::{StoredResult, read_report};
 use quorate_harness::hosted::FOLDER;
 use serde_json::Value;
 
@@ -26,7 +26,7 @@ pub(super) fn changes(paired: &PairedRuns<'_>) -> Option<Vec<Change>> {
     let [before, after] = match (paired.plans(), paired.results()) {
         ([Some(before), Some(after)], _) => [before.to_json(), after.to_json()],
         ([None, Some(after)], [StoredResult::Runs { report, .. }, _]) => {
-            let mut document: Value = serde_json::from_slice(&std::fs::read(report).ok()?).ok()?;
+            let mut document = read_report(report)?;
             [Some(document["scenario"].take()).filter(Value::is_object)?, after.to_json()]
         }
         (_, [before, after]) => [written_settings(before)?, written_settings(after)?],

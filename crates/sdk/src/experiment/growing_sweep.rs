@@ -4,7 +4,8 @@ use crate::files::create_folder;
 use crate::loading::Loader;
 use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
-use crate::sweeps::run_whole;
+use crate::sweeps::work::Halts;
+use crate::sweeps::{Halt, run_until};
 use crate::terminal::CliError;
 use quorate_engine::Wire;
 use quorate_lab::internal::{RunRow, temporary_sweep, whole_stored_runs, with_earlier_runs};
@@ -29,7 +30,7 @@ impl<'a> GrowingSweep<'a> {
     }
 
     /// `out` keeps the runs as the folder of a sweep.
-    pub(super) fn run(&mut self, seeds: u64, out: Option<&Path>) -> Result<Results, CliError> {
+    pub(super) fn run(&mut self, seeds: u64, out: Option<&Path>, halts: Halts) -> Result<Result<Results, Halt>, CliError> {
         let kept = self.kept_folder()?;
         if self.longest.is_none() {
             self.longest = kept.as_deref().and_then(|folder| Results::open(self.loader, folder).ok());
@@ -39,17 +40,18 @@ impl<'a> GrowingSweep<'a> {
             None if seeds == self.sweep.manifest.seeds => self.sweep.clone(),
             None => Arc::new(self.with_seeds(seeds)?),
         };
-        let results = run_whole(self.loader, self.request, sweep, self.threads, out)?;
-        if self.longest.as_ref().is_none_or(|earlier| earlier.manifest.seeds < seeds) {
+        let outcome = run_until(self.loader, self.request, sweep, self.threads, out, halts)?;
+        if let Ok(results) = &outcome
+            && self.longest.as_ref().is_none_or(|earlier| earlier.manifest.seeds < seeds)
+        {
             kept.iter().try_for_each(|folder| replace_files(results.path(), folder))?;
             self.longest = Some(results.clone());
         }
-        Ok(results)
+        Ok(outcome)
     }
 
     fn with_seeds(&self, seeds: u64) -> Result<Sweep, CliError> {
-        let Manifest { file, set, axes, first_seed, .. } = &self.sweep.manifest;
-        temporary_sweep(file, set, axes.clone(), self.sweep.plans().to_vec(), seeds, *first_seed).map_err(CliError::Input)
+        with_seeds(self.sweep, self.sweep.manifest.first_seed, seeds)
     }
 
     /// Its name stands for all that decides the runs, but the code and the number of seeds.
@@ -76,6 +78,11 @@ impl<'a> GrowingSweep<'a> {
         };
         (0..earlier.manifest.points()).map(read_point).collect()
     }
+}
+
+pub(super) fn with_seeds(sweep: &Sweep, first_seed: u64, seeds: u64) -> Result<Sweep, CliError> {
+    let Manifest { file, set, axes, .. } = &sweep.manifest;
+    temporary_sweep(file, set, axes.clone(), sweep.plans().to_vec(), seeds, first_seed).map_err(CliError::Input)
 }
 
 /// Makes `to`, which belongs to this module, a copy of the files in `from`.

@@ -4,8 +4,10 @@
 mod against;
 mod base;
 mod collection;
+mod coverage;
 mod differences;
 mod growing_sweep;
+mod own_runs;
 mod shared_code;
 pub(crate) mod subjects;
 
@@ -16,18 +18,19 @@ use crate::running::verdicts::{CheckedFile, judge_runs};
 use crate::sweeps::comparisons::{PairedRuns, compare_cases};
 use crate::sweeps::measures::tabulate;
 use crate::sweeps::merge::{merge_results, summarise_points};
-use crate::sweeps::read::{Reader, Results};
+use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
-use crate::sweeps::stored_result::StoredResult;
-use crate::sweeps::{plan_sweep, summary, varied_set_args};
+use crate::sweeps::stored_result::{Row, StoredResult};
+use crate::sweeps::work::{Halts, NEVER};
+use crate::sweeps::{Halt, all_set_args, plan_sweep, summary, varied_set_args};
 use crate::terminal::{CliError, PathText};
-use against::{Comparison, Findings, case_of_unfit_base};
+use against::{Comparison, Findings, doubt_base};
 use base::Base;
+use collection::UnfitBase;
 use growing_sweep::GrowingSweep;
-use quorate_lab::expect::{StoppingRule, VerdictStatus};
-use quorate_lab::internal::{ComparisonVerdict, Looks, relative_bounds, stored_runs};
-use quorate_lab::internal::{PlanRuns, RunSummary};
-use quorate_lab::plan::Plan;
+use own_runs::{OwnRuns, OwnSeeds};
+use quorate_lab::expect::{RunResults, StoppingRule, VerdictStatus::Failed};
+use quorate_lab::internal::{NO_STORM, RunRow, RunSummary, has_hung, relative_bounds};
 use quorate_lab::sweep::Sweep;
 use std::path::Path;
 use std::sync::Arc;
@@ -37,9 +40,27 @@ type Points<'p> = Vec<(CheckedFile, RunSummary<'p>)>;
 pub(crate) struct Experiment {
     request: SweepRequest,
     sweep: Arc<Sweep>,
+    own_seeds: OwnSeeds,
     base: Option<Base>,
-    /// Why the base that it should have cannot be compared with.
-    unfit_base: Option<String>,
+    unfit_base: Option<UnfitBase>,
+    /// The experiment with the scenario's own first seed, if a stored base has another.
+    alone: Option<Box<Experiment>>,
+}
+
+/// The verdicts after some seeds, and the seeds that each side needs next.
+struct Round<'p> {
+    points: Points<'p>,
+    seeds_wanted: u64,
+    base_seeds_wanted: u64,
+}
+
+fn fails_by_hanging(run: &RunRow) -> bool {
+    has_hung(run) && run.verdict == Failed
+}
+
+/// Whether the run had to be cut off, as each further one may.
+fn is_endless(run: &RunRow) -> bool {
+    fails_by_hanging(run) || run.check(NO_STORM).is_some()
 }
 
 impl Experiment {
@@ -47,11 +68,12 @@ impl Experiment {
     pub(crate) fn plan(loader: &Loader, request: SweepRequest) -> Result<Experiment, CliError> {
         let sweep = plan_sweep(loader, &request, &request.columns)?;
         summary::check_columns(&request.columns, &sweep)?;
-        Ok(Experiment { request, sweep: Arc::new(sweep), base: None, unfit_base: None })
+        let own_seeds = OwnSeeds { budget: sweep.manifest.seeds, is_sequential: false, may_grow: false };
+        Ok(Experiment { request, sweep: Arc::new(sweep), own_seeds, base: None, unfit_base: None, alone: None })
     }
 
-    /// Runs all seeds at all points, or as many as the gate needs. `out` keeps them as the folder of a sweep.
-    /// A test that expects nothing must still judge something.
+    /// Runs all seeds at all points, and as many more as the gate needs. `out` keeps them as the folder of a sweep; otherwise, a
+    /// hang leaves only the point that has it. A test that expects nothing must still judge something.
     pub(crate) fn run(
         &self,
         loader: &Loader,
@@ -59,42 +81,47 @@ impl Experiment {
         out: Option<&Path>,
         is_test: bool,
     ) -> Result<Points<'_>, CliError> {
-        let mut seeds = self.first_look();
+        let alone = self.alone.as_ref().map(|alone| alone.run(loader, threads, None, is_test)).transpose()?;
+        if let Some(points) = alone.filter(|points| points.iter().any(|(point, _)| !point.has_held())) {
+            return Ok(points);
+        }
+        let halts: Halts = match out {
+            Some(_) => NEVER,
+            None if is_test => is_endless,
+            None => fails_by_hanging,
+        };
+        let mut seeds = self.base.as_ref().map_or(self.own_seeds.budget, |base| base.within_stored_seeds(base.looks.after(0)));
+        let mut base_seeds = 0;
         let mut own_runs = GrowingSweep::new(loader, &self.request, &self.sweep, threads);
         let mut base_runs = self.base.as_ref().map(|base| base.runs(loader, threads));
         loop {
-            let results = own_runs.run(seeds, out)?;
-            let base = base_runs.as_mut().map(|runs| runs.up_to(seeds)).transpose()?;
-            let (points, next_look) = self.judge(loader, &results, base.as_deref(), out.is_some(), is_test)?;
-            match next_look.map(|next| self.within_stored_seeds(next)).filter(|next| *next > seeds) {
-                Some(next) => seeds = next,
-                None => return Ok(points),
+            let results = match own_runs.run(seeds, out, halts)? {
+                Ok(results) => results,
+                Err(halt) => return self.judge_halt(loader, &halt),
+            };
+            let before = base_runs.as_mut().map(|runs| runs.up_to(base_seeds.max(seeds))).transpose()?;
+            let round = self.judge(loader, &results, before, out.is_some(), is_test)?;
+            if round.seeds_wanted > seeds {
+                seeds = round.seeds_wanted;
+            } else if base_runs.as_ref().is_some_and(|runs| runs.can_grow_to(round.base_seeds_wanted)) {
+                base_seeds = round.base_seeds_wanted;
+            } else {
+                return Ok(round.points);
             }
         }
     }
 
-    fn looks(&self) -> Option<&Looks> {
-        self.base.as_ref()?.looks.as_ref()
+    fn judge_halt(&self, loader: &Loader, halt: &Halt) -> Result<Points<'_>, CliError> {
+        let mut runs = spill::accumulator(&self.sweep.plans()[halt.point as usize]);
+        runs.add_run(&halt.run).map_err(spill::error)?;
+        let report = runs.summarise(StoppingRule::SingleRun).map_err(spill::error)?;
+        let sets = all_set_args(&self.sweep.manifest, halt.point);
+        let scenario = ScenarioInput::new(loader, &self.request.file, &sets).with_texts(&self.request.texts);
+        let mut point = judge_runs(scenario, &report, &runs, 1)?;
+        point.settings = varied_set_args(&self.sweep.manifest, halt.point);
+        Ok(vec![(point, report)])
     }
 
-    fn first_look(&self) -> u64 {
-        let Some(looks) = self.looks() else { return self.sweep.manifest.seeds };
-        self.within_stored_seeds(looks.seeds[0]).max(looks.seeds[0].min(self.own_seeds()))
-    }
-
-    fn within_stored_seeds(&self, seeds: u64) -> u64 {
-        self.base.as_ref().and_then(Base::stored_seeds).map_or(seeds, |stored| stored.min(seeds))
-    }
-
-    /// The gate's further seeds do not count for the scenario's own expectations, which would fail by chance with so many.
-    fn own_seeds(&self) -> u64 {
-        match self.looks() {
-            Some(_) => self.request.seeds.unwrap_or(self.sweep.plans()[0].ci.seeds.into()),
-            None => self.sweep.manifest.seeds,
-        }
-    }
-
-    /// Also returns the seeds of the gate's next look, if it needs one.
     fn judge(
         &self,
         loader: &Loader,
@@ -102,56 +129,73 @@ impl Experiment {
         before: Option<&StoredResult>,
         is_kept: bool,
         is_test: bool,
-    ) -> Result<(Points<'_>, Option<u64>), CliError> {
-        let (seeds, own_seeds) = (results.manifest.seeds, self.own_seeds());
-        let rule = if seeds < own_seeds { StoppingRule::Sequential { budget: own_seeds } } else { StoppingRule::FixedSample };
+    ) -> Result<Round<'_>, CliError> {
+        let seeds = results.manifest.seeds;
         let after = StoredResult::Sweep(Box::new(results.clone()));
         let mut verdicts = if is_kept { merge_results(results.clone()) } else { summarise_points(results.clone()) }?.verdicts;
-        let (mut checked, mut comparisons) = (Vec::new(), Vec::new());
-        let mut wants_seeds = false;
+        // A comparison has a case of its own.
+        let is_compared = before.is_some() || self.sweep.plans().iter().any(|plan| !relative_bounds(plan).is_empty());
+        let (mut points, mut comparisons, mut wanted) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut base_seeds_wanted, mut has_failed_alone) = (0, false);
         let mut reader = results.reader((0..results.manifest.columns.len()).collect());
         for verdict in &mut verdicts {
-            let settings = varied_set_args(&results.manifest, verdict.point);
+            let (plan, settings) =
+                (&self.sweep.plans()[verdict.point as usize], varied_set_args(&results.manifest, verdict.point));
             let sets = [&self.request.set[..], &settings].concat();
             let scenario = ScenarioInput::new(loader, &self.request.file, &sets).with_texts(&self.request.texts);
-            let runs = self.read_runs(results, &mut reader, verdict.point, seeds)?;
-            let first_runs =
-                (own_seeds < seeds).then(|| self.read_runs(results, &mut reader, verdict.point, own_seeds)).transpose()?;
-            let report = first_runs.as_ref().unwrap_or(&runs).summarise(rule).map_err(spill::error)?;
-            // A comparison has a case of its own.
-            let is_compared = before.is_some() || self.sweep.plans().iter().any(|plan| !relative_bounds(plan).is_empty());
+            let counterpart = self.base.as_ref().and_then(|base| base.counterpart(&sets));
+            let sides = before.zip(counterpart).map(|before| [before, (&after, settings.join(" "))]);
+            let paired = sides.map(|sides| PairedRuns::new(loader, sides)).transpose()?;
+            let has_base_failed = paired.as_ref().is_some_and(|paired| paired.rows[0].iter().any(Row::has_failed));
+            let OwnRuns { runs, report, seeds_wanted, excused_count } =
+                self.own_seeds.judge(plan, (results, verdict.point), &mut reader, has_base_failed)?;
             let report = if is_test && !is_compared { report.into_test() } else { report };
             let mut point = judge_runs(scenario, &report, &runs, report.seeds)?;
             point.settings = settings;
+            has_failed_alone |= point.verdict == Failed;
+            if excused_count > 0 {
+                point
+                    .warnings
+                    .push(format!("{excused_count} of the gate's further runs miss an expectation, as runs of the base do"));
+            }
+            let found = match (&self.base, paired) {
+                (Some(base), Some(paired)) => Comparison { base, plan, paired }.judge(&mut point)?,
+                (base, _) => {
+                    let remark =
+                        |base: &Base| format!("not compared: the base has other points, such as {}", base.points[0].join(" "));
+                    point.remarks.extend(base.as_ref().map(remark));
+                    Findings::default()
+                }
+            };
+            wanted.extend([seeds_wanted, found.seeds_wanted]);
+            base_seeds_wanted = base_seeds_wanted.max(found.base_seeds_wanted);
             let mut own = compare_cases(results, verdict.point)?;
-            let sides = before.map(|before| [before, &after]);
-            let found = sides
-                .map(|sides| self.compare_with_base(sides, &mut point, scenario, report.plan))
-                .transpose()?
-                .unwrap_or_default();
-            let is_open = point.verdict == VerdictStatus::Undecided && seeds < own_seeds;
-            found.comparisons.iter().for_each(|comparison| comparison.add_to(verdict));
-            own.extend(found.comparisons);
-            wants_seeds |= !found.is_futile && (is_open || own.iter().any(ComparisonVerdict::wants_seeds));
-            let mut cases = found.cases.into_iter().chain(self.unfit_base.clone().map(case_of_unfit_base));
-            cases.try_for_each(|case| point.add_case(scenario, &runs, case, None, seeds))?;
+            wanted.extend(self.base.iter().filter(|_| own.iter().any(|it| it.wants_seeds())).map(|base| base.looks.after(seeds)));
+            for mut comparison in found.comparisons {
+                comparison.point.clone_from(&point.settings);
+                comparison.add_to(verdict);
+                own.push(comparison);
+            }
             // A gate that stops early leaves comparisons open, which is no finding.
-            let has_failed = own.iter().any(|comparison| comparison.verdict == VerdictStatus::Failed);
-            let omits_open = self.looks().is_some() && has_failed || found.is_futile;
-            let is_open_default =
-                |it: &ComparisonVerdict| it.verdict == VerdictStatus::Undecided && it.bound.name == it.bound.measure;
-            for comparison in own.iter().filter(|comparison| !omits_open || !is_open_default(comparison)) {
+            let has_stopped = found.seeds_wanted == 0 || point.verdict == Failed || own.iter().any(|it| it.verdict == Failed);
+            self.unfit_base.iter().for_each(|unfit| doubt_base(&mut point, unfit.reason.clone()));
+            found.new_violations.into_iter().try_for_each(|case| point.add_case(scenario, &runs, case, None, seeds))?;
+            for comparison in own.iter().filter(|comparison| !has_stopped || !comparison.is_open_default()) {
                 let bound = comparison.worst.as_ref().and_then(|worst| worst.bound.as_deref());
                 point.add_case(scenario, &runs, comparison.to_case(), bound, seeds)?;
             }
-            point.note_unjudged_comparisons(report.plan);
+            if !found.is_repair {
+                point.note_unjudged_comparisons(plan);
+            }
             verdict.verdict = point.verdict;
             comparisons.extend(own);
-            checked.push((point, report));
+            points.push((point, report));
         }
-        let has_failed = checked.iter().any(|(point, _)| point.verdict == VerdictStatus::Failed);
-        let later_looks = self.looks().filter(|_| wants_seeds && !has_failed).into_iter().flat_map(|looks| &looks.seeds);
-        let next_look = later_looks.copied().find(|look| *look > seeds);
+        if let (Some(base), Some((first, _))) = (&self.base, points.first_mut()) {
+            base.removed_values.iter().for_each(|removal| removal.add_to(first, &base.accepted));
+        }
+        let has_failed = points.iter().any(|(point, _)| point.verdict == Failed);
+        let base_seeds_wanted = if has_failed_alone { 0 } else { base_seeds_wanted };
         let overview = Arc::new(Overview {
             file: self.request.file.to_text(),
             base: self.base.as_ref().map(|base| base.path.to_text()),
@@ -159,65 +203,16 @@ impl Experiment {
             table: tabulate(results, &self.request.columns, &verdicts)?,
             shows_table: comparisons.is_empty() || !self.request.vary.is_empty() || !self.request.columns.is_empty(),
             comparisons,
-            gate: self.looks().map(|looks| GateExtent {
-                seeds: self.within_stored_seeds(seeds),
-                seed_limit: self.within_stored_seeds(looks.limit()),
+            gate: self.base.as_ref().map(|base| GateExtent {
+                seeds: base.within_stored_seeds(seeds),
+                seed_limit: base.within_stored_seeds(base.looks.limit()),
+                has_failed,
+                base_seeds_wanted: Some(base_seeds_wanted).filter(|wanted| base.within_stored_seeds(*wanted) < *wanted),
             }),
-            base_seeds_wanted: Some(next_look.unwrap_or(seeds)).filter(|wanted| self.within_stored_seeds(*wanted) < *wanted),
         });
-        checked.iter_mut().for_each(|(point, _)| point.overview = Some(overview.clone()));
-        Ok((checked, next_look))
-    }
-
-    /// Moves the notes of the findings to the point.
-    fn compare_with_base(
-        &self,
-        [before, after]: [&StoredResult; 2],
-        point: &mut CheckedFile,
-        scenario: ScenarioInput<'_>,
-        plan: &Plan,
-    ) -> Result<Findings, CliError> {
-        let base = self.base.as_ref().expect("only a base has runs before");
-        let Some(counterpart) = base.counterpart(scenario.sets) else {
-            point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")));
-            return Ok(Findings::default());
-        };
-        let paired = PairedRuns::new(scenario.loader, [(before, counterpart), (after, point.settings.join(" "))])?;
-        let count = paired.pairs.len();
-        if let unpaired @ 1.. = paired.rows[1].len() - count {
-            point
-                .remarks
-                .push(format!("not compared: {unpaired} seeds, since the base has only {count}; store it with more --seeds"));
-        }
-        let mut found = Comparison {
-            base,
-            file: &self.request.file,
-            plan,
-            paired,
-            looks: self.looks(),
-            does_not_repeat: point.does_not_repeat,
-        }
-        .judge()?;
-        found.comparisons.iter_mut().for_each(|comparison| comparison.point.clone_from(&point.settings));
-        point.difference = Some(std::mem::take(&mut found.difference));
-        point.remarks.append(&mut found.remarks);
-        point.warnings.append(&mut found.warnings);
-        Ok(found)
-    }
-
-    /// Reads the runs of the first seeds of a point.
-    fn read_runs(&self, results: &Results, reader: &mut Reader<'_>, point: u64, seeds: u64) -> Result<PlanRuns<'_>, CliError> {
-        let sweep = results.fresh_sweep().expect("the experiment has just run");
-        let mut runs = spill::accumulator(&self.sweep.plans()[point as usize]);
-        let rows = results.manifest.rows_of(point);
-        reader.seek(rows.start);
-        while let Some(block) = reader.next(rows.start + seeds)? {
-            let stored = reader.evidence()?.and_then(|evidence| stored_runs(sweep, &block, evidence));
-            let stored =
-                stored.ok_or_else(|| CliError::System("the stored runs lack the verdicts of their checks".to_string()))?;
-            stored.iter().try_for_each(|run| runs.add_run(run)).map_err(spill::error)?;
-        }
-        Ok(runs)
+        points.iter_mut().for_each(|(point, _)| point.overview = Some(overview.clone()));
+        let seeds_wanted = wanted.into_iter().filter(|wanted| *wanted > seeds && !has_failed).min().unwrap_or(seeds);
+        Ok(Round { points, seeds_wanted, base_seeds_wanted })
     }
 
     fn describe_extent(&self, seeds: u64) -> String {

@@ -1,13 +1,14 @@
 //! Loads what `quorate check` tests: plain scenarios, which stop when they are decided, and experiments.
 
 use super::Experiment;
-use super::collection::{find_base, is_collection};
+use super::against::doubt_base;
+use super::collection::{UnfitBase, find_base, is_collection, removed_scenarios};
 use crate::files::scenario_files;
 use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::verdicts::{CheckedFile, check_file};
 use crate::sweeps::request::SweepRequest;
-use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, print_to_stderr};
+use crate::terminal::{CliError, PathText, SourceTexts, classify_failure};
 use quorate_lab::internal::{RunSummary, points_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::check_with_protocol;
@@ -39,17 +40,19 @@ impl Subject {
         self.plans().first().map_or(0, points_of)
     }
 
-    fn has_base(&self) -> bool {
-        matches!(self, Subject::Experiment(experiment) if experiment.base.is_some() || experiment.unfit_base.is_some())
+    /// The path of its base, even if that is unfit.
+    fn base(&self) -> Option<&Path> {
+        let Subject::Experiment(experiment) = self else { return None };
+        experiment.base.as_ref().map(|base| &*base.path).or(experiment.unfit_base.as_ref().map(|unfit| &*unfit.path))
     }
 
-    /// Returns one result for each of [`Subject::plans`].
+    /// Returns one result for each of [`Subject::plans`], or only that of a hang.
     pub(crate) fn check(&self, loader: &Loader, flags: &CheckFlags) -> Result<Vec<(CheckedFile, RunSummary<'_>)>, CliError> {
         let mut checked = match self {
             Subject::Scenario(file, plan) => vec![check_file(loader, flags, file, plan)?],
             Subject::Experiment(experiment) => experiment.run(loader, flags.threads, None, true)?,
         };
-        if let Some(against) = flags.against.as_ref().filter(|_| !self.has_base()) {
+        if let Some(against) = flags.against.as_ref().filter(|_| self.base().is_none()) {
             checked.iter_mut().for_each(|(file, _)| file.note_missing_base(against));
         }
         Ok(checked)
@@ -84,27 +87,39 @@ pub(crate) fn load_subjects(loader: &Loader, flags: &CheckFlags) -> Result<Vec<S
     if subjects.is_empty() {
         return Err(CliError::Input("no scenario to check: every file is a table or sets skip in [ci]".to_string()));
     }
-    if let Some(against) = flags.against.as_ref().filter(|_| !subjects.iter().any(Subject::has_base)) {
-        print_to_stderr(&format!(
-            "warning: --against {}: nothing is compared, because the folder has no scenario or result for a checked file; store one with \
-             quorate run FILE --seeds N --out DIR\n",
-            against.to_text()
-        ));
-    }
     Ok(subjects)
+}
+
+/// The verdict on a folder of bases, if it has scenarios that are gone, or nothing for any subject.
+pub(crate) fn check_collection(flags: &CheckFlags, subjects: &[Subject]) -> Option<CheckedFile> {
+    let collection = flags.against.as_deref().filter(|against| is_collection(against))?;
+    let bases = Vec::from_iter(subjects.iter().filter_map(|subject| Some((subject.file(), subject.base()?))));
+    let folders = flags.paths.iter().filter(|path| path.is_dir());
+    let mut removals = Vec::from_iter(folders.flat_map(|folder| removed_scenarios(collection, folder, &bases)));
+    removals.dedup_by(|one, other| one.names.last() == other.names.last());
+    let mut verdict = CheckedFile::of_bases(collection);
+    removals.iter().for_each(|removal| removal.add_to(&mut verdict, &flags.accept_removed));
+    if bases.is_empty() && removals.is_empty() {
+        let advice = "store one with run FILE --seeds 320 --out DIR";
+        doubt_base(
+            &mut verdict,
+            format!("nothing is compared: the folder has no scenario or result for a checked file; {advice}"),
+        );
+    }
+    (bases.is_empty() || !removals.is_empty()).then_some(verdict)
 }
 
 /// Returns `None` for a scenario that is skipped. `base` is as from [`find_base`].
 fn load_subject(
     loader: &Loader,
     flags: &CheckFlags,
-    base: Result<Option<PathBuf>, String>,
+    base: Result<Option<PathBuf>, UnfitBase>,
     file: PathBuf,
     may_skip: bool,
 ) -> Result<Option<Subject>, CliError> {
     let request = SweepRequest::read(&file, &flags.set, &flags.vary, &flags.columns)?.with_seeds(None, flags.seeds);
     let needs_table = !flags.columns.is_empty() || matches!(flags.format, TableFormat::Csv | TableFormat::Latex);
-    if base == Ok(None) && request.vary.is_empty() && !needs_table {
+    if matches!(base, Ok(None)) && request.vary.is_empty() && !needs_table {
         let plan = load_plan(ScenarioInput::new(loader, &file, &flags.set).with_texts(&request.texts))?;
         return Ok((!may_skip || !plan.ci.skip).then(|| Subject::Scenario(file, Box::new(plan))));
     }
@@ -115,7 +130,7 @@ fn load_subject(
     let unfit_base = match base {
         Ok(Some(base)) => match plan_against(loader, request.clone(), &base, flags) {
             // One unfit base must not keep the other files from their verdicts. An error of the file itself recurs below.
-            Err(error) if flags.against.as_ref() != Some(&base) => Some(error.reason()),
+            Err(error) if flags.against.as_ref() != Some(&base) => Some(UnfitBase { path: base, reason: error.reason() }),
             planned => return planned.map(|experiment| Some(Subject::Experiment(Box::new(experiment)))),
         },
         other => other.err(),

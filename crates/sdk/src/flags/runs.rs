@@ -96,7 +96,7 @@ pub(crate) struct CheckFlags {
     /// Scenario files, names of built-in scenarios, or folders. In folders, scenarios that set skip in [ci] are ignored.
     #[arg(value_name = "FILE", required = true, value_hint = ValueHint::AnyPath, value_parser = scenario_path())]
     pub(crate) paths: Vec<PathBuf>,
-    /// Maximum number of seeds for each file. Default: the number in its [ci] table, or the budget of its regression gate (ci.gate).
+    /// Maximum number of seeds for each file. Default: the number in its [ci] table, or with --against as many as the gate needs.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) seeds: Option<u32>,
     /// Run all seeds instead of stopping once every expectation is decided.
@@ -122,6 +122,9 @@ pub(crate) struct CheckFlags {
     /// By how much the main costs and times may exceed those of the baseline. Default: 10%.
     #[arg(long, value_name = "PART", value_parser = unambiguous_margin, requires = "against")]
     pub(crate) margin: Option<f64>,
+    /// Accept that the baseline has a scenario, case, check, expectation or measure of this name, which is now gone. Can be repeated.
+    #[arg(long, value_name = "NAME", requires = "against")]
+    pub(crate) accept_removed: Vec<String>,
     /// Grade each subfolder and each Python file in this folder: run its protocol in the scenarios that have points in [ci], and print a
     /// table of the points.
     #[arg(long, value_name = "DIR", value_hint = ValueHint::DirPath, conflicts_with_all = ["against", "columns", "fail_fast", "report", "vary"])]

@@ -21,7 +21,8 @@ pub(crate) fn parse_keys(file: &Path, text: &str) -> Result<Table, CliError> {
     keys.map_err(|reason| CliError::Input(format!("{}: {reason}", file.to_text())))
 }
 
-/// Gives a scenario the protocol of another, also in its cases, and the parameters that its options name.
+/// Gives a scenario the protocol of another, also in its cases, and the parameters that its options name. It also gets what only the
+/// other one covers, so that a check against its result sees what is gone.
 pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
     let mut used = String::new();
     take_protocol(&mut scenario, other, &mut used);
@@ -38,8 +39,7 @@ pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
         case_mut(&mut scenario, name).into_iter().for_each(|case| take_protocol(case, other_case, &mut used));
     }
     // A parameter can use only those above it.
-    let parameters = other.get("parameters").and_then(Value::as_table).into_iter().flatten();
-    for (name, value) in parameters.rev() {
+    for (name, value) in entries(other, "parameters").rev() {
         if has_word(&used, name) {
             used += &format!(" {value}");
         }
@@ -47,8 +47,37 @@ pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
     take_parameters(&mut scenario, other, &used);
     for (name, other_case) in &counterparts {
         case_mut(&mut scenario, name).into_iter().for_each(|case| take_parameters(case, other_case, &used));
+        case_mut(&mut scenario, name).into_iter().for_each(|case| take_removed_expectations(case, other_case));
+    }
+    take_removed_expectations(&mut scenario, other);
+    let is_paired =
+        |case: &Value| counterparts.iter().any(|(_, paired)| case.as_table().is_some_and(|case| std::ptr::eq(case, *paired)));
+    for (name, case) in entries(other, "cases").filter(|(_, case)| !is_paired(case)) {
+        add_missing(&mut scenario, "cases", name, case);
+    }
+    if !entries(other, "ci").any(|(key, value)| key == "skip" && value.as_bool() == Some(true)) {
+        scenario.get_mut("ci").and_then(Value::as_table_mut).into_iter().for_each(|ci| drop(ci.remove("skip")));
     }
     scenario
+}
+
+fn entries<'t>(table: &'t Table, section: &str) -> impl DoubleEndedIterator<Item = (&'t String, &'t Value)> + use<'t> {
+    table.get(section).and_then(Value::as_table).into_iter().flatten()
+}
+
+fn add_missing(table: &mut Table, section: &str, name: &str, value: &Value) {
+    if let Value::Table(own) = table.entry(section).or_insert_with(|| Table::new().into()) {
+        own.entry(name).or_insert_with(|| value.clone());
+    }
+}
+
+/// Such an expectation may need a parameter or a measure that is gone with it.
+fn take_removed_expectations(table: &mut Table, other: &Table) {
+    if entries(other, "expect").any(|(name, _)| entries(table, "expect").all(|(own, _)| own != name)) {
+        for section in ["parameters", "measures", "expect"] {
+            entries(other, section).for_each(|(name, value)| add_missing(table, section, name, value));
+        }
+    }
 }
 
 /// Pairs the names of a scenario's cases with the cases of the other. If as many have gone as have come, they were renamed.
@@ -94,8 +123,7 @@ fn add_texts(value: &Value, texts: &mut String) {
 }
 
 fn take_parameters(table: &mut Table, other: &Table, used: &str) {
-    let parameters = other.get("parameters").and_then(Value::as_table).into_iter().flatten();
-    for (name, value) in parameters.filter(|(name, _)| has_word(used, name)) {
+    for (name, value) in entries(other, "parameters").filter(|(name, _)| has_word(used, name)) {
         let own = table.entry("parameters").or_insert_with(|| Table::new().into());
         own.as_table_mut().into_iter().for_each(|own| drop(own.insert(name.clone(), value.clone())));
     }

@@ -10,7 +10,8 @@ use crate::terminal::CliError;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{
-    CASE, ComparisonVerdict, MeasuredRuns, Pair, Presence, RelativeBound, RelativeBoundExt, RunNotes, Terms, relative_bounds,
+    CASE, ComparisonVerdict, LEADER_RECOVERY, MeasuredRuns, Pair, RelativeBound, RelativeBoundExt, RunNotes, Terms,
+    relative_bounds,
 };
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::PointVerdict;
@@ -66,15 +67,27 @@ impl<'a> PairedRuns<'a> {
         before != after && measures().is_some_and(|sides| MeasuredRuns::are_defined_differently(sides.each_ref()))
     }
 
-    /// `None` for a side that has not stored the metric, and for both if they define it differently.
-    pub(crate) fn presence(&self, metric: &str) -> [Option<Presence>; 2] {
+    /// The means of a metric over the paired runs. `None` for a side without a value, and for both if they define it differently.
+    pub(crate) fn means(&self, metric: &str) -> [Option<f64>; 2] {
         let is_redefined = self.is_redefined(metric);
-        self.sides.each_ref().map(|(result, point)| {
-            let column = result.column(point, metric).ok().filter(|_| !is_redefined)?;
-            let values: Vec<f64> = column.iter().flatten().copied().collect();
-            let mean = (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values));
-            Some(Presence { share_of_runs: values.len() as f64 / column.len() as f64, mean })
+        [0, 1].map(|side| {
+            let column = self.column(side, metric).filter(|_| !is_redefined)?;
+            let values = Vec::from_iter(self.indices(side).into_iter().filter_map(|index| column[index]));
+            (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values))
         })
+    }
+
+    fn column(&self, side: usize, metric: &str) -> Option<Vec<Option<f64>>> {
+        let (result, point) = &self.sides[side];
+        result.column(point, metric).ok()
+    }
+
+    /// The name and the text of each entry of `[expect]` that applies to a side.
+    pub(crate) fn expectations(&self, side: usize) -> Result<Vec<[String; 2]>, CliError> {
+        let (result, point) = &self.sides[side];
+        let mut entries = result.expectations(point)?;
+        entries.extend(self.plans()[side].iter().flat_map(relative_bounds).map(|bound| [bound.name.clone(), bound.text.clone()]));
+        Ok(entries)
     }
 
     /// Whether the measure counts rounds, and those of the two scenarios differ in their length.
@@ -84,13 +97,13 @@ impl<'a> PairedRuns<'a> {
     }
 
     pub(crate) fn new_violations(&self) -> Vec<NewViolation> {
-        let rows = |side: usize| self.pairs.iter().map(move |(_, indices)| &self.rows[side][indices[side]]);
-        let checks: ChunkSet<&String> = rows(1).flat_map(|row| row.violated.iter().flatten()).collect();
-        let violation = |check: &String| {
-            let seeds = rows(1).filter(|row| row.may_violate(check)).map(|row| row.seed).collect();
-            (!rows(0).any(|row| row.may_violate(check))).then(|| NewViolation { check: check.clone(), seeds })
+        let after = || self.pairs.iter().map(|(_, [_, index])| &self.rows[1][*index]);
+        let violated = after().flat_map(Row::checks).filter(|(_, standing)| *standing == VerdictStatus::Failed);
+        let violation = |check: &'static str| {
+            let seeds = after().filter(|row| row.may_violate(check)).map(|row| row.seed).collect();
+            (!self.rows[0].iter().any(|row| row.may_violate(check))).then(|| NewViolation { check: check.to_string(), seeds })
         };
-        checks.into_iter().filter_map(violation).collect()
+        ChunkSet::from_iter(violated.map(|(check, _)| check)).into_iter().filter_map(violation).collect()
     }
 
     pub(crate) fn measure(&self, side: usize, text: &str) -> Result<MeasuredRuns, CliError> {
@@ -99,22 +112,21 @@ impl<'a> PairedRuns<'a> {
     }
 
     /// A measure that one side lacks leaves the comparison undecided.
-    pub(crate) fn judge(
-        &self,
-        bound: &RelativeBound,
-        terms_of: impl FnOnce(&MeasuredRuns) -> Terms,
-    ) -> Result<ComparisonVerdict, CliError> {
-        let (before, after) = match (self.measure(0, &bound.reference_measure), self.measure(1, &bound.measure)?) {
+    pub(crate) fn judge(&self, bound: &RelativeBound, terms: Terms) -> Result<ComparisonVerdict, CliError> {
+        let mut sides = match (self.measure(0, &bound.reference_measure), self.measure(1, &bound.measure)?) {
             (Err(CliError::Input(reason)), _) => {
                 return Ok(bound.undecided(format!("no value before: {}", reason.lines().next().unwrap_or_default())));
             }
-            (before, after) => (before?, after),
+            (before, after) => [before?, after],
         };
         if self.is_redefined(&bound.reference_measure) {
             return Ok(bound.undecided("an earlier release measured the base in another way; store it again".to_string()));
         }
-        let mut verdict = bound.judge([&before, &after], &self.pairs, self.are_identical(), terms_of(&after));
-        for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| after.omits_unanswered()) {
+        for (side, runs) in sides.iter_mut().enumerate().filter(|(_, runs)| terms.is_against_base && runs.needs_leaders()) {
+            self.column(side, LEADER_RECOVERY).iter().for_each(|recoveries| runs.count_kept_leaders(recoveries));
+        }
+        let mut verdict = bound.judge(sides.each_ref(), &self.pairs, self.are_identical(), terms);
+        for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| sides[1].omits_unanswered()) {
             let (result, point) = &self.sides[side];
             verdict
                 .remarks
@@ -154,7 +166,7 @@ fn judge_bounds(results: &Results, point: u64, bounds: &[RelativeBound]) -> Resu
         let in_reference = |set: &String| if key_of(set) == CASE { format!("{CASE}={case}") } else { set.clone() };
         let reference: Vec<String> = settings.iter().map(in_reference).collect();
         let runs = PairedRuns::new(&results.loader, [(&stored, reference.join(" ")), (&stored, settings.join(" "))])?;
-        let mut verdict = runs.judge(bound, |_| Terms::default())?;
+        let mut verdict = runs.judge(bound, Terms::default())?;
         verdict.point.clone_from(&settings);
         verdicts.push(verdict);
     }

@@ -31,7 +31,7 @@ use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, set_flags, shell_quoted};
 use folder::Folder;
-use quorate_lab::internal::{CASE, SweepSource, stands_for, temporary_sweep, with_sized_parts};
+use quorate_lab::internal::{CASE, RunRow, SweepSource, stands_for, temporary_sweep, with_sized_parts};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
 use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
@@ -48,21 +48,40 @@ pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &ra
     let folder = Folder::new(path);
     folder.claim(sweep, &sweep.manifest, None)?;
     let parts: Vec<u64> = parts.collect();
-    let result = work::run_and_write(sweep, &folder, &parts, pool, &indicatif::ProgressBar::hidden());
+    let result = work::run_and_write(sweep, &folder, &parts, pool, &indicatif::ProgressBar::hidden(), work::NEVER);
     result.map_err(|error| match error {
         WorkError::Other(error) => error,
         WorkError::Run(_, failure) => CliError::Input(failure.to_string()),
+        WorkError::Halt(..) => unreachable!("no run halts a benchmark"),
     })
 }
 
-/// Runs all parts, into `out` or into a folder that lasts as long as the result.
+/// The run that ended a sweep early.
+pub(crate) struct Halt {
+    pub(crate) point: u64,
+    pub(crate) run: Box<RunRow>,
+}
+
+/// Runs all parts, into a folder that lasts as long as the result.
 pub(crate) fn run_whole(
     loader: &Loader,
     request: &SweepRequest,
     sweep: Arc<Sweep>,
     threads: Option<u16>,
-    out: Option<&Path>,
 ) -> Result<Results, CliError> {
+    let results = run_until(loader, request, sweep, threads, None, work::NEVER)?;
+    Ok(results.unwrap_or_else(|_| unreachable!("no run halts this sweep")))
+}
+
+/// Like [`run_whole`], but into `out` if there is one, and only until a run `halts`.
+pub(crate) fn run_until(
+    loader: &Loader,
+    request: &SweepRequest,
+    sweep: Arc<Sweep>,
+    threads: Option<u16>,
+    out: Option<&Path>,
+    halts: work::Halts,
+) -> Result<Result<Results, Halt>, CliError> {
     let temporary =
         TemporaryFolder::create().map_err(|error| CliError::System(format!("cannot create a folder for the runs: {error}")))?;
     let sweep = if out.is_some() { Arc::new(with_sized_parts(Arc::unwrap_or_clone(sweep))) } else { sweep };
@@ -70,11 +89,14 @@ pub(crate) fn run_whole(
     let folder = Folder::new(path);
     folder.claim(&sweep, manifest, Some(&String::from_utf8_lossy(&request.texts.bytes)))?;
     let (parts, progress) = (Vec::from_iter(0..manifest.partitioning.parts()), progress_bar(manifest.rows(), "runs"));
-    let result = work::run_and_write(&sweep, &folder, &parts, &thread_pool(threads)?, &progress);
+    let result = work::run_and_write(&sweep, &folder, &parts, &thread_pool(threads)?, &progress, halts);
     progress.finish_and_clear();
+    if let Err(WorkError::Halt(row, run)) = result {
+        return Ok(Err(Halt { point: manifest.point_and_seed(row).0, run }));
+    }
     result.map_err(|error| describe_work_error(loader, request, manifest, error))?;
     let results = Results::open(loader, path)?;
-    Ok(Results { fresh: Some((sweep, Arc::new(temporary))), ..results })
+    Ok(Ok(Results { fresh: Some((sweep, Arc::new(temporary))), ..results }))
 }
 
 /// For a row that produced no report, the error has a command that replays the row.
@@ -82,6 +104,7 @@ pub(crate) fn describe_work_error(loader: &Loader, request: &SweepRequest, manif
     let ((point, seed), failure) = match error {
         WorkError::Other(error) => return error,
         WorkError::Run(row, failure) => (manifest.point_and_seed(row), failure),
+        WorkError::Halt(..) => unreachable!("whoever asks for a halt handles it"),
     };
     match ScenarioInput::new(loader, &request.file, &all_set_args(manifest, point)).run_error(seed, &failure) {
         located @ CliError::InvalidFile(..) => {
@@ -126,7 +149,7 @@ pub(crate) fn with_source<T>(sweep: &Sweep, action: impl FnOnce(SweepSource<'_>)
 
 fn plan_grid(loader: &Loader, request: &SweepRequest, set: &[String]) -> Result<Sweep, CliError> {
     let (axes, plans) = plan_points(loader, request, set)?;
-    let seeds = request.seeds.unwrap_or(request.seeds_min.max(plans[0].ci.seeds.into()));
+    let seeds = request.seeds.unwrap_or(plans[0].ci.seeds.into());
     let first_seed = request.seed.unwrap_or(plans[0].seed);
     temporary_sweep(&request.file.to_text(), set, axes, plans, seeds, first_seed).map_err(CliError::Input)
 }

@@ -17,8 +17,6 @@ pub(crate) struct SweepRequest {
     /// The defaults are those of the scenario.
     pub(crate) seeds: Option<u64>,
     pub(crate) seed: Option<u64>,
-    /// Raises the default of `seeds`.
-    pub(crate) seeds_min: u64,
     pub(crate) design: Design,
 }
 
@@ -44,17 +42,7 @@ impl SweepRequest {
             warn_of_hidden_values(&texts.name, &design, set.iter().chain(&vary));
         }
         let columns = if columns.is_empty() { design.columns.clone() } else { columns.to_vec() };
-        Ok(SweepRequest {
-            file: file.to_path_buf(),
-            texts,
-            set: set.to_vec(),
-            vary,
-            columns,
-            seeds: None,
-            seed: None,
-            seeds_min: 1,
-            design,
-        })
+        Ok(SweepRequest { file: file.to_path_buf(), texts, set: set.to_vec(), vary, columns, seeds: None, seed: None, design })
     }
 
     /// A seed alone is the only one to run.

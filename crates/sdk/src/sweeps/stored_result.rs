@@ -1,11 +1,14 @@
 //! Reads one side of a comparison: a folder or file written by `quorate run --out`, or the folder of a sweep.
 
+use super::judge::PointExpectations;
 use super::read::{Reader, Results};
 use super::varied_set_args;
 use crate::loading::{Loader, RunResult};
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::ChunkSet;
-use quorate_lab::internal::{MeasuredRuns, RunNotes, stored_notes, violated_checks};
+use quorate_harness::hosted::intern;
+use quorate_lab::expect::VerdictStatus;
+use quorate_lab::internal::{MeasuredRuns, RunNotes, RunRow, check_verdicts, stored_notes};
 use quorate_lab::metrics;
 use quorate_lab::plan::Plan;
 use quorate_lab::run::Unanswered;
@@ -34,16 +37,46 @@ pub(crate) struct Row {
     pub(crate) seed: u64,
     pub(crate) digest: String,
     pub(crate) verdict: String,
-    /// The violated checks. The sweeps of the first release do not have them.
-    pub(crate) violated: Option<Vec<String>>,
+    /// The checks that the run judged or left undecided. The sweeps of the first release do not have them.
+    checks: Option<Vec<(&'static str, VerdictStatus)>>,
     /// `None` if an earlier release stored the run.
     pub(crate) notes: Option<RunNotes>,
 }
 
 impl Row {
-    pub(super) fn may_violate(&self, check: &String) -> bool {
-        self.violated.as_ref().map_or(self.verdict == "failed", |violated| violated.contains(check))
+    pub(crate) fn of_run(run: RunRow) -> Row {
+        let checks = Some(standings(run.checks.iter().map(|(check, verdict)| (*check, verdict.name()))));
+        Row {
+            seed: run.seed,
+            digest: run.digest.to_string(),
+            verdict: run.verdict.name().to_string(),
+            checks,
+            notes: Some(run.notes),
+        }
     }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.verdict == VerdictStatus::Failed.name()
+    }
+
+    pub(crate) fn checks(&self) -> impl Iterator<Item = (&'static str, VerdictStatus)> {
+        self.checks.iter().flatten().copied()
+    }
+
+    pub(super) fn may_violate(&self, check: &'static str) -> bool {
+        self.checks.as_ref().map_or(self.has_failed(), |checks| checks.contains(&(check, VerdictStatus::Failed)))
+    }
+}
+
+/// Takes the name of each check, with that of its verdict.
+fn standings<'v>(checks: impl Iterator<Item = (&'static str, &'v str)>) -> Vec<(&'static str, VerdictStatus)> {
+    let standing = |verdict| match verdict {
+        "ok" => Some(VerdictStatus::Held),
+        "violation" => Some(VerdictStatus::Failed),
+        "unknown" => Some(VerdictStatus::Undecided),
+        _ => None,
+    };
+    checks.filter_map(|(check, verdict)| Some((check, standing(verdict)?))).collect()
 }
 
 impl StoredResult {
@@ -117,9 +150,9 @@ impl StoredResult {
                         let row = block.first + index as u64;
                         let (number, seed) = results.manifest.point_and_seed(row);
                         let evidence = reader.evidence()?;
-                        let violated = evidence.and_then(|evidence| violated_checks(evidence, number, row));
+                        let checks = evidence.and_then(|evidence| check_verdicts(evidence, number, row)).map(standings);
                         let notes = evidence.and_then(|evidence| stored_notes(evidence, number, row));
-                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), violated, notes });
+                        rows.push(Row { seed, digest: digest.to_string(), verdict: verdict.name().to_string(), checks, notes });
                     }
                 }
                 Ok(rows)
@@ -142,6 +175,23 @@ impl StoredResult {
         match self {
             StoredResult::Runs { report, .. } => RunResult::read_without_warning(loader, report).ok().map(|result| result.plan),
             StoredResult::Sweep(results) => results.plan(point_number(results, point)),
+        }
+    }
+
+    /// The name and the text of each entry of `[expect]` that applied at a point, as far as the result has stored them.
+    pub(crate) fn expectations(&self, point: &str) -> Result<Vec<[String; 2]>, CliError> {
+        match self {
+            StoredResult::Runs { report, .. } => {
+                let document = read_report(report).unwrap_or_default();
+                let entries = ["expectations", "not_compared"].into_iter().filter_map(|key| document[key].as_array()).flatten();
+                Ok(entries
+                    .filter_map(|entry| Some([entry["name"].as_str()?, entry["text"].as_str()?].map(String::from)))
+                    .collect())
+            }
+            StoredResult::Sweep(results) => {
+                let stored = PointExpectations::read(results, &mut results.reader(Vec::new()), point_number(results, point))?;
+                Ok(stored.into_iter().flat_map(|stored| stored.applied).map(|it| [it.name, it.text]).collect())
+            }
         }
     }
 
@@ -202,6 +252,11 @@ impl StoredResult {
     }
 }
 
+/// `None` if the file is missing or no JSON, as for a `runs.jsonl` that was copied alone.
+pub(crate) fn read_report(file: &Path) -> Option<Value> {
+    serde_json::from_slice(&std::fs::read(file).ok()?).ok()
+}
+
 /// The settings of a point, such as `nodes=3 network.loss=0.1`.
 fn settings(results: &Results, point: u64) -> String {
     varied_set_args(&results.manifest, point).join(" ")
@@ -255,18 +310,16 @@ fn read_runs(path: &Path) -> Result<StoredResult, CliError> {
         for (column, values) in columns.iter().zip(&mut values) {
             values.push(metrics.get(column).and_then(Value::as_f64));
         }
-        let violated = match &document["checks"] {
-            Value::Object(checks) => {
-                Some(checks.iter().filter(|(_, verdict)| *verdict == "violation").map(|(name, _)| name.clone()).collect())
+        let checks = match &document["checks"] {
+            Value::Object(all) => {
+                Some(standings(all.iter().filter_map(|(name, verdict)| Some((intern(name), verdict.as_str()?)))))
             }
-            Value::Array(checks) => checks
-                .iter()
-                .filter(|check| check["verdict"] == "violation")
-                .map(|check| check["name"].as_str().map(str::to_string))
-                .collect(),
+            Value::Array(all) => Some(standings(
+                all.iter().filter_map(|check| Some((intern(check["name"].as_str()?), check["verdict"].as_str()?))),
+            )),
             _ => None,
         };
-        rows.push(Row { seed, digest, verdict, violated, notes: RunNotes::from_json(&document) });
+        rows.push(Row { seed, digest, verdict, checks, notes: RunNotes::from_json(&document) });
     }
     if rows.is_empty() {
         return Err(CliError::Input(format!("{}: the file contains no runs", path.to_text())));

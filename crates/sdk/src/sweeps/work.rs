@@ -8,7 +8,7 @@ use crate::resources::executor::run_in_order;
 use crate::terminal::CliError;
 use indicatif::ProgressBar;
 use quorate_engine::collections::ChunkMap;
-use quorate_lab::internal::caveat_cells;
+use quorate_lab::internal::{RunRow, caveat_cells};
 use quorate_lab::run::RunFailure;
 use quorate_lab::sweep::{Evidence, Rows, Sweep};
 use std::ops::ControlFlow;
@@ -18,9 +18,16 @@ use std::sync::{Mutex, PoisonError};
 pub(crate) enum WorkError {
     /// The lowest row that failed to run, regardless of the number of threads.
     Run(u64, RunFailure),
+    /// The lowest row after which no other should run.
+    Halt(u64, Box<RunRow>),
     /// An I/O or encoding error.
     Other(CliError),
 }
+
+/// Says whether a run ends the whole sweep.
+pub(crate) type Halts = fn(&RunRow) -> bool;
+
+pub(crate) const NEVER: Halts = |_| false;
 
 /// Maximum number of encoded parts that wait to be written.
 const PARTS_WAITING_MAX: usize = 2;
@@ -38,6 +45,7 @@ pub(crate) fn run_and_write(
     parts: &[u64],
     pool: &rayon::ThreadPool,
     progress: &ProgressBar,
+    halts: Halts,
 ) -> Result<(), WorkError> {
     let partitioning = sweep.manifest.partitioning;
     let rows_per_block = (partitioning.rows_per_part / BLOCKS_PER_PART).clamp(1, BLOCK_ROWS_MAX);
@@ -52,8 +60,10 @@ pub(crate) fn run_and_write(
         if first >= rows.end {
             return Ok(());
         }
-        let block = sweep.run_rows_with_evidence(first..rows.end.min(first + rows_per_block));
-        let block = block.map_err(|(row, failure)| WorkError::Run(row, failure))?;
+        let block = sweep.run_rows_through(first..rows.end.min(first + rows_per_block), |row, result| match result {
+            Ok(run) if halts(&run) => Err(WorkError::Halt(row, Box::new(run))),
+            result => result.map_err(|failure| WorkError::Run(row, failure)),
+        })?;
         progress.inc(block.0.len() as u64);
         let mut unfinished = unfinished.lock().unwrap_or_else(PoisonError::into_inner);
         let blocks = unfinished.entry(part).or_default();

@@ -94,6 +94,10 @@ impl MultiRunReport<'_> {
             "overloaded": self.overloaded().is_some_and(Overloaded::is_typical),
         });
         NotApplied::add_to_json(&plan.not_applied(), &mut report);
+        // The resolved scenario omits these, and a later check against this result must see if one is gone.
+        if let bounds @ [_, ..] = &plan.additions().relative_bounds[..] {
+            report["not_compared"] = bounds.iter().map(|bound| json!({ "name": bound.name, "text": bound.text })).collect();
+        }
         self.part_tables().add_to_json(&mut report);
         report["workload"] = crate::report::workload::workload_json(plan).into();
         crate::report::data_files::add_to_json(plan, &mut report);

@@ -139,6 +139,9 @@ pub fn needs_percent_sign(path: &str) -> bool {
 /// kind "".
 pub(crate) const PLANNED: &[(&str, &str)] = &[("", "monitors")];
 
+/// The paths of keys that stored files may set, and that no longer have an effect.
+pub(crate) const RETIRED: &[&str] = &["ci.gate"];
+
 /// Keys that users often try but that do not exist, as `(table kind, key, advice)`.
 const ALTERNATIVES: &[(&str, &str, &str)] = &[
     ("", "leader", "write first-leader = NODE or a region"),

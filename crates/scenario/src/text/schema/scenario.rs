@@ -3,7 +3,7 @@
 use super::codecs::{Codec, DURATION, FLAG, POSITIVE_DURATION, RANDOM_DURATION, TEXT, bytes_json, codec};
 use super::declared::{Declared, optional, required};
 use super::{FAULT, HOSTS, Key, NEMESIS, NETWORK, ValueShape, key, schedule::SCHEDULE, section::Section, types, workload::WORKLOAD};
-use crate::plan::{Ci, Gate, Plan};
+use crate::plan::{Ci, Plan};
 use crate::text::explore::{Bounds, UNSET};
 use crate::text::{clocks, disks};
 use crate::units::format_signed_duration;
@@ -187,15 +187,11 @@ pub const EXPLORE: Section<Bounds> = section![
     ; reads_after: ("restarts", "final-states"); writes_after: ("restarts", "final-states")
 ];
 
-pub(crate) const CI_GATE: Declared<Gate> = defaulted!("gate", types::GATE, "totals",
-    "What `check --against` compares. \"headlines\" takes the headline measures, and adds seeds until they are decided.").hiding_default();
-
 pub(crate) const CI_POINTS: Declared<u32> = defaulted!("points", integer!(0..=1_000_000_u32), 0,
     "The points that `check` awards if the whole scenario holds.").hiding_default();
 
 pub(crate) const CI: Section<Ci> = section![
-    defaulted!("seeds", integer!(1..=u32::MAX), 20, "Maximum number of seeds to run. Without this key, a bound on a quantile or a rate, and the gate \"headlines\", may run more.") => .seeds,
+    defaulted!("seeds", integer!(1..=u32::MAX), 20, "Maximum number of seeds to run. Without this key, a bound on a quantile or a rate, and `check --against`, may run more.") => .seeds,
     defaulted!("skip", FLAG, false, "Whether to skip the scenario.") => .skip,
-    CI_GATE.key,
     CI_POINTS.key,
 ];

@@ -2,7 +2,6 @@
 //!
 //! A type has to be listed here, unless it is a [`table`].
 
-use crate::plan::Gate;
 use super::codecs::{Codec, codec, keyword_for};
 use ValueType::{Any, Duration, Flag, Integer, List, Number, NumberOrDuration, OneOf, Pair, Text};
 use quorate_engine::setup::{Routing, StopCondition, TieBreak};
@@ -103,7 +102,6 @@ macro_rules! choices {
 
 choices! {
     STOP_CONDITION: StopCondition = ["duration" => Duration, "converged" => Converged];
-    GATE: Gate = ["totals" => Totals, "headlines" => Headlines];
     TIE_BREAK: TieBreak = ["permuted" => Permuted, "source" => Source];
     ROUTING: Routing = ["fewest-hops" => FewestHops, "neighbours" => Neighbours];
     GROUP_LINKS: GroupLinks = ["mesh" => Mesh, "star" => Star];

@@ -4,7 +4,7 @@ mod grading;
 mod submissions;
 mod worker;
 
-use crate::experiment::subjects::{Subject, load_subjects};
+use crate::experiment::subjects::{Subject, check_collection, load_subjects};
 use crate::files::{create_folder, refuse_foreign, write_file};
 use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
@@ -38,7 +38,9 @@ pub(crate) fn check_scenarios(loader: &Loader, flags: &CheckFlags) -> Result<Sta
         print_to_stderr(&format!("note: --fail-fast stopped after {} of {} files\n", checked.len(), subjects.len()));
     }
     let score = score_of(&subjects, &checked);
-    let (checked, run_reports): (Vec<CheckedFile>, Vec<RunSummary<'_>>) = checked.into_iter().flatten().unzip();
+    let (mut checked, run_reports): (Vec<CheckedFile>, Vec<RunSummary<'_>>) = checked.into_iter().flatten().unzip();
+    // This comes last, because it has no report.
+    checked.extend(check_collection(flags, &subjects));
     let counts = VerdictCounts::of(&checked);
     let score_text = score.as_ref().map(Score::to_text).unwrap_or_default();
     // Print the verdicts even if a report cannot be written.

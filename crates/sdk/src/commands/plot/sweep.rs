@@ -39,7 +39,7 @@ pub(super) fn draw_scenario(loader: &Loader, flags: &PlotFlags, request: SweepRe
     // Validate the figure's flags before running anything.
     let figure = with_source(&sweep, |source| plan_figure(flags, &request.columns, source))?;
     warn_unless_repeating(sweep.plans());
-    draw_results(flags, &run_whole(loader, &request, sweep.into(), flags.threads, None)?, &figure)
+    draw_results(flags, &run_whole(loader, &request, sweep.into(), flags.threads)?, &figure)
 }
 
 /// Decides what to draw from the flags, and rejects flags that do not fit the sweep. The expectations determine the default.

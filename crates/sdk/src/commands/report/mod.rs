@@ -54,7 +54,7 @@ fn scenario_page(loader: &Loader, flags: &ReportFlags, path: &Path) -> Result<(S
         let sweep = plan_sweep(loader, &request, &request.columns)?;
         check_columns(&request.columns, &sweep)?;
         warn_unless_repeating(sweep.plans());
-        return sweep::sweep_page(run_whole(loader, &request, sweep.into(), flags.threads, None)?, Path::new("results"));
+        return sweep::sweep_page(run_whole(loader, &request, sweep.into(), flags.threads)?, Path::new("results"));
     }
     let scenario = ScenarioInput::new(loader, path, &flags.set).with_texts(&request.texts);
     let mut plan = scenario.load()?;

@@ -31,6 +31,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The results for one scenario file, or for one point of its experiment.
+#[derive(Default)]
 pub(crate) struct CheckedFile {
     pub(crate) file: PathBuf,
     /// The varied keys at the point, as `KEY=VALUE`.
@@ -161,6 +162,22 @@ pub(crate) fn write_junit(
 }
 
 impl CheckedFile {
+    /// Stands for a folder of bases, which has no runs of its own.
+    pub(crate) fn of_bases(folder: &Path) -> CheckedFile {
+        CheckedFile { file: folder.to_path_buf(), variant: "right", verdict: VerdictStatus::Held, ..CheckedFile::default() }
+    }
+
+    pub(crate) fn has_held(&self) -> bool {
+        self.verdict == VerdictStatus::Held
+    }
+
+    /// Adds an undecided test case that no run is behind.
+    pub(crate) fn add_open_case(&mut self, text: String, observed: String) {
+        let case = Case { text, expectation: None, standing: VerdictStatus::Undecided, observed, seed: None };
+        self.verdict = self.verdict.max(case.standing);
+        self.cases.push(CheckedCase { case, failure: None, missed: None, line: None, estimate: None, seeds: Some(0) });
+    }
+
     /// What the cases do not show: the violations that fail nothing, and why a verdict may mislead.
     fn notes(&self) -> Vec<String> {
         let anomaly = |finding: &Finding| {

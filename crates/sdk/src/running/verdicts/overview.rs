@@ -1,7 +1,7 @@
 //! What the points of an experiment show together: their table, and their comparisons.
 
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{ComparisonVerdict, GATE_ERROR_RATE, Grid, PointTable, count_with_noun};
+use quorate_lab::internal::{ComparisonVerdict, GATE_ERROR_RATE, Grid, PointTable, count_with_noun, share_that_may_be_missed};
 use serde_json::{Value, json};
 
 pub(crate) struct Overview {
@@ -14,19 +14,33 @@ pub(crate) struct Overview {
     pub(crate) shows_table: bool,
     pub(crate) comparisons: Vec<ComparisonVerdict>,
     pub(crate) gate: Option<GateExtent>,
-    /// The seeds that a stored base must have for the next look of the gate, or for all seeds that have run. `None` if it has them.
-    pub(crate) base_seeds_wanted: Option<u64>,
 }
 
-/// The seeds of a gate on the headline measures.
+/// The seeds of a check against a base.
 pub(crate) struct GateExtent {
     pub(crate) seeds: u64,
     pub(crate) seed_limit: u64,
+    pub(crate) has_failed: bool,
+    /// The seeds that a stored base must have for the gate's next step. `None` if it has them.
+    pub(crate) base_seeds_wanted: Option<u64>,
 }
 
 impl GateExtent {
+    fn describe(&self) -> String {
+        let (seeds, limit) = (self.seeds, count_with_noun(self.seed_limit, "seed"));
+        let mut text =
+            format!("The gate used {seeds} of at most {limit}, with an error rate of {:.0} %.", GATE_ERROR_RATE * 100.0);
+        if !self.has_failed {
+            let percent = (share_that_may_be_missed(seeds) * 1e3).ceil() / 10.0;
+            text += &format!(" It may have missed a change in under {percent} % of runs.");
+            text.extend(self.base_seeds_wanted.map(|wanted| format!(" To see more, store the base with --seeds {wanted}.")));
+        }
+        text
+    }
+
     fn to_json(&self) -> Value {
-        json!({ "seeds": self.seeds, "seed_limit": self.seed_limit,  "error_rate": GATE_ERROR_RATE })
+        let may_miss = share_that_may_be_missed(self.seeds);
+        json!({ "seeds": self.seeds, "seed_limit": self.seed_limit, "error_rate": GATE_ERROR_RATE, "may_miss": may_miss })
     }
 }
 
@@ -46,22 +60,17 @@ impl Overview {
     }
 
     pub(super) fn describe_gate(&self) -> Option<String> {
-        let GateExtent { seeds, seed_limit } = self.gate.as_ref()?;
-        let advise = |wanted| format!(" It ran out of stored seeds; to go on, store the base with --seeds {wanted} or more.");
-        let advice = self.base_seeds_wanted.map_or_else(String::new, advise);
-        let limit = count_with_noun(*seed_limit, "seed");
-        let percent = GATE_ERROR_RATE * 100.0;
-        Some(format!("The gate used {seeds} of at most {limit}, with an error rate of {percent:.0} %.{advice}"))
+        self.gate.as_ref().filter(|_| !self.comparisons.is_empty()).map(GateExtent::describe)
     }
 
     pub(crate) fn to_json(&self) -> Value {
         json!({
-               "file": self.file,
-                          "base": self.base,
-                          "table": self.table.to_json(),
-                          "comparisons": self.comparisons.iter().map(ComparisonVerdict::to_json).collect::<Value>(),
-                          "gate": self.gate.as_ref().map(GateExtent::to_json),
-        "base_seeds_wanted": self.base_seeds_wanted,
-                      })
+            "file": self.file,
+            "base": self.base,
+            "table": self.table.to_json(),
+            "comparisons": self.comparisons.iter().map(ComparisonVerdict::to_json).collect::<Value>(),
+            "gate": self.gate.as_ref().map(GateExtent::to_json),
+            "base_seeds_wanted": self.gate.as_ref().and_then(|gate| gate.base_seeds_wanted),
+        })
     }
 }

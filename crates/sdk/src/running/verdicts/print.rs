@@ -189,6 +189,9 @@ pub(super) fn line(file: &CheckedFile, checked_case: &CheckedCase) -> String {
 const BOUNDING_SEEDS_MIN: u64 = 5;
 
 fn observation(file: &CheckedFile, checked_case: &CheckedCase) -> String {
+    if checked_case.seeds == Some(0) {
+        return format!("{}  observed {}", one_line(&checked_case.case.text), shorten(&checked_case.case.observed));
+    }
     let seeds = checked_case.seeds.map_or_else(|| seeds(file), |seeds| seeds.to_string());
     if checked_case.case.standing == VerdictStatus::Held && checked_case.estimate.is_none() && file.seeds < BOUNDING_SEEDS_MIN {
         return format!("{}  seeds {seeds}", one_line(&checked_case.case.text));
@@ -287,7 +290,8 @@ fn markdown_of_group(group: &[CheckedFile]) -> String {
 
 /// Formats the table of one file, followed by the commands that replay its failures.
 fn markdown_section(file: &CheckedFile) -> String {
-    let mut text = format!("\n### {} ({} seeds)\n\n", escape::markdown(&file_heading(file)), seeds(file));
+    let extent = if file.seeds == 0 { String::new() } else { format!(" ({} seeds)", seeds(file)) };
+    let mut text = format!("\n### {}{extent}\n\n", escape::markdown(&file_heading(file)));
     text += "| | expectation | observed | worst seed |\n|---|---|---|---|\n";
     let (listed, counted) = listed_cases(file);
     // The table of comparisons has those that held.

@@ -1,0 +1,74 @@
+//! Judges the expectations and checks of one point with the seeds that they get without a base, however many the gate has run.
+
+use crate::resources::spill;
+use crate::sweeps::read::{Reader, Results};
+use crate::terminal::CliError;
+use quorate_check::Verdict;
+use quorate_lab::expect::{StoppingRule, VerdictStatus};
+use quorate_lab::internal::{PlanRuns, RunSummary, add_to_stopping_test, stored_runs};
+use quorate_lab::plan::Plan;
+use quorate_lab::run::StoppingTest;
+
+/// How many seeds a scenario gets for its own sake.
+#[derive(Clone, Copy)]
+pub(super) struct OwnSeeds {
+    pub(super) budget: u64,
+    /// Whether it stops as soon as it is decided.
+    pub(super) is_sequential: bool,
+    /// Whether the budget grows while a statistic is close to its bound.
+    pub(super) may_grow: bool,
+}
+
+pub(super) struct OwnRuns<'p> {
+    pub(super) runs: PlanRuns<'p>,
+    pub(super) report: RunSummary<'p>,
+    /// More than have run, unless the report is final.
+    pub(super) seeds_wanted: u64,
+    /// The gate's further runs that miss a bound, and do not count.
+    pub(super) excused_count: u64,
+}
+
+impl OwnSeeds {
+    /// A violation in a further run always counts. So does a missed bound, unless the base misses one too: among thousands of
+    /// seeds, that would fail every change.
+    pub(super) fn judge<'p>(
+        self,
+        plan: &'p Plan,
+        (results, point): (&Results, u64),
+        reader: &mut Reader<'_>,
+        has_base_failed: bool,
+    ) -> Result<OwnRuns<'p>, CliError> {
+        let sweep = results.fresh_sweep().expect("the experiment has just run");
+        let mut runs = spill::accumulator(plan);
+        let mut stopping = StoppingTest::new(plan, self.budget, !self.is_sequential);
+        let (mut decided, mut has_further_failure, mut excused_count) = (None, false, 0);
+        let rows = results.manifest.rows_of(point);
+        reader.seek(rows.start);
+        while let Some(block) = reader.next(rows.end)? {
+            let stored = reader.evidence()?.and_then(|evidence| stored_runs(sweep, &block, evidence));
+            for run in stored.ok_or_else(|| CliError::System("the stored runs lack the verdicts of their checks".to_string()))? {
+                runs.add_run(&run).map_err(spill::error)?;
+                if decided.is_none() {
+                    add_to_stopping_test(&mut stopping, plan, &run);
+                    decided = stopping.is_decided().then(|| runs.summarise(stopping.rule())).transpose().map_err(spill::error)?;
+                    decided.take_if(|report| self.may_grow && stopping.extend_if_close(report));
+                } else if run.verdict == VerdictStatus::Failed {
+                    let is_violation = run.checks.iter().any(|(_, verdict)| matches!(verdict, Verdict::Violation(_)));
+                    has_further_failure |= is_violation || !has_base_failed;
+                    excused_count += 1;
+                }
+            }
+        }
+        let seeds_wanted = if decided.is_some() { 0 } else { stopping.budget() };
+        let report = match decided {
+            None => runs.summarise(StoppingRule::Sequential { budget: stopping.budget() }),
+            Some(report) if has_further_failure && report.verdict != VerdictStatus::Failed => {
+                runs.summarise(StoppingRule::FixedSample)
+            }
+            Some(report) => Ok(report),
+        };
+        let report = report.map_err(spill::error)?;
+        let excused_count = if report.verdict == VerdictStatus::Failed { 0 } else { excused_count };
+        Ok(OwnRuns { runs, report, seeds_wanted, excused_count })
+    }
+}
