@@ -2,7 +2,9 @@
 //! `stored/README.md` describes the files.
 #![cfg(feature = "parquet")]
 
-use crate::common::{Output, TestFolder, assert_golden, covers_all_golden_files, file_names, items, root, words};
+use crate::common::{
+    Output, TestFolder, assert_golden, covers_all_golden_files, file_names, items, root, sample, simulated_protocols, words,
+};
 use flate2::Compression;
 use flate2::read::{GzDecoder, GzEncoder};
 use serde_json::Value;
@@ -184,4 +186,22 @@ fn the_files_of_the_release_show_what_they_showed_unless_a_change_is_listed() {
     }
     let changes: String = cases.iter().map(|case| changes(case)).collect();
     assert_golden(&stored().join("changes.tsv"), &format!("case\tvalue\tin {RELEASE}\tnow\n{changes}"));
+}
+
+/// A certificate hashes the `Debug` text of messages, facts and timers, which no golden digest covers.
+#[test]
+fn the_stored_certificate_of_each_protocol_is_confirmed() {
+    let certificates = stored().join("certificates");
+    let name_of = |protocol: &Value| format!("{}.json.gz", protocol["name"].as_str().unwrap());
+    let names: BTreeSet<String> = simulated_protocols().iter().map(name_of).collect();
+    assert_eq!(BTreeSet::from_iter(file_names(&certificates)), names, "each protocol needs one; see stored/README.md");
+    let mut unconfirmed = String::new();
+    for name in sample(3, names) {
+        let folder = TestFolder::with("run.json", bytes_of(GzDecoder::new(File::open(certificates.join(&name)).unwrap())));
+        let output = folder.run(&["verify", "run.json"]);
+        if output.status != 0 {
+            unconfirmed += &format!("{name}: status {}\n{}{}\n", output.status, output.stdout, output.stderr);
+        }
+    }
+    assert!(unconfirmed.is_empty(), "{unconfirmed}stored/README.md says when a certificate may be replaced");
 }
