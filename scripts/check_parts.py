@@ -198,9 +198,10 @@ PARTS = [
         (debian("dieharder", "dieharder"),),
     ),
     Part(
-        "offered",
-        "Compares the public names of the Rust crates with their committed list.",
-        ["scripts/check-offered"],
+        "released-programs",
+        "Compiles the Rust of the last release's examples, templates and manual.",
+        ["scripts/check-released --programs"],
+        (HISTORY,),
     ),
     Part(
         "released-quick",
