@@ -252,10 +252,6 @@ pub fn describe_unchecked_model(name: &str) -> Option<String> {
     Some(format!("{name} has no check; write {weaker}, which is weaker, or {stronger}, which is stronger"))
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::find_check as named;
-
 #[cfg(test)]
 mod tests {
     use super::*;

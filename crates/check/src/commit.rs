@@ -162,10 +162,6 @@ fn describe_decision(commit: bool) -> &'static str {
     if commit { "commit" } else { "abort" }
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::Action as What;
-
 #[cfg(test)]
 mod tests {
     use super::*;

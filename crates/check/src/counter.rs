@@ -117,10 +117,6 @@ impl SubsetSums {
     }
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::FinalValue as Final;
-
 #[cfg(test)]
 mod tests {
     use super::*;

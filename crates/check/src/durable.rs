@@ -62,10 +62,6 @@ pub fn lost_writes<'a>(writes: &'a [Write], log: &[u32]) -> Vec<&'a Write> {
     writes.iter().filter(|write| write.acknowledged.is_some() && sorted_log.binary_search(&write.number).is_err()).collect()
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::lost_writes as lost;
-
 #[cfg(test)]
 mod tests {
     use super::*;

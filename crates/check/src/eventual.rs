@@ -69,10 +69,6 @@ fn list_names(updates: &[&AcknowledgedUpdate]) -> String {
     list_first(updates, |update| update.name.clone())
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::AcknowledgedUpdate as Acknowledged;
-
 #[cfg(test)]
 mod tests {
     use super::*;

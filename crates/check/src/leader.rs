@@ -69,10 +69,6 @@ pub fn judge_leases(beliefs: &[LeadershipBelief]) -> Verdict {
     }
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::{Election as Elected, LeadershipBelief as Belief};
-
 #[cfg(test)]
 mod tests {
     use super::*;

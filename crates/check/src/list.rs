@@ -113,11 +113,6 @@ impl ListMonitor {
         self.replicas.entry(replica).or_default().expected = expected;
     }
 
-    /// Forgets the last list of every replica. Call this when some lists will not be recorded.
-    pub fn forget_lists(&mut self) {
-        self.replicas.values_mut().for_each(|replica| (replica.list, replica.expected) = (None, None));
-    }
-
     /// Records that a replica delivered an edit. This is idempotent.
     pub fn record_delivery(&mut self, replica: u32, edit: u64) {
         let replica = self.replicas.entry(replica).or_default();
@@ -307,7 +302,3 @@ fn find_cycle(pairs: &ChunkMap<(u64, u64), ListReference>) -> Option<Vec<u64>> {
     cycle.pop();
     Some(cycle.into_iter().map(|element| elements[element]).collect())
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::ListMonitor as Watch;

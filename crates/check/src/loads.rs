@@ -5,7 +5,6 @@ use crate::history::{
     Access, Act, Answer, Call, History, Init, Model, Operation, Outcome, ReadResult, TimeUnit, Value, ValueTable,
 };
 use crate::test_random::TestRandom;
-pub use crate::test_random::TestRandom as Chance;
 use quorate_collections::{ChunkMap, CompactSort};
 
 /// The times at which an operation is invoked, takes effect and returns.

@@ -61,10 +61,6 @@ pub fn judge(writes: &[Write], final_values: &[FinalValue], settled: bool) -> Ve
     Verdict::Ok
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::FinalValue as Final;
-
 #[cfg(test)]
 mod tests {
     use super::*;

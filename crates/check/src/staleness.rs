@@ -216,10 +216,6 @@ impl FenwickTree {
     }
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::StaleRead as Stale;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -170,10 +170,6 @@ fn hash(update: u64) -> u128 {
     u128::from(mix(0x6a09_e667_f3bc_c908)) << 64 | u128::from(mix(0xbb67_ae85_84ca_a73b))
 }
 
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::{ConvergenceMonitor as Watch, FinalValue as Outcome};
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,15 +1,15 @@
 //! Random numbers for generated histories.
 
 /// The splitmix64 generator (Steele, Lea and Flood, 2014).
-pub struct TestRandom(u64);
+pub(crate) struct TestRandom(u64);
 
 impl TestRandom {
-    pub fn new(seed: u64) -> TestRandom {
+    pub(crate) fn new(seed: u64) -> TestRandom {
         TestRandom(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }
 
     /// Returns a number in `0..bound`. The modulo bias does not matter for tests.
-    pub fn below(&mut self, bound: u64) -> u64 {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut word = self.0;
         word = (word ^ word >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -18,7 +18,8 @@ impl TestRandom {
     }
 
     /// True with probability 1 / `n`.
-    pub fn one_in(&mut self, n: u64) -> bool {
+    #[cfg(test)]
+    pub(crate) fn one_in(&mut self, n: u64) -> bool {
         self.below(n) == 0
     }
 }

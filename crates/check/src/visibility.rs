@@ -294,7 +294,3 @@ impl fmt::Display for TypeValue {
         }
     }
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::{EventKind as Did, TypeValue as Shown};

@@ -1,4 +1,4 @@
 //! Tests the checkers through their public interface, in one program.
 
 mod damaged_files;
-mod released;
+mod interface;

@@ -19,9 +19,6 @@ use crate::wire::{Sink, Wire};
 use std::fmt::Debug;
 use std::hash::Hash;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::actor::*;
-
 /// The state machine that a protocol runs on each node.
 ///
 /// The exhaustive search copies and compares states, hence `Clone + Eq + Hash`. Parameters that all nodes share belong in
@@ -107,19 +104,19 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     /// client's own choice. This method and [`Actor::on_replies`] form the client side of the protocol, which may take several
     /// rounds.
     fn request_targets(
-        options: &Self::Options,
-        nodes: u32,
-        request: &Self::Request,
+        _options: &Self::Options,
+        _nodes: u32,
+        _request: &Self::Request,
         preferred: NodeId,
         targets: &mut Vec<NodeId>,
     ) {
-        Self::ask(options, nodes, request, preferred, targets);
+        targets.push(preferred);
     }
 
     /// Decides a client's next step. `replies` holds the current round's responses so far, in order of arrival. By default
     /// the first response completes the operation.
-    fn on_replies(options: &Self::Options, request: &Self::Request, replies: &[(NodeId, Self::Response)]) -> ClientStep<Self> {
-        Self::heard(options, request, replies)
+    fn on_replies(_options: &Self::Options, _request: &Self::Request, replies: &[(NodeId, Self::Response)]) -> ClientStep<Self> {
+        ClientStep::Answer(replies[replies.len() - 1].1.clone())
     }
 
     /// Returns a falsified response for a byzantine node to send to a client. `choice` is a random number that selects among the
@@ -135,8 +132,8 @@ pub trait Actor: Clone + Eq + Hash + 'static {
 
     /// Extracts (register, value) from a response. The client uses the value as the expected value of a later compare-and-set.
     /// For a lock, returns (lock, fencing token), with token 0 if the client does not hold the lock.
-    fn observed_value(request: &Self::Request, response: &Self::Response) -> Option<(u32, u64)> {
-        Self::told(request, response)
+    fn observed_value(_request: &Self::Request, _response: &Self::Response) -> Option<(u32, u64)> {
+        None
     }
 
     /// The part of the state that traces show.
@@ -283,24 +280,6 @@ pub trait Actor: Clone + Eq + Hash + 'static {
     #[doc(hidden)]
     fn is_indefinite(_response: &Self::Response) -> bool {
         false
-    }
-
-    // The names of `request_targets`, `on_replies` and `observed_value` in version 0.1. The default bodies are here so that an
-    // actor can override either name.
-
-    #[doc(hidden)]
-    fn ask(_options: &Self::Options, _nodes: u32, _request: &Self::Request, preferred: NodeId, targets: &mut Vec<NodeId>) {
-        targets.push(preferred);
-    }
-
-    #[doc(hidden)]
-    fn heard(_options: &Self::Options, _request: &Self::Request, replies: &[(NodeId, Self::Response)]) -> ClientStep<Self> {
-        ClientStep::Answer(replies[replies.len() - 1].1.clone())
-    }
-
-    #[doc(hidden)]
-    fn told(_request: &Self::Request, _response: &Self::Response) -> Option<(u32, u64)> {
-        None
     }
 }
 

@@ -3,9 +3,6 @@
 use crate::time::Nanos;
 use std::ops::Range;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::histogram::*;
-
 /// A histogram grows by this many buckets at a time.
 const GROWTH_STEP_BUCKETS: usize = 64;
 

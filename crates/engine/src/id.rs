@@ -5,9 +5,6 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::id::*;
-
 /// Identifies a node. Replicas have the ids `0..nodes`, and clients have the ids after those.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct NodeId(pub u32);

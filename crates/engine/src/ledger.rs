@@ -12,9 +12,6 @@ pub use crate::rivals::ContestedAnswer;
 use crate::time::Nanos;
 use std::iter::Sum;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::ledger::*;
-
 /// A category of links whose traffic is counted together, such as the links between regions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LinkClass(pub(crate) u8);

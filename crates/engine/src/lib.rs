@@ -101,6 +101,3 @@ pub use wire::{SharedContent, Sink, Wire};
 /// Whether the compiler optimised this crate, at any level.
 #[doc(hidden)]
 pub const IS_OPTIMISED: bool = !cfg!(unoptimised);
-
-#[doc(hidden)]
-pub use compat::aliases::{actor::*, id::*, monitor::*, reach, wire::*};

@@ -11,9 +11,6 @@ use crate::time::Time;
 use std::fmt::Debug;
 use std::hash::Hash;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::monitor::*;
-
 /// Checks the facts of one protocol. Exploration copies and compares the monitor along with the nodes, hence the trait bounds.
 pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// The names of the properties that the monitor checks.

@@ -17,9 +17,6 @@ use crate::topology::InvalidTopology;
 use crate::workload::Access;
 use std::fmt;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::outcome::*;
-
 /// The protocol-independent result of a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Outcome {
@@ -131,11 +128,6 @@ impl Outcome {
     /// The results of the checks. Empty until the run is judged.
     pub fn findings(&self) -> &[Finding] {
         &self.additions().findings
-    }
-
-    #[doc(hidden)]
-    pub fn findings_mut(&mut self) -> &mut Vec<Finding> {
-        &mut self.additions_mut().findings
     }
 }
 
@@ -358,9 +350,6 @@ pub struct FaultRecord {
     pub messages_changed: u64,
     pub records_lost: u64,
 }
-
-/// [`FaultRecord::instants`] lists every application, so it never reaches this limit.
-pub const APPLICATIONS_KEPT_MAX: usize = usize::MAX;
 
 /// Limits memory use if a protocol violates a property at every event. Beyond this number of violations, [`Outcome::violations`]
 /// gets only the first one of each further property.

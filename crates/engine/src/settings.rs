@@ -172,12 +172,6 @@ impl Settings {
     }
 
     #[must_use]
-    pub fn with_value_size(mut self, size: ValueSize) -> Settings {
-        self.value_size = size;
-        self
-    }
-
-    #[must_use]
     pub fn with_metered_periods(mut self, periods: Vec<MeteredPeriod>) -> Settings {
         self.metered_periods = periods;
         self
@@ -204,30 +198,6 @@ impl Settings {
     #[must_use]
     pub fn with_late_timers(mut self, timers: BTreeMap<NodeId, Outcomes<Nanos>>) -> Settings {
         self.late_timers = timers;
-        self
-    }
-
-    #[must_use]
-    pub fn with_contacts(mut self, contacts: NodeSet) -> Settings {
-        self.contacts = Some(contacts);
-        self
-    }
-
-    #[must_use]
-    pub fn with_kind_service(mut self, service: KindService) -> Settings {
-        self.services_by_kind.push(service);
-        self
-    }
-
-    #[must_use]
-    pub fn with_kind_delay(mut self, kind: &'static str, delay: RandomDuration) -> Settings {
-        self.delays_by_kind.insert(kind, delay);
-        self
-    }
-
-    #[must_use]
-    pub fn with_monitoring(mut self, monitoring: Option<Monitoring>) -> Settings {
-        self.monitoring = monitoring;
         self
     }
 

@@ -147,10 +147,7 @@ impl Network {
     }
 }
 
-pub use crate::compat::setup::{SetupExtension, SetupExtension as LinkTableCache};
-
-#[doc(hidden)]
-pub use crate::compat::aliases::setup::*;
+pub use crate::compat::setup::SetupExtension;
 
 /// How messages reach replicas that are not neighbours.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

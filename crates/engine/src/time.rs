@@ -5,9 +5,6 @@
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 
-#[doc(hidden)]
-pub use crate::compat::aliases::time::*;
-
 /// A duration in nanoseconds; at most 584 years.
 pub type Nanos = u64;
 

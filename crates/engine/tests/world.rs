@@ -2,12 +2,12 @@
 //! timer and facts, and with flaws that a judge of convergence must tell apart from the right one.
 
 use quorate_engine::clock::Spread;
-use quorate_engine::fault::{Fault, Partition, Tail, Timed};
+use quorate_engine::fault::{Fault, Partition, ScheduledFault, UnsyncedTail};
 use quorate_engine::latency::Distribution;
-use quorate_engine::ledger::Cause;
+use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::{OperationStatus, RunError};
 use quorate_engine::random::Probability;
-use quorate_engine::setup::{Clocks, Link, Network, Planned, Reordering, Setup, Ties};
+use quorate_engine::setup::{ClockGroup, Link, Network, PlannedOperation, Reordering, Setup, TieBreak};
 use quorate_engine::simulate::{Run, simulate};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::*;
@@ -36,13 +36,13 @@ enum Flaw {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Flood {
     own: u32,
-    held: BTreeSet<Update>,
-    waiting: Vec<(u64, OpId, Update)>,
+    held: BTreeSet<UpdateId>,
+    waiting: Vec<(u64, OpId, UpdateId)>,
     appended: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct News(Update);
+struct News(UpdateId);
 
 impl Wire for News {
     fn encode(&self, sink: &mut impl Sink) {
@@ -51,7 +51,7 @@ impl Wire for News {
 }
 
 impl Message for News {
-    const KINDS: &'static [Kind] = &[Kind::protocol("news")];
+    const KINDS: &'static [MessageKind] = &[MessageKind::protocol("news")];
 
     fn kind(&self) -> usize {
         0
@@ -77,7 +77,7 @@ impl Timer for Tick {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Said {
     Tick { wall: i64, elapsed: u64, choice: u64 },
-    Heard(Update),
+    Heard(UpdateId),
 }
 
 impl Fact for Said {
@@ -95,10 +95,10 @@ struct Echoes;
 impl Monitor<Flood> for Echoes {
     const PROPERTIES: &'static [&'static str] = &["no-echo"];
 
-    fn fact(&mut self, _: &Flaw, node: NodeId, fact: &Said) -> Result<(), Broken> {
+    fn fact(&mut self, _: &Flaw, node: NodeId, fact: &Said) -> Result<(), PropertyViolation> {
         match fact {
             Said::Heard(update) if update.origin == node => {
-                Err(Broken { property: "no-echo", evidence: format!("{node} heard of its own {update}") })
+                Err(PropertyViolation { property: "no-echo", evidence: format!("{node} heard of its own {update}") })
             }
             _ => Ok(()),
         }
@@ -115,7 +115,7 @@ impl Actor for Flood {
     type Options = Flaw;
     type Message = News;
     type Timer = Tick;
-    type Record = Update;
+    type Record = UpdateId;
     type Fact = Said;
     type Request = ();
     type Response = ();
@@ -125,14 +125,14 @@ impl Actor for Flood {
         Flood { own: 0, held: BTreeSet::new(), waiting: Vec::new(), appended: 0 }
     }
 
-    fn recover(&mut self, ctx: &mut Context<'_, Flood>, records: &[Update]) {
+    fn recover(&mut self, ctx: &mut Context<'_, Flood>, records: &[UpdateId]) {
         self.appended = records.len() as u64;
         for update in records {
             self.held.insert(*update);
             self.own += u32::from(update.origin == ctx.node());
-            ctx.holds(*update);
+            ctx.report_applied(*update);
         }
-        ctx.publish(if *ctx.options() == Flaw::ConstantDigest { 7 } else { self.digest() });
+        ctx.report_digest(if *ctx.options() == Flaw::ConstantDigest { 7 } else { self.digest() });
         ctx.set_timer(Tick, SECOND);
     }
 
@@ -148,8 +148,8 @@ impl Actor for Flood {
             self.appended += 1;
             ctx.append(update);
             ctx.sync();
-            ctx.holds(update);
-            ctx.publish(self.digest());
+            ctx.report_applied(update);
+            ctx.report_digest(self.digest());
             if *ctx.options() == Flaw::Echoes {
                 ctx.send(update.origin, News(update));
             }
@@ -157,7 +157,7 @@ impl Actor for Flood {
     }
 
     fn timer(&mut self, ctx: &mut Context<'_, Flood>, Tick: Tick) {
-        let said = Said::Tick { wall: ctx.wall(), elapsed: ctx.elapsed(), choice: ctx.choose(2) };
+        let said = Said::Tick { wall: ctx.wall_clock(), elapsed: ctx.monotonic_clock(), choice: ctx.choose(2) };
         ctx.fact(said);
         ctx.set_timer(Tick, SECOND);
     }
@@ -174,17 +174,17 @@ impl Actor for Flood {
 
     fn request(&mut self, ctx: &mut Context<'_, Flood>, operation: OpId, (): ()) {
         self.own += 1;
-        let update = Update { origin: ctx.node(), number: self.own };
+        let update = UpdateId { origin: ctx.node(), number: self.own };
         if *ctx.options() == Flaw::StaysOld {
-            ctx.accept(operation, update);
+            ctx.report_accepted(operation, update);
             return ctx.reply(operation, ());
         }
         self.held.insert(update);
         self.appended += 1;
         self.waiting.push((self.appended, operation, update));
-        ctx.accept(operation, update);
+        ctx.report_accepted(operation, update);
         if *ctx.options() != Flaw::ConstantDigest {
-            ctx.publish(self.digest());
+            ctx.report_digest(self.digest());
         }
         ctx.append(update);
         ctx.sync();
@@ -204,15 +204,15 @@ fn setup(nodes: u32) -> Setup {
     Setup { clients: nodes, verify: true, ..Setup::plain(7, nodes, 10 * SECOND, latency) }
 }
 
-fn ask(at: u64, node: u32) -> Planned<()> {
-    Planned { at: Time(at), client: node, to: NodeId(node), request: (), timeout: None }
+fn ask(at: u64, node: u32) -> PlannedOperation<()> {
+    PlannedOperation { at: Time(at), client: node, to: NodeId(node), request: (), timeout: None }
 }
 
-fn at(at: u64, fault: Fault) -> Timed {
-    Timed::new(Time(at), fault)
+fn at(at: u64, fault: Fault) -> ScheduledFault {
+    ScheduledFault::new(Time(at), fault)
 }
 
-fn run(setup: &Setup, flaw: Flaw, workload: Vec<Planned<()>>) -> Run<Flood> {
+fn run(setup: &Setup, flaw: Flaw, workload: Vec<PlannedOperation<()>>) -> Run<Flood> {
     simulate::<Flood>(setup, &flaw, workload).unwrap()
 }
 
@@ -248,7 +248,7 @@ fn convergence_tells_the_flawed_from_the_right() {
 #[test]
 fn offset_drift_and_jump_show_exactly_in_timestamps_and_timers() {
     let mut setup = setup(2);
-    setup.clocks = Clocks::of_all(2, Spread::Constant(-5 * MILLISECOND as i64), Spread::ZERO);
+    setup.clocks = ClockGroup::of_all(2, Spread::Constant(-5 * MILLISECOND as i64), Spread::ZERO);
     setup.faults = vec![
         at(1_500 * MILLISECOND, Fault::ClockJump(NodeSet::range(0, 1), -3 * SECOND as i64)),
         at(2_500 * MILLISECOND, Fault::Drift(NodeSet::range(0, 1), 250_000_000)),
@@ -278,13 +278,13 @@ fn partitions_lose_what_crosses_them_and_nothing_else() {
     let workload = vec![ask(500 * MILLISECOND, 0), ask(2 * SECOND, 0), ask(2 * SECOND, 4), ask(4 * SECOND, 1)];
     let outcome = run(&symmetric, Flaw::None, workload).outcome;
     let total = outcome.ledger.between_replicas();
-    assert_eq!((total.sent, total.delivered, total.dropped[Cause::Partition as usize]), (16, 11, 5));
+    assert_eq!((total.sent, total.delivered, total.dropped[DropCause::Partition as usize]), (16, 11, 5));
     assert_eq!(outcome.strikes[0].messages_lost, 5);
     // Sent before the cut, due within it: lost as well.
     let mut late = symmetric.clone();
     late.faults[0].at = Time(505 * MILLISECOND);
     let outcome = run(&late, Flaw::None, vec![ask(500 * MILLISECOND, 0)]).outcome;
-    assert_eq!(outcome.ledger.between_replicas().dropped[Cause::Partition as usize], 3);
+    assert_eq!(outcome.ledger.between_replicas().dropped[DropCause::Partition as usize], 3);
     let mut one_way = setup(2);
     one_way.faults = vec![at(0, Fault::Partition(0, Partition::OneWay(NodeSet::range(0, 1), NodeSet::range(1, 2))))];
     let outcome = run(&one_way, Flaw::None, vec![ask(SECOND, 0), ask(SECOND, 1)]).outcome;
@@ -295,7 +295,7 @@ fn partitions_lose_what_crosses_them_and_nothing_else() {
 fn a_crash_keeps_what_was_forced_and_nothing_else() {
     let mut setup = setup(3);
     setup.faults = vec![
-        at(2 * SECOND, Fault::Crash(NodeSet::range(0, 1), Tail::Lost)),
+        at(2 * SECOND, Fault::Crash(NodeSet::range(0, 1), UnsyncedTail::Lost)),
         at(4 * SECOND, Fault::Restart(NodeSet::range(0, 1))),
     ];
     // The third operation meets a node that is down.
@@ -304,7 +304,7 @@ fn a_crash_keeps_what_was_forced_and_nothing_else() {
     assert_eq!(statuses, [OperationStatus::Ok, OperationStatus::Ok, OperationStatus::Refused, OperationStatus::Ok]);
     let replica = run.replicas[0].as_ref().unwrap();
     assert_eq!(replica.own, 2, "numbers go on where the log ends");
-    assert_eq!(run.outcome.ledger.between_replicas().dropped[Cause::Down as usize], 1);
+    assert_eq!(run.outcome.ledger.between_replicas().dropped[DropCause::Down as usize], 1);
     assert_eq!(run.outcome.convergence.missing, 1, "what n1 told while n0 was down never reaches it");
     assert_eq!(ticks(&run, 0).iter().map(|tick| tick.0 / SECOND).collect::<Vec<_>>(), [1, 5, 6, 7, 8, 9]);
 }
@@ -366,7 +366,7 @@ fn what_reaches_a_paused_node_is_judged_when_it_arrives() {
     };
     let cut =
         |from: u64, to: u64| [at(from * MILLISECOND, Fault::Partition(0, sides.clone())), at(to * MILLISECOND, Fault::Heal(0))];
-    let heard = |faults: Vec<Timed>| {
+    let heard = |faults: Vec<ScheduledFault>| {
         let mut setup = setup(2);
         setup.faults = faults;
         setup.faults.sort_by_key(|timed| timed.at);
@@ -387,7 +387,7 @@ fn one_fault_of_the_wire_shifts_no_other_draw() {
         run(&setup, Flaw::None, workload)
     };
     let plain = Link::faultless(Distribution::Uniform { low_ns: MILLISECOND, high_ns: 10 * MILLISECOND });
-    let heard = |run: &Run<Flood>| -> BTreeSet<(Time, NodeId, Update)> {
+    let heard = |run: &Run<Flood>| -> BTreeSet<(Time, NodeId, UpdateId)> {
         run.facts
             .iter()
             .filter_map(|(at, by, said)| if let Said::Heard(update) = said { Some((*at, *by, *update)) } else { None })
@@ -406,7 +406,7 @@ fn one_fault_of_the_wire_shifts_no_other_draw() {
         reordering: Some(Reordering { probability: p(0.5), extra: late.into() }),
         ..plain
     })));
-    let back = |(at, by, update): &(Time, NodeId, Update)| {
+    let back = |(at, by, update): &(Time, NodeId, UpdateId)| {
         base.contains(&(*at, *by, *update)) || base.contains(&(Time(at.0 - 20 * MILLISECOND), *by, *update))
     };
     assert!(held.iter().all(back) && held.intersection(&base).count() < 400);
@@ -421,7 +421,7 @@ fn far_clients_pay_for_the_way_and_may_never_know() {
     assert_eq!((operation.completed(), operation.delays), (Some(Time(1_060 * MILLISECOND)), 2));
     assert_eq!(outcome.ledger.between_replicas().sent, 2, "what clients say is no cost of the replicas' coordination");
     far.network.links[0].loss = Probability::always();
-    let patient = Planned { timeout: Some(SECOND), ..ask(SECOND, 1) };
+    let patient = PlannedOperation { timeout: Some(SECOND), ..ask(SECOND, 1) };
     let outcome = run(&far, Flaw::None, vec![patient]).outcome;
     assert_eq!((outcome.operations[0].status, outcome.operations[0].completed()), (OperationStatus::Unknown, None));
     let near = run(&setup(3), Flaw::None, vec![ask(SECOND, 1)]).outcome;
@@ -443,7 +443,7 @@ fn the_same_seed_gives_the_same_digest_and_another_seed_another() {
 
 #[test]
 fn ties_are_broken_by_the_seed_or_by_the_number() {
-    let winners = |ties: Ties| {
+    let winners = |ties: TieBreak| {
         let mut seen = BTreeSet::new();
         for seed in 0..40 {
             let setup = Setup { seed, ties, ..setup(4) };
@@ -456,8 +456,8 @@ fn ties_are_broken_by_the_seed_or_by_the_number() {
         }
         seen
     };
-    assert_eq!(winners(Ties::Source), BTreeSet::from([NodeId(0)]));
-    assert_eq!(winners(Ties::Permuted).len(), 3);
+    assert_eq!(winners(TieBreak::Source), BTreeSet::from([NodeId(0)]));
+    assert_eq!(winners(TieBreak::Permuted).len(), 3);
 }
 
 #[test]
@@ -465,10 +465,10 @@ fn a_replay_ends_where_the_run_did() {
     let mut setup = setup(4);
     setup.network.links[0].loss = p(0.2);
     setup.network.links[0].duplication = p(0.2);
-    setup.clocks = Clocks::of_all(setup.nodes, Spread::Uniform(-1_000, 1_000), Spread::Normal(0.0, 20_000.0));
+    setup.clocks = ClockGroup::of_all(setup.nodes, Spread::Uniform(-1_000, 1_000), Spread::Normal(0.0, 20_000.0));
     setup.faults = vec![
         at(1_500 * MILLISECOND, Fault::Pause(NodeSet::range(2, 3))),
-        at(2_500 * MILLISECOND, Fault::Crash(NodeSet::range(1, 2), Tail::Lost)),
+        at(2_500 * MILLISECOND, Fault::Crash(NodeSet::range(1, 2), UnsyncedTail::Lost)),
         at(3_500 * MILLISECOND, Fault::Resume(NodeSet::range(2, 3))),
         at(3_600 * MILLISECOND, Fault::Drift(NodeSet::range(3, 4), -1_000_000)),
         at(4_500 * MILLISECOND, Fault::Restart(NodeSet::range(1, 2))),
@@ -483,7 +483,7 @@ fn a_replay_ends_where_the_run_did() {
 
 #[test]
 fn exploration_is_silent_on_the_right_and_finds_a_shortest_path_to_the_wrong() {
-    let bounds = explore::Bounds { depth: 7, states: 1_000_000, losses: 1, duplications: 0, crashes: 1 };
+    let bounds = explore::SearchBounds { depth: 7, states: 1_000_000, losses: 1, duplications: 0, crashes: 1 };
     let small = setup(2);
     let clean = explore::explore::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &bounds);
     assert!(clean.complete && clean.violation.is_none() && clean.states > 300, "{clean:?}");
@@ -494,6 +494,7 @@ fn exploration_is_silent_on_the_right_and_finds_a_shortest_path_to_the_wrong() {
     assert_eq!((path.len(), violation.broken.property), (4, "no-echo"), "{path:?}");
     assert_eq!(explore::follow::<Flood>(&small, &Flaw::Echoes, vec![ask(0, 0)], &path), Some(violation));
     assert_eq!(explore::follow::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &path[..3]), None);
-    let stopped = explore::explore::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &explore::Bounds { states: 50, ..bounds });
+    let stopped =
+        explore::explore::<Flood>(&small, &Flaw::None, vec![ask(0, 0)], &explore::SearchBounds { states: 50, ..bounds });
     assert!(!stopped.complete, "a search that ran out of states proves nothing");
 }

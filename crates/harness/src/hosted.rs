@@ -1,7 +1,7 @@
 //! What the crates above must know about the protocol whose nodes are real programs. Its runs are slow, and its kinds of message
 //! are known only at run time.
 
-pub use crate::compat::hosted::{BODIES, MACHINE, bodies, is_hosted, with_own_checks};
+pub use crate::compat::hosted::{BODIES, MACHINE, bodies, is_hosted};
 use crate::registry::CheckInfo;
 use quorate_engine::collections::ChunkSet;
 use std::sync::{Mutex, PoisonError};

@@ -92,11 +92,6 @@ pub fn history<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &R
 
 /// Runs the checks for a protocol that totally orders operations. `holds` are the intervals in which clients held locks. Checks
 /// that do not apply to `object` are reported as not judged.
-pub fn total_order_checks(object: Object, history: &History, holds: &[LockInterval]) -> Vec<Check> {
-    total_order_findings(object, history, holds).into_iter().map(to_check).collect()
-}
-
-/// Like [`total_order_checks`], as findings.
 pub fn total_order_findings(object: Object, history: &History, holds: &[LockInterval]) -> Vec<(CheckInfo, Finding)> {
     let linearizable = judge_linearizable(history);
     let sessions = || {
@@ -124,16 +119,7 @@ pub fn total_order_findings(object: Object, history: &History, holds: &[LockInte
     TOTAL_ORDER_CHECKS.into_iter().zip([linearizable, session_guarantees, strict, exclusion, fencing]).collect()
 }
 
-fn to_check((check, finding): (CheckInfo, Finding)) -> Check {
-    Check { name: check.name, verdict: verdict_of(&finding) }
-}
-
 /// Runs the history check called `name`.
-pub fn run_history_check(name: &'static str, history: &History) -> Check {
-    Check { name, verdict: verdict_of(&judge_history(name, history)) }
-}
-
-/// Like [`run_history_check`], as a finding.
 pub fn judge_history(name: &str, history: &History) -> Finding {
     let check = checks::find_check(name).expect("the name must belong to a history check");
     within_budget(SEARCH_STEPS_MAX, |budget| (check.judge)(history, budget).into_finding())
@@ -143,13 +129,8 @@ fn within_budget(steps_max: u64, judge: impl FnOnce(&mut Budget<'_>) -> Finding)
     judge(&mut Budget::new(steps_max, MEMORY_BYTES_MAX))
 }
 
-/// Runs [`total_order_checks`] and [`check_reads_were_written`]. The latter is skipped for a linearizable history of registers or
-/// lists, because linearizability implies it.
-pub fn consistency_checks<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> Vec<Check> {
-    consistency_findings(object, run, report).into_iter().map(to_check).collect()
-}
-
-/// Like [`consistency_checks`], as findings for [`Report::judge_all`].
+/// Runs [`total_order_findings`] and [`judge_written`], for [`Report::judge_all`]. The latter is skipped for a linearizable history
+/// of registers or lists, because linearizability implies it.
 pub fn consistency_findings<A: ServesObject>(object: Object, run: &RunView<'_, A>, report: &Report) -> Vec<(CheckInfo, Finding)> {
     judge_consistency(run.job, object, &history(object, run, report), &lock_intervals_before(run, report, Time::NEVER))
 }
@@ -183,10 +164,6 @@ pub fn unless_held(result: impl IntoFinding, reason: Option<&str>) -> Finding {
     }
 }
 
-/// Begins the reason of a check that a protocol has run and found to hold, but does not promise.
-#[doc(hidden)]
-pub const HELD_WITHOUT_PROMISE: &str = "held, but not promised";
-
 /// Like [`not_promised`], for a check whose pass is meaningful even without the promise. An expectation or a rate that names the
 /// check then counts the run as one in which it held.
 pub fn judged_without_promise(verdict: &Verdict, reason: &str) -> Verdict {
@@ -217,11 +194,6 @@ pub fn truncate_history(history: &History, end: Time) -> History {
 }
 
 /// Checks that the history is linearizable.
-pub fn check_linearizable(history: &History) -> Check {
-    to_check((LINEARIZABLE, judge_linearizable(history)))
-}
-
-/// Like [`check_linearizable`], as a finding.
 pub fn judge_linearizable(history: &History) -> Finding {
     within_budget(SEARCH_STEPS_MAX, |budget| {
         linearizable::judge(&linearizable::without_easy_keys(history), budget).into_finding()
@@ -229,11 +201,6 @@ pub fn judge_linearizable(history: &History) -> Finding {
 }
 
 /// Checks that every value that was read had been written.
-pub fn check_reads_were_written(object: Object, history: &History) -> Check {
-    to_check((READS_WERE_WRITTEN, judge_written(object, history)))
-}
-
-/// Like [`check_reads_were_written`], as a finding.
 pub fn judge_written(object: Object, history: &History) -> Finding {
     match object {
         Object::Kv | Object::ListAppend => linearizable::judge_written_values(history).into_finding(),

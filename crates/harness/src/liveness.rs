@@ -7,10 +7,9 @@ use crate::measurements::measured::{note_omission, omissions_of};
 use crate::registry::{MetricInfo, Report};
 use crate::run::RunView;
 use quorate_engine::fault::Fault;
-use quorate_engine::fault::timeline::FaultTimeline;
 use quorate_engine::internal::Bottlenecks;
 use quorate_engine::ledger::DropCause;
-use quorate_engine::outcome::{FaultRecord, OperationOutcome, OperationStatus, Outcome};
+use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::{Link, Setup};
 use quorate_engine::{Actor, Time};
 
@@ -44,13 +43,6 @@ pub fn count_unanswered<A: Actor>(
         operation.invoked().is_some_and(|time| time >= last_fault_time) && is_counted(request, operation)
     });
     counted_operations.filter(|(operation, _)| operation.status == OperationStatus::Unknown).count() as f64
-}
-
-/// Returns when the network settled (the global stabilisation time, GST): the time of the last non-byzantine fault or repair.
-/// Returns `None` if a separation, a pause or a full disk never ends. Records do not show cuts through relays, so
-/// prefer [`FaultTimeline::settled_at`], through [`Outcome::faults`](quorate_engine::outcome::Outcome::faults).
-pub fn settling_time(faults: &[FaultRecord]) -> Option<Time> {
-    FaultTimeline::from_records(faults).settled_at()
 }
 
 /// A protocol that repeats its messages must make progress on links that lose up to this share of them.

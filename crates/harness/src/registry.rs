@@ -357,18 +357,6 @@ pub struct ScheduledOperation {
 
 pub use quorate_engine::workload::ClientOperation;
 
-/// The name of [`ClientOperation`] in version 0.1.
-#[doc(hidden)]
-pub use self::ClientOperation as Ask;
-
-/// The name of [`ReportDetail`] in version 0.1.
-#[doc(hidden)]
-pub use self::ReportDetail as Keep;
-
-/// The name of [`ScheduledOperation`] in version 0.1.
-#[doc(hidden)]
-pub use self::ScheduledOperation as Asked;
-
 /// The result of one run.
 #[derive(Clone, Debug)]
 pub struct Report {

@@ -159,7 +159,7 @@ pub fn plans_of_table(table: &TablePlan) -> impl Iterator<Item = &Plan> {
     table.plans()
 }
 
-/// Like [`TablePlan::report`] and [`TablePlan::bugs_found`].
+/// Like [`TablePlan::report`], with the estimates of the cells, and the first run that found each bug.
 pub fn report_of_table(table: &TablePlan, runs: &[RunRow]) -> (TableReport, Vec<CellEstimate>, Vec<BugFound>) {
     let (report, estimates) = table.report_with_estimates(runs);
     (report, estimates, table.bugs_in(runs))

@@ -1,12 +1,10 @@
-//! The released paths of the items of `quorate-scenario` and `quorate-run`. Hidden names are those of earlier releases.
+//! The released paths of the items of `quorate-scenario` and `quorate-run`.
 //! This crate sees the other items of each module too.
 
 /// Parses expressions, such as `2*(nodes-1)` and `20*rtt + 5ms`.
 pub mod arithmetic {
     pub(crate) use quorate_scenario::internal::arithmetic::*;
     pub use quorate_scenario::internal::arithmetic::{Dimension, ExpressionError, Parameters, Quantity, Rational};
-    #[doc(hidden)]
-    pub use quorate_scenario::internal::arithmetic::{ExpressionError as Mistake, Quantity as Measure};
 }
 
 /// Generates the documentation of everything that a scenario can name, the JSON Schema and templates.
@@ -32,17 +30,10 @@ pub mod expect {
         Claim, Comparator, Comparison, Expectation, ExpectationVerdict, ExpressionError, Intern, MessageFilter, MetricRef,
         MetricSource, RunResults, Scope, SequentialTest, Statistic, StoppingRule, Subject, VerdictStatus,
     };
-    #[doc(hidden)]
-    pub use quorate_scenario::internal::expect::{
-        ExpectationVerdict as Judged, ExpressionError as Mistake, MessageFilter as Slice, MetricRef as Reading,
-        MetricSource as Of, RunResults as Seen, SequentialTest as Decision, StoppingRule as Looks, VerdictStatus as Standing,
-    };
 }
 
 /// Declares the metrics that all protocols share.
 pub mod metrics {
-    #[doc(hidden)]
-    pub use quorate_scenario::internal::metrics::for_protocol as of;
     pub(crate) use quorate_scenario::internal::metrics::*;
     pub use quorate_scenario::internal::metrics::{
         COMMON, Direction, LEADERS, Unit, covers_reads_or_writes_only, direction, for_protocol, is_censored, is_in_every_run,
@@ -56,11 +47,6 @@ pub mod plan {
     pub use quorate_scenario::internal::plan::{
         CI_SEEDS, ChangeEntry, ChangeKind, Ci, FaultAction, FaultEntry, Flapping, LinkEntry, LinkOptions, LinkSelection, Matrix,
         NetworkPlan, NodeSelection, OperationEntry, Plan, PopulationEntry, ProtocolRef, Region, SCHEMA, Schedule, SessionEntry,
-    };
-    #[doc(hidden)]
-    pub use quorate_scenario::internal::plan::{
-        FaultAction as What, LinkEntry as SpecialLinks, LinkSelection as Ends, NodeSelection as Members,
-        OperationEntry as AskEntry, PopulationEntry as ClientsEntry, SessionEntry as TraceEntry,
     };
 }
 
@@ -118,15 +104,9 @@ pub mod report {
 pub mod run {
     pub(crate) use quorate_run::internal::run::*;
     pub use quorate_run::internal::run::{
-        CheckSummary, MarkTally, MultiRunReport, OperationLatencies, Overloaded, ReportDetail, RunAccumulator, RunFailure,
-        RunReport, SeedResult, SequentialRuns, SpillFile, StoppingTest, Unanswered, Verify, check_with_protocol, record_seed,
-        run_seed, run_seed_result, run_seed_with_detail, simulate, summarise, trace_seed,
-    };
-    #[doc(hidden)]
-    pub use quorate_run::internal::run::{
-        CheckSummary as Tallied, MultiRunReport as ManyReport, ReportDetail as Keep, SequentialRuns as Sequential,
-        check_with_protocol as try_out, run_seed_result as run_briefly, run_seed_with_detail as run_seed_keeping,
-        simulate as outcome,
+        CheckSummary, MarkTally, MultiRunReport, OperationLatencies, Overloaded, ReportDetail, RunFailure, RunReport, SeedResult,
+        SequentialRuns, SpillFile, StoppingTest, Unanswered, Verify, check_with_protocol, record_seed, run_seed, run_seed_result,
+        run_seed_with_detail, simulate, summarise, trace_seed,
     };
 
     pub mod sides {
@@ -145,8 +125,8 @@ pub mod statistics {
     pub(crate) use quorate_scenario::internal::statistics::*;
     pub use quorate_scenario::internal::statistics::{
         ConfidenceSequence, Interval, Latencies, Moments, PooledLatencies, Quantile, Summary, Support, hoeffding_interval, mean,
-        quantile_interval, runs_to_bound, sequential_quantile_interval, sequential_runs_to_bound, share_interval, sorted,
-        standard_deviation, standard_error,
+        quantile_interval, runs_to_bound, sequential_quantile_interval, share_interval, sorted, standard_deviation,
+        standard_error,
     };
 
     pub mod coverage {
@@ -167,12 +147,7 @@ pub mod text {
     pub use quorate_scenario::internal::text::{
         BuiltInMatrix, EdgeListError, EditingSession, Errors, Files, INCLUDED_BYTES_MAX, Origin, Override, PathBase, Problem,
         PythonTable, RequiredFile, SOURCE_BYTES_MAX, SessionTransaction, Source, TRACE_BYTES_MAX, belongs_to_other_tool,
-        format_branches, line_column, line_of, locate_error, parse_edge_list, python_tables, required_files, required_traces,
-    };
-    #[doc(hidden)]
-    pub use quorate_scenario::internal::text::{
-        EditingSession as Trace, PathBase as Base, RequiredFile as Needed, SessionTransaction as Transaction,
-        parse_edge_list as edge_list, required_files as files_needed,
+        format_branches, line_column, line_of, locate_error, parse_edge_list, required_files, required_traces,
     };
 
     pub mod schema {

@@ -7,8 +7,9 @@ use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
 use quorate_lab::expect::ExpectationVerdict;
 use quorate_lab::expect::StoppingRule;
+use quorate_lab::internal::{PlanRuns, RunRow, RunSummary, run_seed_row};
 use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunAccumulator, SeedResult, SpillFile, run_seed_result, summarise};
+use quorate_lab::run::{SpillFile, run_seed_result, summarise};
 use quorate_lab::statistics::Latencies;
 use std::io::{self, Cursor, Read, Seek, SeekFrom, Write};
 use std::sync::Arc;
@@ -39,10 +40,10 @@ pooled = "p99(op.latency, over = operations) <= 1ms"
 const RUNS: u64 = 9_000;
 
 /// Varies the result of one real run, which is much cheaper than running every seed.
-fn results(plan: &Plan) -> Vec<SeedResult> {
-    let template = run_seed_result(plan, 1).unwrap();
+fn results(plan: &Plan) -> Vec<RunRow> {
+    let template = run_seed_row(plan, 1).unwrap();
     let result = |seed: u64| {
-        let mut run = SeedResult { seed, digest: Digest(u128::from(mix(seed, 0)) << 64 | u128::from(seed)), ..template.clone() };
+        let mut run = RunRow { seed, digest: Digest(u128::from(mix(seed, 0)) << 64 | u128::from(seed)), ..template.clone() };
         let has_converged = !mix(seed, 1).is_multiple_of(40);
         for (name, value) in &mut run.metrics {
             match *name {
@@ -63,12 +64,12 @@ fn results(plan: &Plan) -> Vec<SeedResult> {
 
 fn accumulate<'p>(
     plan: &'p Plan,
-    runs: &[SeedResult],
+    runs: &[RunRow],
     memory_bytes: usize,
     file: impl SpillFile + 'static,
-) -> io::Result<RunAccumulator<'p>> {
-    let mut accumulator = RunAccumulator::new(plan, memory_bytes, file);
-    runs.iter().try_for_each(|run| accumulator.add_run(run.clone()))?;
+) -> io::Result<PlanRuns<'p>> {
+    let mut accumulator = PlanRuns::new(plan, memory_bytes, file);
+    runs.iter().try_for_each(|run| accumulator.add_run(run))?;
     Ok(accumulator)
 }
 
@@ -125,7 +126,7 @@ fn the_report_does_not_depend_on_the_memory_budget() {
         let file = FailingFile::new(u64::MAX);
         let accesses = file.accesses.clone();
         let accumulator = accumulate(&plan, &runs, memory_bytes, file).unwrap();
-        let (report, expected) = (accumulator.summarise(rule).unwrap(), summarise(&plan, &runs, rule));
+        let (report, expected) = (accumulator.summarise(rule).unwrap(), RunSummary::of(&plan, &runs, rule));
         assert_eq!(report.to_json(), expected.to_json(), "{memory_bytes} bytes");
         let judged_apart: Vec<_> = plan.expectations.iter().map(|expectation| expectation.judge_many(&runs, rule)).collect();
         // Only a report can say why a run has no value.

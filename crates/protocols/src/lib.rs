@@ -2,7 +2,6 @@
 //! use protocols only through the registry. Protocols do no I/O and have no random number generator: all input, including
 //! randomness, comes from the `Context` that the simulator passes to each handler.
 
-pub use quorate_harness::objects::register as registers;
 pub use quorate_harness::{options, sorted_map};
 use registry::{Family, Protocol};
 

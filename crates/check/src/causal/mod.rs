@@ -219,22 +219,3 @@ impl<'a> CausalOrder<'a> {
         }
     }
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::CausalModel as Flavour;
-
-#[doc(hidden)]
-pub fn plain(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, CausalModel::Consistency, budget)
-}
-
-#[doc(hidden)]
-pub fn convergence(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, CausalModel::Convergence, budget)
-}
-
-#[doc(hidden)]
-pub fn memory(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, CausalModel::Memory, budget)
-}

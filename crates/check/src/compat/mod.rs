@@ -1,4 +1,3 @@
 //! The workarounds that released signatures force.
 
-mod aliases;
 pub(crate) mod evidence;

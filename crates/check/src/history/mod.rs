@@ -277,11 +277,3 @@ impl Operation {
         (size_of::<Operation>() + call_bytes + answer_bytes) as u64
     }
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::ReadResult as Found;
-#[doc(hidden)]
-pub use self::ScalarRef as Plain;
-#[doc(hidden)]
-pub use self::ValueTable as Names;

@@ -115,12 +115,6 @@ impl ValueTable {
         &self.scalars[value.index()]
     }
 
-    /// The name of [`ValueTable::describe`] in version 0.1.
-    #[doc(hidden)]
-    pub fn tell(&self, value: Value) -> String {
-        self.describe(value)
-    }
-
     /// Formats the value for a message. A string is quoted only if it could be mistaken for something else.
     pub fn describe(&self, value: Value) -> String {
         match self.scalar(value) {
@@ -191,10 +185,6 @@ fn hash(value: ScalarRef<'_>) -> u64 {
     let word = (word ^ word >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
     word ^ word >> 31
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::{ScalarRef as Plain, ValueTable as Names};
 
 #[cfg(test)]
 mod tests {

@@ -440,7 +440,3 @@ fn parse_operation_name<'a>(line: &str, json: &'a str, model: Model) -> Result<&
 
 #[cfg(test)]
 mod tests;
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::ReadError as Stop;

@@ -216,7 +216,3 @@ fn unknown_judgement(part: &Part<'_>, search: &dyn DynSearch, exhausted: Exhaust
     };
     Judgement::from(Verdict::Unknown(format!("{}{exhausted}: {progress}{others_note}", explain::name_prefix(part))))
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::{judge_sequential as sequential, judge_written_values as written};

@@ -262,7 +262,3 @@ impl<'a> DeliveryIndex<'a> {
         })
     }
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::Action as What;

@@ -273,27 +273,3 @@ fn build_requirements(trace: &AccessTrace<'_>, guarantees: &[Guarantee]) -> Comp
     }
     graph
 }
-
-// Aliases for compatibility with version 0.1.
-#[doc(hidden)]
-pub use self::{all_for_linearizable_history as all_of_linearizable, judge_all_guarantees as all};
-
-#[doc(hidden)]
-pub fn read_your_writes(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, &[Guarantee::ReadYourWrites], budget)
-}
-
-#[doc(hidden)]
-pub fn monotonic_reads(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, &[Guarantee::MonotonicReads], budget)
-}
-
-#[doc(hidden)]
-pub fn monotonic_writes(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, &[Guarantee::MonotonicWrites], budget)
-}
-
-#[doc(hidden)]
-pub fn writes_follow_reads(history: &History, budget: &mut Budget<'_>) -> Judgement {
-    judge(history, &[Guarantee::WritesFollowReads], budget)
-}

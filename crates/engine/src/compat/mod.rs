@@ -1,6 +1,5 @@
 //! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
 
-pub(crate) mod aliases;
 mod backoff;
 mod behaviour;
 mod outcome;

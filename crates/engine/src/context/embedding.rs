@@ -55,10 +55,7 @@ pub trait Embeds<B: Actor>: Actor {
     /// Whether to forward the inner actor's replies to clients and its reports on the replicated state. If `false`, they are
     /// dropped, and the outer actor reads results from the inner actor's state. The outer actor may then submit operations that
     /// no client invoked.
-    const FORWARDS_REPLIES_AND_REPORTS: bool = Self::SPEAKS;
-    /// The name of [`Embeds::FORWARDS_REPLIES_AND_REPORTS`] in version 0.1. An actor can override either name.
-    #[doc(hidden)]
-    const SPEAKS: bool = true;
+    const FORWARDS_REPLIES_AND_REPORTS: bool = true;
     /// The inner actor's options, taken from the outer actor's.
     fn inner_options(options: &Self::Options) -> &B::Options;
     /// Wraps an inner message.

@@ -34,9 +34,6 @@ use lag::Connected;
 pub use outcome::{ConvergenceOutcome, UpdateCoverage};
 use updates::UpdateTracker;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::convergence::*;
-
 /// Finding the lags takes a step for each node and missing update.
 const LAG_NODES_MAX: usize = 128;
 

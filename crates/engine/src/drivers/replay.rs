@@ -13,9 +13,6 @@ use crate::setup::{Setup, Workload};
 use crate::simulate::{Simulation, Step, StepKind};
 use crate::timers::Slots;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::replay::*;
-
 /// The events of a run, in the order in which they were handled.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Recording {

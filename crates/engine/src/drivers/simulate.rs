@@ -23,12 +23,6 @@ use crate::trace::{OperationTexts, Recorder, Trace, TraceSelection};
 use crate::wire::Wire;
 use crate::world::{Admission, Envelope, NodeStatus, TimelineEvent, World};
 
-#[doc(hidden)]
-pub use crate::compat::aliases::simulate::*;
-
-/// A run keeps all facts that [`Fact::is_kept`](crate::Fact::is_kept) selects, so it never reaches this limit.
-pub const FACTS_KEPT_MAX: usize = usize::MAX;
-
 /// Simulates protocol `A` under `setup` until the run ends.
 ///
 /// # Errors

@@ -17,9 +17,6 @@ use std::fmt;
 pub use target::{DynamicTarget, TargetSelector};
 pub use trigger::{Trigger, TriggerEvent};
 
-#[doc(hidden)]
-pub use crate::compat::aliases::fault::*;
-
 #[derive(Clone, PartialEq, Debug)]
 pub struct ScheduledFault {
     /// When the fault happens or, if it has a trigger, when the trigger is armed.

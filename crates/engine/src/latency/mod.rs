@@ -27,6 +27,3 @@ pub use invalid::InvalidDistribution;
 pub use normal::normal_quantile;
 pub use random_duration::RandomDuration;
 pub use sampler::Sampler;
-
-#[doc(hidden)]
-pub use crate::compat::aliases::latency::*;

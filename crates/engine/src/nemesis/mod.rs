@@ -47,9 +47,6 @@ use scenario_faults::ScenarioFaults;
 pub(crate) use triggered::Reactor;
 pub use triggered::{ReactiveNemesis, TriggeredKind, protocol_events};
 
-#[doc(hidden)]
-pub use crate::compat::aliases::nemesis::*;
-
 /// The configuration of a nemesis: when it is active, and which kinds of faults it injects.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Nemesis {

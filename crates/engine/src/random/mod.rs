@@ -32,6 +32,3 @@ pub use mixer::{StreamKey, lane, mix};
 pub use permutation::Permutation;
 pub(crate) use probability::TWO_POW_64;
 pub use probability::{InvalidProbability, Probability};
-
-#[doc(hidden)]
-pub use crate::compat::aliases::random::*;

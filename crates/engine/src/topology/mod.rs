@@ -29,9 +29,6 @@ use crate::random::{Draw, Probability, Purpose, RandomStreams};
 use rand_chacha::rand_core::Rng;
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::topology::*;
-
 /// The maximum number of edges in a graph. That many edges take 2 GiB, and another 2 GiB while the graph is built.
 pub const EDGES_MAX: u64 = 1 << 28;
 

@@ -16,8 +16,6 @@ use std::ops::Deref;
 use std::rc::Rc;
 
 #[doc(hidden)]
-pub use crate::compat::aliases::wire::*;
-#[doc(hidden)]
 pub use crate::event_log::Datum;
 pub use crate::falsify::{Copier, ListEdit};
 pub use crate::falsify::{FieldVisitor, WireField};
@@ -224,12 +222,6 @@ pub trait Sink {
     /// Writes eight bytes in two's complement.
     fn i64(&mut self, value: i64) {
         self.u64(value as u64);
-    }
-
-    /// The name of [`Sink::add_size_and_digest`] in version 0.1.
-    #[doc(hidden)]
-    fn known(&mut self, length: u64, digest: u64) {
-        self.add_size_and_digest(length, digest);
     }
 }
 

@@ -21,9 +21,6 @@ use std::rc::Rc;
 pub(crate) use writes::Writes;
 pub use zipf::Zipf;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::workload::*;
-
 /// A protocol-independent client operation. Each protocol converts it into its own request type or rejects it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum ClientOperation {

@@ -3,6 +3,7 @@
 mod attempts;
 mod distance;
 mod drivers;
+mod embedded;
 mod load;
 mod quorums;
 mod store;

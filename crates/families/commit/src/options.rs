@@ -5,7 +5,7 @@ use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_engine::random::Probability;
-use quorate_engine::workload::{Access, ClientOperation, Mix};
+use quorate_engine::workload::{Access, ClientOperation, OperationMix};
 
 /// Describes the stored data and its placement. Also holds properties of the run that are computed from the scenario.
 #[derive(Clone, Debug, Options)]
@@ -105,7 +105,7 @@ pub(crate) fn narrower_updates(job: &Job<'_>) -> Option<String> {
         single => single.access() != Access::Read,
     };
     let has_narrow =
-        |mix: &Mix| mix.updates > 0 && mix.transactions == 0 || mix.transactions > 0 && mix.transaction_length.0 < nodes;
+        |mix: &OperationMix| mix.updates > 0 && mix.transactions == 0 || mix.transactions > 0 && mix.transaction_length.0 < nodes;
     let is_any_narrow = job.workload.iter().any(|scheduled| is_narrow(&scheduled.ask))
         || job.setup.populations.iter().any(|population| has_narrow(&population.mix));
     is_any_narrow.then(|| {

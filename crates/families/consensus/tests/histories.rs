@@ -4,7 +4,9 @@ use quorate_check::Verdict;
 use quorate_check::history::{History, Init, Operation, Outcome, TimeUnit, ValueTable};
 use quorate_consensus::raft::server::Raft;
 use quorate_engine::Time;
-use quorate_harness::judge::{LockInterval, check_reads_were_written, history_adapter, total_order_checks};
+use quorate_harness::judge::{
+    LockInterval, READS_WERE_WRITTEN, history_adapter, judge_written, total_order_findings, verdict_of,
+};
 use quorate_harness::machine::{Access, Object, Request, Response};
 use quorate_harness::registry::Check;
 
@@ -31,8 +33,9 @@ fn build_history(object: Object, test_operations: &[TestOperation]) -> History {
 /// Asserts that exactly the checks named in `expected` fail. `holds` lists the periods in which clients held locks.
 fn assert_failed_checks(object: Object, test_operations: &[TestOperation], holds: &[LockInterval], expected: &[&str]) {
     let history = build_history(object, test_operations);
-    let checks: Vec<Check> =
-        total_order_checks(object, &history, holds).into_iter().chain([check_reads_were_written(object, &history)]).collect();
+    let written = (READS_WERE_WRITTEN, judge_written(object, &history));
+    let findings = total_order_findings(object, &history, holds).into_iter().chain([written]);
+    let checks: Vec<_> = findings.map(|(check, finding)| Check { name: check.name, verdict: verdict_of(&finding) }).collect();
     assert_eq!(checks.len(), 6, "five order checks, and the check that reads return only written values");
     for Check { name, verdict } in &checks {
         assert!(!matches!(verdict, Verdict::Unknown(_)), "{name}: {}", verdict.evidence());

@@ -1,6 +1,5 @@
 //! The released functions for protocols whose nodes are programs, and the tricks that such protocols need.
 
-use crate::entry::Entry;
 use crate::hosted::{FAMILY, OWN_CHECK};
 use crate::options::{OptionError, Values};
 use crate::registry::{CheckInfo, JobError, Protocol};
@@ -28,11 +27,6 @@ pub fn bodies(options: &Values) -> Vec<serde_json::Value> {
 
 pub fn is_hosted(protocol: &Protocol) -> bool {
     protocol.family == FAMILY
-}
-
-/// The protocol with the checks that the scenario declares among its `checks`.
-pub fn with_own_checks(protocol: &'static Protocol, options: &Values) -> &'static Protocol {
-    Entry::new(protocol).altered(options, protocol.facts).protocol
 }
 
 /// The checks that a scenario has added, if a program registers the protocol of a plan.

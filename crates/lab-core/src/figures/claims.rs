@@ -3,7 +3,7 @@
 use super::{Figure, figure, labels, latency, legend_entry, scale_for};
 use crate::metrics::Unit;
 use crate::numbers::format_count;
-use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport, TableReport};
+use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
 
 const ROWS_MAX: usize = 60;
@@ -11,18 +11,10 @@ const ROWS_MAX: usize = 60;
 /// Extracts one value from a cell, with its optional `(low, high)` confidence interval.
 type CellValue = fn(&RowReport, &Cell) -> Option<(f64, Option<(f64, f64)>)>;
 
-/// Draws the rows whose names contain `name_filter`.
+/// Draws the rows whose names contain `name_filter`, each with its basis.
 ///
 /// # Errors
 /// Fails if no row matches, or if more rows match than fit in one figure.
-pub fn claims_figure(report: &TableReport, name_filter: &str) -> Result<Figure, String> {
-    labelled_claims_figure(report.into(), name_filter)
-}
-
-/// Like [`claims_figure`], with the basis of each row.
-///
-/// # Errors
-/// Like [`claims_figure`].
 #[doc(hidden)]
 pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> Result<Figure, String> {
     let unit_of = |cells: &[Cell]| cells.iter().find(|cell| cell.measured.is_some()).and_then(|cell| cell.unit);

@@ -29,7 +29,6 @@ mod scaling_law;
 pub(crate) mod sweep;
 
 pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
-pub use claims::claims_figure;
 #[doc(hidden)]
 pub use claims::labelled_claims_figure;
 pub use comparison::comparison_figure;
@@ -38,10 +37,8 @@ pub use cost::costs_figure;
 pub use distribution::DistributionFigure;
 pub use over_time::{MetricsFigure, MetricsRun};
 pub use quorate_figure::{Chart, Figure, Width, dark_page_css};
-pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw, draw_default};
-pub use sweep::{
-    SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable, default_measure, describe_point, expected_measure,
-};
+pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
+pub use sweep::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable, describe_point, expected_measure};
 
 use crate::methods::*;
 use crate::numbers::count_with_noun;

@@ -117,14 +117,10 @@ pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Figure
 
 /// Draws the figure of [`default_kind`], unless a single run's availability would say nothing: then it draws each operation if
 /// there are few, or the distribution of their latencies if nothing failed.
+/// `names` describes the operations that the run of a seed sent.
 ///
 /// # Errors
 /// Fails if the runs have neither operations nor updates.
-pub fn draw_default(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
-    draw_with_operation_names(plan, groups, &|_| Vec::new())
-}
-
-/// Like [`draw_default`]. `names` describes the operations that the run of a seed sent.
 pub fn draw_with_operation_names(plan: &Plan, groups: &[RunGroup], names: &dyn Fn(u64) -> Vec<String>) -> Result<Chart, String> {
     let kind = default_kind(plan, &groups[0].1);
     let kind = match (groups, &groups[0].1[..], kind) {

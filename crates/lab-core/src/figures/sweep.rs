@@ -20,7 +20,6 @@ mod verdicts;
 use super::Figure;
 use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use crate::methods::*;
-use crate::plan::Plan;
 use crate::sweep::{Manifest, PointSummariser, PointSummary};
 pub use chart::SweepChart;
 pub use keys::describe_point;
@@ -96,12 +95,7 @@ impl SweepFigure {
     }
 }
 
-/// Returns the default for `--y`: the first metric for which the scenario has an expectation.
-pub fn default_measure(plan: &Plan) -> Option<String> {
-    expected_measure(&plan.measured_expectations())
-}
-
-/// Like [`default_measure`], for a sweep whose scenario is not at hand.
+/// Returns the default for `--y`: the first metric that has an expectation.
 pub fn expected_measure(expectations: &[Expectation]) -> Option<String> {
     expectations.iter().find_map(|expectation| match &expectation.claim {
         claim if claim.metric().is_some_and(MetricRef::is_derived) => Some(format!("expect.{}", expectation.name)),

@@ -10,7 +10,7 @@ pub use crate::compare::verdict::ComparisonVerdict;
 pub use crate::expect::relative::RelativeBound;
 pub use crate::figures::sweep::point_table::PointTable;
 pub use crate::report::grid::Grid;
-pub use crate::search::boundary::find_boundary_with;
+pub use crate::search::boundary::find_boundary;
 pub use crate::search::runner::Runner;
 pub use crate::search::tuning::tune_with;
 pub use crate::sweep::columns::CAVEATS_COLUMN;

@@ -2,10 +2,10 @@
 
 use super::bracket::{self, Batch, Settings};
 use super::observe::{binds_every_run, observe};
-use super::runner::{ReleasedRunner, Runner};
+use super::runner::Runner;
 use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
-use super::{Budget, SearchError, Simulator};
+use super::{Budget, SearchError};
 use crate::expect::{Claim, VerdictStatus};
 use crate::plan::Plan;
 
@@ -96,12 +96,7 @@ const CLEAN_RUNS_DEFAULT: u64 = 368;
 ///
 /// # Errors
 /// If the question is malformed, the scenario is invalid with all values, or the protocol panics.
-pub fn find_boundary(question: &BoundaryQuestion, budget: Budget, simulator: &dyn Simulator) -> Result<Boundary, SearchError> {
-    find_boundary_with(question, budget, &ReleasedRunner(simulator))
-}
-
-/// Like [`find_boundary`].
-pub fn find_boundary_with(question: &BoundaryQuestion, budget: Budget, simulator: &dyn Runner) -> Result<Boundary, SearchError> {
+pub fn find_boundary(question: &BoundaryQuestion, budget: Budget, simulator: &dyn Runner) -> Result<Boundary, SearchError> {
     let flag = format!("--{}", question.extreme.name());
     let space = Space::parse(&flag, std::slice::from_ref(&question.range), 4, simulator)?;
     let (range, (first_seed, seed_block)) = (&space.ranges[0], budget.seed_blocks(&space.plan)?);

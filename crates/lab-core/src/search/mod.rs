@@ -1,7 +1,7 @@
-//! Searches over the keys of a scenario. [`find_boundary`] brackets the value of one key at which the expectations stop holding,
-//! and [`tune`] looks for the values of several keys that give the best measure while the expectations hold.
+//! Searches over the keys of a scenario. `find_boundary` brackets the value of one key at which the expectations stop holding,
+//! and `tune_with` looks for the values of several keys that give the best measure while the expectations hold.
 //!
-//! A search asks a [`Simulator`] for batches of runs, and decides only between batches. Its result therefore does not depend on
+//! A search asks a `Runner` for batches of runs, and decides only between batches. Its result therefore does not depend on
 //! how the simulator distributes the runs over threads.
 
 pub(crate) mod boundary;
@@ -11,7 +11,6 @@ mod observe;
 mod print;
 mod random;
 mod range;
-#[allow(missing_docs, reason = "shared only through `internal`")]
 pub(crate) mod runner;
 mod sample;
 mod space;
@@ -19,30 +18,18 @@ mod trial;
 mod tuner;
 pub(crate) mod tuning;
 
-pub use boundary::{Boundary, BoundaryQuestion, Extreme, find_boundary};
+pub use boundary::{Boundary, BoundaryQuestion, Extreme};
 pub use methods::Method;
 pub use print::Replay;
-pub use tuning::{Goal, Tuning, TuningQuestion, tune};
+pub use tuning::{Goal, Tuning, TuningQuestion};
 
 use crate::plan::Plan;
-use crate::run::{RunFailure, SeedResult};
+use crate::run::RunFailure;
 use crate::text::Override;
 use std::ops::RangeInclusive;
 
 /// The budgets that a search accepts, in runs. A search keeps a summary of each run in memory.
 pub const RUNS: RangeInclusive<u32> = 100..=1_000_000;
-
-/// Loads and runs the scenario of a search.
-pub trait Simulator {
-    /// Loads the scenario with these values of the varied keys.
-    ///
-    /// # Errors
-    /// The reason why the scenario is invalid with these values.
-    fn load(&self, setting: &[Override]) -> Result<Plan, String>;
-
-    /// Returns the result of [`crate::run::run_seed_result`] for each plan and seed, in order.
-    fn run(&self, jobs: &[(&Plan, u64)]) -> Vec<Result<SeedResult, RunFailure>>;
-}
 
 /// The runs that a search may use.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

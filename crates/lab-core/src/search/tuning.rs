@@ -2,11 +2,11 @@
 
 use super::methods::Method;
 use super::random::Random;
-use super::runner::{ReleasedRunner, Runner};
+use super::runner::Runner;
 use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
-use super::{Budget, SearchError, Simulator};
+use super::{Budget, SearchError};
 use crate::expect::Rigour;
 use crate::expect::VerdictStatus;
 use crate::measure::CaveatKind;
@@ -124,11 +124,6 @@ const RUNS_PER_FIRST_SEED: u64 = 400;
 ///
 /// # Errors
 /// If the question is malformed, the scenario is invalid with all settings, or the protocol panics.
-pub fn tune(question: &TuningQuestion, budget: Budget, simulator: &dyn Simulator) -> Result<Tuning, SearchError> {
-    tune_with(question, budget, &ReleasedRunner(simulator))
-}
-
-/// Like [`tune`].
 pub fn tune_with(question: &TuningQuestion, budget: Budget, simulator: &dyn Runner) -> Result<Tuning, SearchError> {
     let space = Space::parse("--vary", &question.ranges, 2, simulator)?;
     let (first_seed, seed_block) = budget.seed_blocks(&space.plan)?;

@@ -8,9 +8,8 @@ use super::{Bug, RunSettings, Table};
 use crate::expect::VerdictStatus;
 use crate::explore::{ExploreRequest, Explored, explore};
 use crate::measure::RunRow;
-use crate::methods::*;
 use crate::metrics::Unit;
-use crate::run::{RunFailure, SeedResult, Verify, run_seed};
+use crate::run::{RunFailure, Verify, run_seed};
 use crate::shrink::shrink;
 use crate::text::Override;
 
@@ -84,11 +83,6 @@ impl TablePlan {
             result.verdict = verdicts.max().unwrap_or(VerdictStatus::Held);
         }
         result.latencies = Default::default();
-    }
-
-    /// The first run that found each bug, given the results of [`TablePlan::jobs`]. Bugs that no run found are left out.
-    pub fn bugs_found(&self, results: &[SeedResult]) -> Vec<BugFound> {
-        self.bugs_in(&SeedResult::to_rows(results))
     }
 
     pub(crate) fn bugs_in(&self, results: &[RunRow]) -> Vec<BugFound> {

@@ -1,7 +1,7 @@
 //! [`SeedResult`] has no room for findings, so a row that comes back from one reads them from the words of its verdicts.
 
 use crate::measure::RunRow;
-use crate::run::{SeedResult, SequentialRuns};
+use crate::run::SeedResult;
 
 #[easy_ext::ext(SeedResultCompatExt)]
 pub impl SeedResult {
@@ -19,12 +19,5 @@ impl RunRow {
     pub fn into_released(self) -> SeedResult {
         let RunRow { seed, digest, verdict, checks, metrics, slices, latencies, notes, .. } = self;
         SeedResult { seed, digest, verdict, checks, metrics, slices, latencies, notes }
-    }
-}
-
-#[doc(hidden)]
-impl SequentialRuns<'_> {
-    pub fn take(&mut self, result: SeedResult) {
-        self.add_run(result);
     }
 }

@@ -6,7 +6,6 @@
 //! scenario sets, such as `p99(op.latency) <= 50ms`.
 
 mod account;
-mod accumulator;
 mod answered;
 pub(crate) mod assertions;
 mod back_to_normal;
@@ -58,7 +57,6 @@ use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
 use crate::plan::Plan;
 use crate::statistics::{Latencies, LatencyScope};
 pub(crate) use account::MessageAccount;
-pub use accumulator::RunAccumulator;
 pub use check_tally::CheckSummary;
 pub use check_tally::summarise_checks;
 pub use diagnosis::DiagnosisTally;

@@ -114,7 +114,7 @@ pub impl<'p> StoppingTest<'p> {
     }
 }
 
-/// A [`StoppingTest`] that keeps every result in memory. For many seeds, use the test with a [`super::RunAccumulator`] instead.
+/// A [`StoppingTest`] that keeps every result in memory. For many seeds, use the test with a [`super::PlanRuns`] instead.
 #[derive(Debug)]
 pub struct SequentialRuns<'p> {
     plan: &'p Plan,

@@ -1,6 +1,5 @@
 //! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
 
-mod aliases;
 pub(crate) mod derived_metric;
 mod duration;
 pub(crate) mod event_measures;

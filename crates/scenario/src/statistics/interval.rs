@@ -1,7 +1,6 @@
 //! Confidence intervals: Student's t for means (used by [`super::moments`]), and distribution-free intervals from order
 //! statistics for quantiles. Intervals for proportions are in [`super::share`]. An end that the sample cannot bound is infinite.
 
-use super::bisection::bisect_integers;
 use super::share::ConfidenceSequence;
 use super::special::t_quantile;
 use super::{Moments, Quantile};
@@ -91,17 +90,6 @@ pub fn runs_to_bound(share: f64, level: f64) -> u64 {
     libm::ceil(log((1.0 - level) / 2.0) / log(share)) as u64
 }
 
-/// Like [`runs_to_bound`], but for a test that is repeated after every run.
-pub fn sequential_runs_to_bound(share: f64, level: f64) -> u64 {
-    let sequence = ConfidenceSequence::tuned_for(share);
-    let is_enough = |runs: u64| sequence.rules_out(share, runs, runs, level);
-    let mut upper_limit = 1;
-    while !is_enough(upper_limit) {
-        upper_limit *= 2;
-    }
-    bisect_integers(upper_limit, upper_limit / 2, is_enough).0
-}
-
 /// Returns the interval between the values at two 1-based ranks. A missing rank gives an infinite end.
 pub(crate) fn interval_between((lower, upper): (Option<u64>, Option<u64>), value_at: impl Fn(u64) -> f64) -> Interval {
     Interval { low: lower.map_or(f64::NEG_INFINITY, &value_at), high: upper.map_or(f64::INFINITY, &value_at) }
@@ -143,16 +131,13 @@ mod tests {
             let quantile = Quantile::of_percent_digits(digits).unwrap();
             let share = quantile.to_f64().max(1.0 - quantile.to_f64());
             assert_eq!(runs_to_bound(share, level), fixed, "{quantile}");
-            let sequential = sequential_runs_to_bound(share, level);
             let is_bounded = |count: u64, interval: fn(&[f64], Quantile, f64) -> Interval| {
                 let Interval { low, high } = interval(&(0..count).map(|value| value as f64).collect::<Vec<_>>(), quantile, level);
                 low.is_finite() && high.is_finite()
             };
             assert!(is_bounded(fixed, quantile_interval) && !is_bounded(fixed - 1, quantile_interval), "{quantile}");
-            assert!(
-                is_bounded(sequential, sequential_quantile_interval) && !is_bounded(sequential - 1, sequential_quantile_interval),
-                "{quantile}: {sequential}"
-            );
+            // Looking after every run costs more runs.
+            assert!(!is_bounded(fixed, sequential_quantile_interval) && is_bounded(4 * fixed, sequential_quantile_interval));
         }
     }
 

@@ -18,8 +18,7 @@ mod special;
 pub use exponent::fit_exponent;
 pub use interval::quantile_ranks;
 pub use interval::{
-    Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, sequential_runs_to_bound, standard_deviation,
-    standard_error,
+    Interval, quantile_interval, runs_to_bound, sequential_quantile_interval, standard_deviation, standard_error,
 };
 pub(crate) use interval::{interval_between, sequential_quantile_ranks};
 pub use method::MeanMethod;

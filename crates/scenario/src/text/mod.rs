@@ -88,7 +88,7 @@ pub(crate) use many_cases::parse_tree_of_case;
 pub use matrix::BuiltInMatrix;
 pub use protocol::{CHOICE_KEY, RIGHT_VARIANT};
 #[doc(hidden)]
-pub use python::{PythonTable, python_tables};
+pub use python::PythonTable;
 pub use request_trace::TRACE_BYTES_MAX;
 pub use timeline::ending_fault;
 pub use topology::{EdgeListError, parse_edge_list};

@@ -60,12 +60,6 @@ pub(super) fn idle_python_tables<'a>(section: &SpannedValue<'a>) -> Vec<&'a str>
 
 /// # Errors
 /// Fails if the syntax, an override, or the name or class of such a table is invalid.
-pub fn python_tables(registry: &Registry, source: &Source<'_>, overrides: &[Override]) -> Result<Vec<PythonTable>, Errors> {
-    Ok(class_tables(registry, source, overrides)?.into_iter().map(|class| class.table).collect())
-}
-
-/// # Errors
-/// As for [`python_tables`].
 pub fn class_tables(registry: &Registry, source: &Source<'_>, overrides: &[Override]) -> Result<Vec<ClassTable>, Errors> {
     let tree = match narrow_tree(source, overrides) {
         Some(tree) => tree,

@@ -27,9 +27,6 @@ pub use exploration::{Coverage, Exploration, Hints, Judgement, SearchStop, Super
 pub use step::PathStep;
 pub use timetable::Timetable;
 
-#[doc(hidden)]
-pub use crate::compat::aliases::explore::*;
-
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct SearchBounds {
     /// The maximum length of a path.

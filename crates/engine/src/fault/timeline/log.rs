@@ -2,10 +2,9 @@
 
 use super::{Episode, FaultTimeline, Impairment, LinkHistory, Period};
 use crate::activations::EndedActivations;
-use crate::collections::{ChunkMap, CompactSort};
+use crate::collections::ChunkMap;
 use crate::fault::{Fault, UnsyncedTail};
 use crate::id::{NodeId, NodeSet};
-use crate::outcome::FaultRecord;
 use crate::time::Time;
 use std::collections::VecDeque;
 
@@ -77,34 +76,7 @@ impl FaultLog {
     }
 }
 
-impl FaultTimeline {
-    /// The timeline that the records of a scenario's faults imply, without the topology and the crashes that no fault caused.
-    #[doc(hidden)]
-    pub fn from_records(records: &[FaultRecord]) -> FaultTimeline {
-        let node_count =
-            records.iter().filter_map(|record| record.planned.fault.highest_node()).max().map_or(0, |node| node.0 + 1);
-        let mut applied: Vec<_> =
-            records.iter().flat_map(|record| record.instants.iter().map(move |instant| (instant, record))).collect();
-        applied.compact_sort_by_key(|((at, _), _)| *at);
-        let mut log = FaultLog::default();
-        for (&(at, target), record) in applied {
-            let ended = if record.planned.trigger.is_some() { EndedActivations::Oldest } else { EndedActivations::All };
-            let (nodes, impairment, begins) = match record.fault_at(target, node_count) {
-                Fault::Crash(nodes, _) => (nodes, Impairment::Crashed, true),
-                Fault::Restart(nodes) => (nodes, Impairment::Crashed, false),
-                Fault::Pause(nodes) => (nodes, Impairment::Paused, true),
-                Fault::Resume(nodes) => (nodes, Impairment::Paused, false),
-                fault => {
-                    log.add_fault(at, log.len(), (record.touched > 0).then_some(fault), ended);
-                    continue;
-                }
-            };
-            let changed = record.changed_nodes.nodes();
-            nodes.iter().filter(|node| changed.contains(*node)).for_each(|node| log.add_status(at, node, impairment, begins));
-        }
-        log.finish(node_count, NodeSet::default(), LinkHistory::default())
-    }
-}
+impl FaultTimeline {}
 
 struct Replay {
     timeline: FaultTimeline,

@@ -8,7 +8,7 @@ use crate::plan::Plan;
 use crate::sweep::Manifest;
 use crate::sweep::print::place_of;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::workload::{Access, Mix};
+use quorate_engine::workload::{Access, OperationMix};
 use quorate_harness::internal::narrower_updates;
 use quorate_harness::options::{OptionValue, Value};
 
@@ -22,7 +22,7 @@ pub(super) fn selects_protocol(key: &str) -> bool {
     ["case", "protocol", "protocol.use"].contains(&key)
 }
 
-fn is_read_only(mix: &Mix) -> bool {
+fn is_read_only(mix: &OperationMix) -> bool {
     let writes = [mix.updates, mix.removes, mix.cas, mix.locks, mix.joins, mix.leaves, mix.transfers];
     mix.reads > 0 && writes.iter().all(|weight| *weight == 0)
 }

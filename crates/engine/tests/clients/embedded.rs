@@ -1,11 +1,14 @@
-//! Tests backward compatibility: the engine still calls an actor that overrides trait items by their names in version 0.1.
+//! Tests a client that asks in two rounds, against an actor that drops the replies of the actor that it embeds.
 
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
-use quorate_engine::simulate::{Exchange, simulate};
+use quorate_engine::simulate::{HistoryEntry, simulate};
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_engine::workload::{Planned, Workload};
-use quorate_engine::{Actor, Content, Context, Embeds, Heard, Kind, Message, NoTimer, NodeId, OpId, Role, Sink, Time, Wire};
+use quorate_engine::workload::{PlannedOperation, Workload};
+use quorate_engine::{
+    Actor, ClientStep, Context, Embeds, Message, MessageKind, MessagePurpose, NoTimer, NodeId, OpId, SharedContent, Sink, Time,
+    Wire,
+};
 use std::rc::Rc;
 
 const NODES: u32 = 3;
@@ -15,16 +18,17 @@ const NODES: u32 = 3;
 struct Adder;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Hello(Content<u32>);
+struct Hello(SharedContent<u32>);
 
 impl Wire for Hello {
     fn encode(&self, sink: &mut impl Sink) {
-        sink.known(4, self.0.digest());
+        sink.add_size_and_digest(4, self.0.digest());
     }
 }
 
 impl Message for Hello {
-    const KINDS: &'static [Kind] = &Kind::after::<1>(&[], &[Kind { name: "hello", role: Role::Heartbeat }]);
+    const KINDS: &'static [MessageKind] =
+        &MessageKind::concat::<1>(&[], &[MessageKind { name: "hello", role: MessagePurpose::Heartbeat }]);
 
     fn kind(&self) -> usize {
         0
@@ -46,41 +50,37 @@ impl Actor for Adder {
     }
 
     fn recover(&mut self, ctx: &mut Context<'_, Adder>, _: &[()]) {
-        ctx.multicast(ctx.peers().iter(), Hello(Content::new(7)));
+        ctx.multicast(ctx.neighbours().iter(), Hello(SharedContent::new(7)));
     }
 
     fn message(&mut self, _: &mut Context<'_, Adder>, _: NodeId, Hello(content): Hello) {
-        assert!(content.same(&content.clone()));
+        assert!(content.shares_allocation_with(&content.clone()));
     }
 
     fn timer(&mut self, _: &mut Context<'_, Adder>, _: NoTimer) {}
 
     fn request(&mut self, ctx: &mut Context<'_, Adder>, operation: OpId, request: u32) {
-        // `SPEAKS` is false, so this reply must not reach the client.
+        // `FORWARDS_REPLIES_AND_REPORTS` is false, so this reply must not reach the client.
         ctx.embed::<Adder, ()>(|inner| inner.reply(operation, 1_000));
-        ctx.rejoin(operation);
+        ctx.attribute_to(operation);
         ctx.reply(operation, request + ctx.node().0);
     }
 
-    fn ask((): &(), nodes: u32, _: &u32, _: NodeId, to: &mut Vec<NodeId>) {
+    fn request_targets((): &(), nodes: u32, _: &u32, _: NodeId, to: &mut Vec<NodeId>) {
         to.extend((0..nodes).map(NodeId));
     }
 
-    fn heard((): &(), request: &u32, answers: &[(NodeId, u32)]) -> Heard<Adder> {
+    fn on_replies((): &(), request: &u32, answers: &[(NodeId, u32)]) -> ClientStep<Adder> {
         match request {
-            _ if answers.len() < NODES as usize => Heard::Wait,
-            0 => Heard::Next(10),
-            _ => Heard::Answer(answers.iter().map(|(_, answer)| answer).sum()),
+            _ if answers.len() < NODES as usize => ClientStep::Wait,
+            0 => ClientStep::Next(10),
+            _ => ClientStep::Answer(answers.iter().map(|(_, answer)| answer).sum()),
         }
-    }
-
-    fn told(_: &u32, response: &u32) -> Option<(u32, u64)> {
-        Some((0, u64::from(*response)))
     }
 }
 
 impl Embeds<Adder> for Adder {
-    const SPEAKS: bool = false;
+    const FORWARDS_REPLIES_AND_REPORTS: bool = false;
 
     fn inner_options(options: &()) -> &() {
         options
@@ -101,11 +101,11 @@ impl Embeds<Adder> for Adder {
 }
 
 #[test]
-fn an_actor_with_the_released_names_runs() {
+fn only_the_replies_of_the_outer_actor_reach_the_client() {
     let setup = Setup { clients: 1, ..Setup::plain(1, NODES, SECOND, Distribution::Constant { ns: MILLISECOND }) };
-    let planned = vec![Planned { at: Time(MILLISECOND), client: 0, to: NodeId(0), request: 0, timeout: None }];
+    let planned = vec![PlannedOperation { at: Time(MILLISECOND), client: 0, to: NodeId(0), request: 0, timeout: None }];
     let run = simulate::<Adder>(&setup, &(), Workload { planned, make: Rc::new(|_, _| 0) }).unwrap();
     assert_eq!(run.answers, [(0, Some(10 + 11 + 12))]);
-    assert!(matches!(run.history().next(), Some(Exchange { answer: Some(33), .. })));
+    assert!(matches!(run.history().next(), Some(HistoryEntry { answer: Some(33), .. })));
     assert_eq!((run.depths.len(), run.outcome.ledger.between_replicas().sent), (0, 6));
 }
