@@ -236,7 +236,7 @@ class Careless(Actor):
             case "attribute":
                 self.seen.append(ctx.node)
             case "stand-still":
-                ctx.set_timer("slip", 0)
+                ctx.send(ctx.node, 0)
             case "process":
                 ctx.send(0, os.getpid())
             case "exception":
@@ -254,4 +254,5 @@ class Careless(Actor):
         return table[5]
 
     def on_message(self, ctx: Context, sender: int, message: int | tuple[object]) -> None:
-        pass
+        if sender == ctx.node:
+            ctx.send(sender, message)

@@ -5,6 +5,7 @@ use crate::collections::{ChunkMap, ChunkSet};
 use crate::counters::Exhaustion;
 use crate::deliveries::Deliveries;
 use crate::drivers::storm::Storm;
+use crate::drivers::timer_storm::TimerStorm;
 use crate::events::EventValues;
 use crate::fault::timeline::FaultTimeline;
 use crate::finding::Finding;
@@ -98,6 +99,7 @@ pub struct OutcomeAdditions {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CutShort {
     Storm(Storm),
+    TimerStorm(TimerStorm),
     Exhaustion(Exhaustion),
 }
 

@@ -40,6 +40,7 @@ pub struct RunDescription {
     pub is_quiescent: bool,
     /// See [`crate::internal::end_storms`].
     pub(crate) storm_queue_max: Option<u64>,
+    pub(crate) timer_storm_limits: Option<crate::drivers::timer_storm::TimerStormLimits>,
 }
 
 impl RunDescription {

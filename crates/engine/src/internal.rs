@@ -17,6 +17,7 @@ pub use crate::drivers::explore::moments::{MomentWatcher, watch_moments};
 pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
 pub use crate::drivers::stepper::{Stepper, start_stepper};
 pub use crate::drivers::storm::Storm;
+pub use crate::drivers::timer_storm::{TimerStorm, TimerStormLimits};
 pub use crate::event_log::{
     Ancestry, Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact,
     request_event_log,
@@ -153,6 +154,11 @@ pub fn set_leader_quorum(settings: &mut crate::setup::Settings, quorum: crate::L
 /// Lets a [`Storm`] end the run. Messages that multiply, but are no copies of each other, may first fill a queue of `queue_max`.
 pub fn end_storms(run: &mut crate::description::RunDescription, queue_max: u64) {
     run.storm_queue_max = Some(queue_max);
+}
+
+/// Lets a [`TimerStorm`] end the run.
+pub fn end_timer_storms(run: &mut crate::description::RunDescription, limits: TimerStormLimits) {
+    run.timer_storm_limits = Some(limits);
 }
 
 /// Equal for the measured runs of one scenario, and for their repetitions. It has no effect on a run.

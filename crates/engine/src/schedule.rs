@@ -176,6 +176,13 @@ impl<M> TimedSchedule<M> {
         self.wheel.pop()
     }
 
+    /// The key and the destination of the next entry, and its timer if it has one.
+    pub(crate) fn peek(&mut self) -> Option<(Key, NodeId, Option<u8>)> {
+        let Entry { key, destination, tag, payload } = self.pop()?;
+        self.put_back(key, destination, tag, payload);
+        Some((key, NodeId(destination), timer_index(tag)))
+    }
+
     /// Reinserts an entry that was popped too early. Takes the fields separately, so that the main loop keeps them in registers.
     #[cold]
     #[inline(never)]

@@ -8,5 +8,6 @@ mod faults;
 mod nemesis;
 mod network;
 mod support;
+mod timer_storms;
 mod topology;
 mod world;

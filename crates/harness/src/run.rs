@@ -22,7 +22,7 @@ use quorate_engine::collections::CompactSort;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
-use quorate_engine::internal::{HasAdditions, add_table, expected_costs};
+use quorate_engine::internal::{HasAdditions, TimerStormLimits, add_table, end_storms, end_timer_storms, expected_costs};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset_of};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
@@ -327,7 +327,8 @@ pub struct Prepared<D: Declaration> {
 pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.into(), D::ROLES)?;
     run.is_quiescent = D::IS_QUIESCENT;
-    quorate_engine::internal::end_storms(&mut run, STORM_QUEUE_MAX);
+    end_storms(&mut run, STORM_QUEUE_MAX);
+    end_timer_storms(&mut run, TimerStormLimits::COMPILED);
     let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());
     if has_liars || run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some()) {
         let options = D::options(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;

@@ -27,8 +27,13 @@ use crate::workloads::{Request, Response};
 use probe_reaction::ProbeReaction;
 use quorate_engine::actor::TimerRole;
 use quorate_engine::collections::ChunkMap;
+use quorate_engine::internal::{TimerStormLimits, end_timer_storms};
+use quorate_engine::ledger::Ledger;
+use quorate_engine::setup::{Setup, Workload};
+use quorate_engine::simulate::Simulation;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND, format_duration};
-use quorate_engine::{Actor, ClientStep, Context, FactKind, MessageKind, NodeId, OpId, PropertyViolation};
+use quorate_engine::trace::TraceSelection;
+use quorate_engine::{Actor, ClientStep, Context, FactKind, MessageKind, NodeId, OpId, PropertyViolation, Timer};
 use quorate_harness::hosted::COMMAND;
 use quorate_harness::registry::CheckInfo;
 use quorate_host::internal::is_success;
@@ -184,6 +189,19 @@ fn handle(ctx: &mut Context<'_, Node>, handle: impl FnOnce(&mut Handler<'_, '_>)
     ctx.fact(NodeFact::Broke(PropertyViolation { property, evidence }));
 }
 
+/// With a `selection`, the simulation records a trace.
+pub(crate) fn start_simulation(
+    setup: &Setup,
+    shared: &Rc<Shared>,
+    workload: Workload<Request>,
+    selection: Option<TraceSelection>,
+) -> Simulation<Node, Ledger> {
+    let mut run = setup.into();
+    // Shorter sleeps pass within a slice of 50 µs, so the engine sees one timer for each slice.
+    end_timer_storms(&mut run, TimerStormLimits { interval_max: 60 * MICROSECOND, ..TimerStormLimits::HOSTED });
+    Simulation::start(run, shared, workload, selection)
+}
+
 impl Actor for Node {
     type Options = Rc<Shared>;
     type Message = Packet;
@@ -312,6 +330,13 @@ impl Actor for Node {
 
     fn fact_kinds(shared: &Rc<Shared>) -> &'static [FactKind] {
         NodeFact::kinds(shared.options.has_leaders())
+    }
+
+    fn timer_name(_: &Rc<Shared>, _: NodeId, index: usize) -> String {
+        match NodeTimer::from_index(index) {
+            NodeTimer::Continue | NodeTimer::Wake => "wake-up".to_string(),
+            timer => format!("{timer:?}"),
+        }
     }
 
     fn timer_role(timer: NodeTimer) -> TimerRole {

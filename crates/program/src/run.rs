@@ -9,7 +9,7 @@ use crate::foresight::Foresight;
 use crate::integration::{Test, await_triggered_faults, judge_tests};
 use crate::journal::Journal;
 use crate::judge::{self, Observation, format_time, separate_sessions, unjudged_checks};
-use crate::node::{Life, Node, tell_of_made_up_answers};
+use crate::node::{Life, Node, start_simulation, tell_of_made_up_answers};
 use crate::operator::FaultCommands;
 use crate::options::{FIELDS, LEADER_QUORUM, Options, declare_rules, invalid};
 use crate::own::{self, OWN};
@@ -21,7 +21,7 @@ use quorate_engine::fault::{Behaviour, Corruption, Fault};
 use quorate_engine::internal::{EventSource, Query, event_queries, set_leader_quorum};
 use quorate_engine::nemesis::{FaultClass, FaultModel, ProtocolProfile, expand_preset};
 use quorate_engine::setup::{Setup, StopCondition, Workload};
-use quorate_engine::simulate::{self, Run};
+use quorate_engine::simulate::Run;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{Fact, NodeId};
 use quorate_harness::capabilities::Capabilities;
@@ -69,7 +69,7 @@ fn run(job: &Job<'_>, hindsight: &Hindsight) -> Result<Report, Abort> {
     let job = &Job { setup: &complete_setup(job)?, ..*job };
     let (shared, workload) = prepare(job, hindsight, None)?;
     await_triggered_faults(job.setup, &shared, || prepare(job, hindsight, None))?;
-    let run = simulate::simulate::<Node>(job.setup, &shared, workload)?;
+    let run = start_simulation(job.setup, &shared, workload, None).complete()?;
     report(job, &shared, run)
 }
 
@@ -79,7 +79,7 @@ fn trace(job: &Job<'_>, hindsight: &Hindsight, selection: TraceSelection) -> Res
     await_triggered_faults(job.setup, &shared, || prepare(job, hindsight, None))?;
     let describe = |calls: &[_]| describe_operations(shared.options.workload, calls);
     let recorded = with_room_for_logs(&selection);
-    let (run, mut trace) = simulate::trace::<Node>(job.setup, &shared, workload, recorded, describe)?;
+    let (run, mut trace) = start_simulation(job.setup, &shared, workload, Some(recorded)).complete_trace(describe)?;
     let mut report = report(job, &shared, run)?;
     if let Some(journal) = &shared.state.borrow().journal {
         report.evidence = journal.to_evidence(&shared.options, &report.outcome);

@@ -24,8 +24,8 @@ use std::hash::{Hash, Hasher};
 
 pub(crate) type Ctx<'a> = Context<'a, Node>;
 
-/// The engine would find a loop of events without delay only after minutes.
-const OWN_EVENTS_MAX: u64 = 50_000;
+/// The engine would find a loop of messages without delay only after minutes.
+const OWN_MESSAGES_MAX: u64 = 50_000;
 
 /// The draws that travel with an event, so that most choices need no question.
 const DRAWS_AHEAD: usize = 6;
@@ -120,12 +120,13 @@ impl Node {
         let session = ctx.options();
         let Some(instance) = self.instance.as_ref().filter(|_| !session.has_failed()) else { return };
         let (previous_time, ..) = session.event.replace((ctx.true_time(), ctx.node(), handler));
-        let is_own = event == Command::Timer || (event == Command::Message && *argument == Value::Int(ctx.node().0.into()));
-        let own_count = if previous_time == ctx.true_time() { session.own_event_count.get() + u64::from(is_own) } else { 0 };
-        session.own_event_count.set(own_count);
-        if own_count > OWN_EVENTS_MAX + SLOTS as u64 * u64::from(ctx.nodes()) && !session.is_search() {
-            session
-                .refuse("time stands still: timers of 0 seconds, or messages of a node to itself, follow each other without end");
+        let is_own = event == Command::Message && *argument == Value::Int(ctx.node().0.into());
+        // A loop with a timer ends as a storm, which names the timer.
+        let is_same_loop = previous_time == ctx.true_time() && event != Command::Timer;
+        let own_count = if is_same_loop { session.own_message_count.get() + u64::from(is_own) } else { 0 };
+        session.own_message_count.set(own_count);
+        if own_count > OWN_MESSAGES_MAX + SLOTS as u64 * u64::from(ctx.nodes()) && !session.is_search() {
+            session.refuse("time stands still: messages of a node to itself follow each other without end");
         }
         update_neighbours(ctx);
         let mut effects = session.request(event, instance.id, ctx.node(), &inputs(ctx), argument, body);

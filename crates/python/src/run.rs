@@ -11,7 +11,7 @@ use crate::session::{Channel, Mode, Shared};
 use crate::worker::Access;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
-use quorate_engine::internal::{HasAdditions, HeadlineWaits, Unseen, end_storms};
+use quorate_engine::internal::{HasAdditions, HeadlineWaits, TimerStormLimits, Unseen, end_storms, end_timer_storms};
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
@@ -341,6 +341,7 @@ pub(crate) fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver:
     let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job)?;
     run.is_quiescent = session.class.description.is_quiescent == Some(true);
     end_storms(&mut run, STORM_QUEUE_MAX);
+    end_timer_storms(&mut run, TimerStormLimits::HOSTED);
     configure(&session);
     driver(ErasedJob::new::<Node>(run, &session, workload), &Job { setup: &setup, ..*job }, &session)
 }

@@ -115,8 +115,8 @@ pub(crate) struct Session {
     /// For each node, the neighbours that the worker knows. Empty while all nodes have all others.
     pub(crate) neighbours: RefCell<ChunkMap<NodeId, Vec<NodeId>>>,
     pub(crate) state_count: Cell<u32>,
-    /// The timers and the messages of nodes to themselves at the time of the latest event.
-    pub(crate) own_event_count: Cell<u64>,
+    /// The messages of nodes to themselves at the time of the latest event, since the last timer.
+    pub(crate) own_message_count: Cell<u64>,
     /// When the eventual property with an index began or ceased to hold.
     pub(crate) property_changes: RefCell<Vec<(Time, usize, bool)>>,
     seed: u64,
@@ -218,7 +218,7 @@ impl Options for Shared {
             updates: RefCell::default(),
             neighbours: RefCell::default(),
             state_count: Cell::new(0),
-            own_event_count: Cell::new(0),
+            own_message_count: Cell::new(0),
             property_changes: RefCell::default(),
             seed: job.setup.seed,
             settings: [

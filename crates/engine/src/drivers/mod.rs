@@ -9,6 +9,7 @@ mod run;
 pub mod simulate;
 pub(crate) mod stepper;
 pub(crate) mod storm;
+pub(crate) mod timer_storm;
 
 use crate::actor::Actor;
 use crate::id::NodeId;

@@ -2,7 +2,8 @@
 
 use super::livelock::{EVENTS_PER_LIVELOCK_CHECK, LivelockDetector};
 pub use super::run::{HistoryEntry, Run, history};
-use super::storm::{Census, ENTRIES_PER_STORM_CHECK, Storm, StormDetector};
+use super::storm::{Census, ENTRIES_PER_STORM_CHECK, StormDetector};
+use super::timer_storm::{Firing, HandledEntry, Progress, TimerStorm, TimerStormDetector};
 use crate::actor::{Actor, Message};
 use crate::additions::CutShort;
 use crate::additions::{HasAdditions, OutcomeAdditions};
@@ -64,7 +65,7 @@ pub struct Simulation<A: Actor, O: Observer> {
     converged_at: Option<(Time, u64)>,
     /// The events so far, if they are recorded for a replay.
     steps: Option<Vec<Step>>,
-    storm: Option<Storm>,
+    storm: Option<CutShort>,
 }
 
 /// A handled event, recorded for replay.
@@ -147,9 +148,14 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         let mut livelock_detector = LivelockDetector::default();
         let run = &self.world.run;
         let mut storm_detector = StormDetector::new(run.nodes, run.duration, run.storm_queue_max);
+        let mut timer_detector = TimerStormDetector::new(run.nodes, run.duration, run.timer_storm_limits);
         while self.stop_reason.is_none() && self.world.events < limit {
             let until_check = ENTRIES_PER_STORM_CHECK - popped_count % ENTRIES_PER_STORM_CHECK;
-            let popped = self.process_entries(until_check.min(limit - self.world.events));
+            let count = until_check.min(limit - self.world.events);
+            let popped = match timer_detector.is_following() {
+                true => self.follow_entries(count, popped_count, &mut timer_detector),
+                false => self.process_entries(count),
+            };
             popped_count += popped;
             if self.world.error.is_some() {
                 break;
@@ -160,7 +166,9 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
             if storm_detector.wants_census(self.world.schedule.len()) {
                 self.look_for_storm(&mut storm_detector);
             }
-            if popped_count.is_multiple_of(EVENTS_PER_LIVELOCK_CHECK) {
+            timer_detector.check_pace(self.progress(popped_count));
+            // Unlike a livelock, a storm names its timer.
+            if popped_count.is_multiple_of(EVENTS_PER_LIVELOCK_CHECK) && !timer_detector.has_chain() {
                 let system_size = self.world.nodes.len() + self.world.schedule.len();
                 if let Err(livelock) = livelock_detector.check(self.world.now, system_size) {
                     self.world.fail(livelock);
@@ -177,11 +185,51 @@ impl<A: Actor, O: Observer> Simulation<A, O> {
         world.schedule.visit_messages(&|number| world.relayed_message(number), &mut |message, chain| {
             census.add(message.kind(), chain.depth(), &|| message.wire_digest());
         });
-        self.storm = detector.judge(census, &|kind| A::message_kinds(&world.options)[kind].name);
-        if self.storm.is_some() {
-            // The released reasons have none that fits.
-            self.stop_reason = Some(StopReason::Duration);
+        if let Some(storm) = detector.judge(census, &|kind| A::message_kinds(&world.options)[kind].name) {
+            self.stop_at_storm(CutShort::Storm(storm));
         }
+    }
+
+    fn stop_at_storm(&mut self, storm: CutShort) {
+        self.storm = Some(storm);
+        // The released reasons have none that fits.
+        self.stop_reason = Some(StopReason::Duration);
+    }
+
+    fn progress(&self, popped_count: u64) -> Progress {
+        Progress {
+            at: self.world.now,
+            scheduled_count: popped_count + self.world.schedule.len() as u64,
+            operation_count: self.world.operations.outcomes.len() as u64,
+        }
+    }
+
+    /// Like [`Self::process_entries`], but shows each entry to the detector. The run has popped `popped_count` entries before.
+    #[cold]
+    #[inline(never)]
+    fn follow_entries(&mut self, count: u64, popped_count: u64, detector: &mut TimerStormDetector) -> u64 {
+        let mut popped = 0;
+        while popped < count && self.stop_reason.is_none() {
+            let (key, node, timer) = match self.world.schedule.peek() {
+                Some((key, node, timer)) if key.time() < self.world.timeline.horizon() => (key, node, timer),
+                _ => return popped + self.process_entries(1),
+            };
+            // A client is no node.
+            let next_sequence = |world: &World<A, O, _>| world.nodes.get(node.index()).map_or(0, |node| node.next_sequence);
+            let (first_sequence, events_before) = (next_sequence(&self.world), self.world.events);
+            popped += self.process_entries(1);
+            let entry = HandledEntry {
+                source: (NodeId(self.world.ranks.id(key.rank())), key.sequence()),
+                node,
+                fired_timer: timer.filter(|_| self.world.events > events_before),
+                sequences: first_sequence..next_sequence(&self.world),
+            };
+            if let Some(Firing { node, timer, delay }) = detector.follow(entry, self.progress(popped_count + popped)) {
+                let timer = A::timer_name(&self.world.options, node, timer.into());
+                self.stop_at_storm(CutShort::TimerStorm(TimerStorm { node, timer, delay }));
+            }
+        }
+        popped
     }
 
     /// The main loop. Pops up to `count` queue entries and returns how many it popped. Returns early if the run may have ended.
@@ -478,11 +526,7 @@ impl<A: Actor> Simulation<A, Ledger> {
             retried_delays: std::mem::take(&mut world.operations.retried_delays),
             omissions: Vec::new(),
             bounding_option: None,
-            cut_short: self.storm.take().map(CutShort::Storm).or(world
-                .observations
-                .counters
-                .exhaustion
-                .map(CutShort::Exhaustion)),
+            cut_short: self.storm.take().or(world.observations.counters.exhaustion.map(CutShort::Exhaustion)),
             observations: std::mem::take(&mut world.observations),
             former_targets,
             faults: std::mem::take(&mut world.fault_log).finish(world.run.nodes, absent, links),

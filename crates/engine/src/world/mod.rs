@@ -232,7 +232,7 @@ pub(crate) struct Node<A: Actor, O: Observer> {
     pub(crate) actor: A,
     pub(crate) timers: <A::Timer as Timer>::Slots,
     /// The next sequence number for a message or timer. Always even: the following odd number is reserved for a duplicate.
-    next_sequence: u32,
+    pub(crate) next_sequence: u32,
     /// The number of messages sent to other replicas. Also indexes the random draws for links.
     pub(crate) sent: u32,
     /// The number of messages received from other replicas.

@@ -3,11 +3,11 @@
 use super::Test;
 use crate::abort::Abort;
 use crate::cluster::Shared;
-use crate::node::Node;
+use crate::node::start_simulation;
 use crate::workloads::Request;
 use quorate_engine::fault::{Fault, absent_at_start};
 use quorate_engine::setup::{Setup, Workload};
-use quorate_engine::{NodeId, Time, simulate};
+use quorate_engine::{NodeId, Time};
 use std::cmp::Reverse;
 use std::rc::Rc;
 
@@ -63,7 +63,7 @@ pub(crate) fn await_triggered_faults(
     for test in trial.state.borrow_mut().tests.iter_mut().filter(|test| test.after_faults.is_some()) {
         test.start = u64::MAX;
     }
-    let outcome = simulate::simulate::<Node>(setup, &trial, workload)?.outcome;
+    let outcome = start_simulation(setup, &trial, workload, None).complete()?.outcome;
     for test in tests.iter_mut().filter(|test| test.after_faults.is_some()) {
         test.schedule(setup, outcome.faults().changes(), outcome.faults().calm_since());
     }

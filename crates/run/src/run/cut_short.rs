@@ -3,7 +3,8 @@
 use super::reruns::is_final_violation;
 use crate::expect::checks::{CUT_SHORT, NO_OVERFLOW, NO_STORM};
 use crate::numbers::{format_count, format_seconds};
-use quorate_engine::internal::{CutShort, Exhaustion, HasAdditions};
+use quorate_engine::internal::{CutShort, Exhaustion, HasAdditions, TimerStorm};
+use quorate_engine::time::format_duration;
 use quorate_harness::judge::Finding;
 use quorate_harness::registry::Report;
 
@@ -17,6 +18,7 @@ pub(super) fn judge(report: &mut Report) {
             NO_STORM,
             ", and they still multiply. Let a node relay a message only if it is new, to fewer nodes, or for fewer hops",
         ),
+        CutShort::TimerStorm(_) => (NO_STORM, ", so that time hardly moves. Give it a longer delay"),
         CutShort::Exhaustion(_) => (NO_OVERFLOW, ". Shorten the run, or inject fewer faults"),
     };
     let reason = format!("at {}, {}{remedy}", format_seconds(report.outcome.ended.seconds()), describe(cause));
@@ -32,6 +34,9 @@ pub(super) fn judge(report: &mut Report) {
 pub(super) fn describe(cause: &CutShort) -> String {
     match cause {
         CutShort::Storm(storm) => format!("{} messages of the kind {} are in flight", format_count(storm.count), storm.kind),
+        CutShort::TimerStorm(TimerStorm { node, timer, delay }) => {
+            format!("the timer {timer} of {node} fires again and again with a delay of {}", format_duration(*delay))
+        }
         CutShort::Exhaustion(Exhaustion { node, counter }) => format!("{node} has used up its {counter}"),
     }
 }
@@ -39,6 +44,7 @@ pub(super) fn describe(cause: &CutShort) -> String {
 pub(super) fn name(cause: &CutShort) -> &'static str {
     match cause {
         CutShort::Storm(_) => "storm of messages",
+        CutShort::TimerStorm(_) => "storm of timers",
         CutShort::Exhaustion(_) => "counter used up",
     }
 }
