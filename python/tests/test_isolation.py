@@ -266,6 +266,34 @@ RELAY = """
 """
 
 
+class Hangs(InFolder):
+    def setUp(self) -> None:
+        super().setUp()
+        source = """
+            class Node(Actor):
+                offers, handler_limit = "register", 0.2
+                def on_request(self, ctx, request):
+                    if ctx.choose(3) == 0: sum(range(10**15))
+                    ctx.reply(request)
+        """
+        self.write(source, workload={"updates": {"at": "0s", "from": 0}})
+
+    def seeds_of(self, *flags: str, status: int = 1) -> int:
+        return int(json.loads(self.call("check", "--format=json", *flags, status=status))["files"][0]["seeds"])
+
+    def test_the_first_hang_ends_a_fixed_sample(self) -> None:
+        count = self.seeds_of("--all", "--threads=1")
+        self.assertLess(count, 20)
+        output = self.call("run", "--seeds=20", "--threads=4", "--out=result", status=1)
+        self.assertIn(f"a hang stopped the runs after {count} of 20 seeds", output)
+        self.assertEqual(len(os.listdir(self.folder / "result" / "histories")), count)
+
+    def test_only_a_rate_of_that_check_tolerates_a_hang(self) -> None:
+        count = self.seeds_of("--all", "--set=expect.some=rate(no-exceptions) >= 10%")
+        tolerant = ["--all", f"--seeds={count + 1}", "--set=expect.some=rate(handlers-return) >= 100%"]
+        self.assertEqual(self.seeds_of(*tolerant), count + 1)
+
+
 class Storms(InFolder):
     def test_a_storm_is_undecided_and_names_its_kind(self) -> None:
         expect = {"few": "messages.total < 1000000000", "mean": "mean(messages.total) < 1"}
@@ -286,6 +314,17 @@ class Storms(InFolder):
         report = self.report()
         self.assertEqual((report["verdict"], report["ended"]["because"]), ("undecided", "storm of messages"))
         self.assertLess(report["ended"]["events"], 100_000)
+
+    def test_a_storm_of_timers_names_the_timer_of_the_class(self) -> None:
+        source = """
+            class Node(Actor):
+                def on_start(self, ctx): ctx.set_timer("slow", 1.0); ctx.set_timer("poll", 0)
+                def on_timer(self, ctx, timer): ctx.send(ctx.node, 0)
+                def on_message(self, ctx, sender, message: int): ctx.set_timer("poll", 0)
+        """
+        # In a run this short, a storm takes few events.
+        self.write(source, nodes=1, duration="1ns")
+        self.assertIn("the timer poll of n0 fires again and again with a delay of 0s", self.call("run", status=3))
 
     def test_a_flood_with_a_hop_count_ends_by_itself(self) -> None:
         self.write(RELAY.format(hops=4, step=1), nodes=11)

@@ -26,6 +26,9 @@ const REMEDY: &str = "install Python 3.10 or later, or set QUORATE_PYTHON to its
 
 pub(crate) const IMPORT_LIMIT: Duration = Duration::from_secs(60);
 
+/// A busy machine can delay any handler by a fraction of this.
+const PROVISIONAL_LIMIT_MIN: Duration = Duration::from_secs(1);
+
 /// Why a class cannot be used.
 #[derive(Debug)]
 pub enum LoadError {
@@ -48,6 +51,8 @@ pub(crate) struct Class {
     pub(crate) variables: &'static [StateVariable],
     /// Whether a run has compared two workers.
     pub(crate) is_compared: AtomicBool,
+    /// Whether a run that validates a scenario has met the [`Class::provisional_limit`]. Further ones then call no handler.
+    pub(crate) has_slow_trial: AtomicBool,
     pub(crate) source: Source,
     /// `None` if its Python cannot be embedded.
     pub(crate) installation: Option<Installation>,
@@ -213,6 +218,7 @@ impl Class {
             variables: crate::state::variables(description).leak(),
             fault_model: description.fault_model()?,
             is_compared: AtomicBool::new(false),
+            has_slow_trial: AtomicBool::new(false),
             source,
             installation,
             embedded: Mutex::default(),
@@ -224,6 +230,12 @@ impl Class {
 
     pub(crate) fn handler_limit(&self) -> Duration {
         Duration::from_secs_f64(self.description.handler_limit)
+    }
+
+    /// The limit in a run that blames no handler: one that validates the scenario, or an embedded one. An ordinary run follows, and
+    /// waits for the whole limit.
+    pub(crate) fn provisional_limit(&self) -> Duration {
+        (self.handler_limit() / 10).max(PROVISIONAL_LIMIT_MIN).min(self.handler_limit())
     }
 
     /// Only the first run of a scenario with a seed prints and writes files. A run that is not measured, such as the one that

@@ -203,6 +203,8 @@ impl Options for Shared {
         let regions = job.setup.settings().regions.iter();
         let regions = regions.flat_map(|(name, nodes)| nodes.iter().map(|node| (Value::Int(node.0.into()), Value::text(name))));
         let operations = Operations::of_job(job, class.protocol.options)?;
+        let is_trial = job.setup.duration <= 1;
+        let has_failed = is_trial && class.has_slow_trial.load(Ordering::Relaxed);
         Ok(Shared(Rc::new(Session {
             class,
             nodes: job.setup.nodes,
@@ -227,10 +229,10 @@ impl Options for Shared {
                 Value::Dict(roles.collect()),
                 Value::Dict(regions.collect()),
             ],
-            is_trial: job.setup.duration <= 1,
+            is_trial,
             access: Cell::new(Access::Rehearse),
             channel: OnceCell::new(),
-            link: RefCell::default(),
+            link: RefCell::new(Link { has_failed, ..Link::default() }),
             notices: RefCell::default(),
             known_replies: RefCell::default(),
         })))
@@ -318,10 +320,13 @@ impl Session {
             Err(LoadError::Machine(problem)) => Abort::Machine(problem).raise(),
         };
         let is_compared = !self.is_search() && !self.is_trial && !self.class.is_compared.swap(true, Ordering::Relaxed);
-        let worker = Some(started(self.class.take_worker(self.access.get())));
+        let worker = started(self.class.take_worker(self.access.get()));
+        if self.is_trial {
+            worker.set_limit(self.class.provisional_limit());
+        }
         let shadow = is_compared
             .then(|| (started(self.class.start_worker(true, Access::Repeat)), COMPARED_REQUESTS + u64::from(self.nodes)));
-        self.link.replace(Link { worker, shadow, ..Link::default() });
+        self.link.replace(Link { worker: Some(worker), shadow, ..Link::default() });
         is_compared
     }
 
@@ -399,6 +404,7 @@ impl Session {
             })),
             Err(Silence::Ended(status)) => Err(Effect::Raised(format!("Python ended in {handler} with {status}"))),
             Err(Silence::TimedOut) => {
+                self.class.has_slow_trial.fetch_or(self.is_trial, Ordering::Relaxed);
                 let limit = format_duration(self.class.handler_limit().as_nanos() as u64);
                 let remedy = "a handler cannot wait: set a timer, or raise the class's handler_limit if it is only slow";
                 Err(Effect::Violated(

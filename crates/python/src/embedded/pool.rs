@@ -137,7 +137,9 @@ fn start(class: &Class) -> Result<Worker, String> {
     if own.conditions != installation.conditions {
         return Err("the interpreter has other flags, limits or rights than its library would have".to_string());
     }
-    class.import_again(worker).map_err(|(LoadError::Class(problem) | LoadError::Machine(problem))| problem)
+    let worker = class.import_again(worker).map_err(|(LoadError::Class(problem) | LoadError::Machine(problem))| problem)?;
+    worker.set_limit(class.provisional_limit());
+    Ok(worker)
 }
 
 fn remember(worker: &Worker) -> Result<(), String> {

@@ -59,7 +59,7 @@ impl Stream {
     pub(super) fn exchange(&mut self, request: &[u8]) -> Result<Vec<Effect>, String> {
         let unsent = std::mem::take(&mut self.unsent);
         let frame = self.worker.exchange(if self.is_finished { request } else { &unsent }).map_err(|silence| match silence {
-            Silence::TimedOut => "a handler does not return".to_string(),
+            Silence::TimedOut => "a handler is slow, or does not return".to_string(),
             Silence::Ended(status) => format!("Python ends with {status}"),
         })?;
         let reply = match frame {

@@ -1,5 +1,6 @@
 //! Judges the checks that a scenario expects, or that a measure names, although the protocol does not promise them.
 
+use super::hangs::has_report_hung;
 use super::repairs::describe_outage;
 use super::{answered, back_to_normal};
 use super::{has_expectation_on, reruns, run_protocol};
@@ -21,6 +22,7 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
     for check in plan.expectations.iter().filter_map(|expectation| expectation.claim.check()) {
         let outcome = &report.outcome;
         let finding = match report.finding(check) {
+            Some(finding) if finding.status == Status::NotJudged && has_report_hung(report) => continue,
             Some(finding) => decide(plan, job, finding, outcome),
             None if check == CONVERGES.name => check_published_convergence(&outcome.convergence),
             None if check == ANSWERED.name => answered::judge(plan, job, outcome),
@@ -99,10 +101,12 @@ fn name_obstacle(finding: Finding, outcome: &Outcome) -> Finding {
 /// Returns 1 if the check holds and 0 if it is violated, as an expectation on it would find. The report keeps its verdicts: unlike
 /// an expectation, a measure does not make a violation fail the run.
 pub(super) fn measure(plan: &Plan, job: &Job<'_>, report: &mut Report, name: &'static str) -> Option<f64> {
-    let mut finding = report.finding(name).or_else(|| judge_on_request(plan, job, name, &report.outcome));
+    let may_repeat = !has_report_hung(report);
+    let on_request = || may_repeat.then(|| judge_on_request(plan, job, name, &report.outcome)).flatten();
+    let mut finding = report.finding(name).or_else(on_request);
     let is_decided =
         |finding: &Finding| matches!(finding.status, Status::Held | Status::Violated | Status::Undecided | Status::TooShort);
-    if !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
+    if may_repeat && !finding.as_ref().is_some_and(is_decided) && !has_expectation_on(plan, name) {
         let expectation = Expectation { name: name.to_string(), text: name.to_string(), claim: Claim::Check(name) };
         let plan = Plan { expectations: vec![expectation], ..plan.clone() };
         let (checks, findings) = (report.checks.clone(), report.outcome.findings().to_vec());

@@ -20,6 +20,7 @@ mod expected_checks;
 mod explanation;
 pub mod faults;
 mod goodput;
+pub mod hangs;
 pub mod headlines;
 pub mod launcher;
 pub mod logged;
@@ -269,10 +270,13 @@ fn measure_run<'p>(
     let mut report = run_with_checks(plan, &job, run)?;
     withdraw_checks_if_off(&job, &mut report);
     expected_checks::skip_pending_deadlines(plan, &mut report);
-    reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
-    reruns::withdraw_premature_violations(plan, &job, &mut report);
-    expected_checks::judge_by_repeating(plan, &job, &mut report);
-    meter_final_window(plan, &job, &mut report)?;
+    // These repeat the run.
+    if !hangs::has_report_hung(&report) {
+        reruns::excuse_violations_that_await_repairs(plan, &job, &mut report);
+        reruns::withdraw_premature_violations(plan, &job, &mut report);
+        expected_checks::judge_by_repeating(plan, &job, &mut report);
+        meter_final_window(plan, &job, &mut report)?;
+    }
     let history =
         report.history.take().map(|history| History { source: format!("quorate, {}, seed {seed}", plan.name), ..history });
     let metrics = measure::metrics(plan, &setup, &report.outcome, &report.metrics, wanted);

@@ -1,6 +1,7 @@
 //! Sequential testing: collects runs in seed order until every expectation is decided or the budget is spent. The report covers
 //! exactly those runs, so it does not depend on how far parallel workers had run ahead.
 
+use super::hangs::is_fatal_hang;
 use super::multi_run::has_only_rate_expectations;
 use super::{MultiRunReport, SeedResult, summarise};
 use crate::expect::checks::NO_STORM;
@@ -17,15 +18,17 @@ const EXTENSION_FACTOR_MAX: u64 = 16;
 /// Decides when a plan has had enough runs. It keeps no results.
 #[derive(Debug)]
 pub struct StoppingTest<'p> {
+    plan: &'p Plan,
     tests: Vec<SequentialTest<'p>>,
     runs: u64,
     budget: u64,
     /// Disables early stopping: the whole budget is run and then tested once.
     is_fixed_sample: bool,
-    /// One certain failure decides the points, and a handler that hangs would take its time limit in each further run.
-    has_points: bool,
+    /// One certain failure decides the points.
     has_lost_points: bool,
-    /// After a storm of messages, the scenario cannot hold, and each further storm would take long.
+    /// A hang ends even a fixed sample, because each further one would take its whole time limit.
+    has_hung: bool,
+    /// After a storm, the scenario cannot hold, and each further storm would take long.
     has_storm: bool,
 }
 
@@ -33,15 +36,7 @@ impl<'p> StoppingTest<'p> {
     /// `budget` is the maximum number of runs, at least 1. `is_fixed_sample` disables early stopping.
     pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> StoppingTest<'p> {
         let tests = plan.expectations.iter().map(|expectation| SequentialTest::new(expectation, budget)).collect();
-        StoppingTest {
-            tests,
-            runs: 0,
-            budget,
-            is_fixed_sample,
-            has_points: plan.additions().points > 0,
-            has_lost_points: false,
-            has_storm: false,
-        }
+        StoppingTest { plan, tests, runs: 0, budget, is_fixed_sample, has_hung: false, has_lost_points: false, has_storm: false }
     }
 
     /// The maximum number of runs.
@@ -58,6 +53,7 @@ impl<'p> StoppingTest<'p> {
             || may_stop_early && self.tests.iter().all(SequentialTest::can_stop)
             || self.has_lost_points
             || self.has_storm
+            || self.has_hung
     }
 
     /// Doubles the budget if its runs have not failed, but a statistic is close to its bound. Returns whether it did. The caller must
@@ -83,7 +79,8 @@ impl<'p> StoppingTest<'p> {
 
     /// The rule by which the runs must be summarised. The whole budget is judged as a fixed sample, like `quorate run --seeds`.
     pub fn rule(&self) -> StoppingRule {
-        if self.is_fixed_sample || self.runs >= self.budget {
+        // After a hang, the remaining seeds could still have changed the verdict on a statistic.
+        if self.is_fixed_sample || self.runs >= self.budget || self.has_hung {
             StoppingRule::FixedSample
         } else {
             StoppingRule::Sequential { budget: self.budget }
@@ -105,7 +102,8 @@ pub impl<'p> StoppingTest<'p> {
         self.tests.iter_mut().for_each(|test| test.add_run(run));
         self.runs += 1;
         self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
-        if self.has_points && !self.is_fixed_sample {
+        self.has_hung |= is_fatal_hang(self.plan, run);
+        if self.plan.additions().points > 0 && !self.is_fixed_sample {
             let is_violated =
                 |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
             self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)
@@ -117,7 +115,6 @@ pub impl<'p> StoppingTest<'p> {
 /// A [`StoppingTest`] that keeps every result in memory. For many seeds, use the test with a [`super::RunAccumulator`] instead.
 #[derive(Debug)]
 pub struct SequentialRuns<'p> {
-    plan: &'p Plan,
     test: StoppingTest<'p>,
     runs: Vec<SeedResult>,
 }
@@ -125,7 +122,7 @@ pub struct SequentialRuns<'p> {
 impl<'p> SequentialRuns<'p> {
     /// Takes the arguments of [`StoppingTest::new`].
     pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> SequentialRuns<'p> {
-        SequentialRuns { plan, test: StoppingTest::new(plan, budget, is_fixed_sample), runs: Vec::new() }
+        SequentialRuns { test: StoppingTest::new(plan, budget, is_fixed_sample), runs: Vec::new() }
     }
 
     /// Whether no more runs are needed.
@@ -144,6 +141,6 @@ impl<'p> SequentialRuns<'p> {
     /// # Panics
     /// If there are no runs.
     pub fn finish(self) -> (MultiRunReport<'p>, Vec<SeedResult>) {
-        (summarise(self.plan, &self.runs, self.test.rule()), self.runs)
+        (summarise(self.test.plan, &self.runs, self.test.rule()), self.runs)
     }
 }

@@ -24,7 +24,7 @@ pub const BACK_TO_NORMAL: CheckInfo = CheckInfo::new(
 /// A scenario can expect these of any protocol. They depend on time, and no protocol promises them.
 pub const SHARED: [CheckInfo; 2] = [ANSWERED, BACK_TO_NORMAL];
 
-/// Only a run that a storm of messages has ended has this check, which is then undecided.
+/// Only a run that a storm of messages or timers has ended has this check, which is then undecided.
 pub const NO_STORM: &str = "no-storm";
 /// Likewise, if a node has used up a counter.
 pub const NO_OVERFLOW: &str = "no-overflow";
@@ -36,9 +36,12 @@ pub fn is_cut_short(run: &impl RunResults) -> bool {
     [NO_STORM, NO_OVERFLOW].iter().any(|check| run.check(check).is_some())
 }
 
+/// The checks that a hang violates.
+pub const HANG_CHECKS: [&str; 2] = [HANDLERS_RETURN, YIELDS];
+
 /// Whether the user's code ran into its limit of real time. Each further such run would take as long.
 pub fn has_hung(run: &impl RunResults) -> bool {
-    [HANDLERS_RETURN, YIELDS].iter().any(|check| matches!(run.check(check), Some(Verdict::Violation(_))))
+    HANG_CHECKS.iter().any(|check| matches!(run.check(check), Some(Verdict::Violation(_))))
 }
 
 /// The name of the check of an assertion.

@@ -17,14 +17,31 @@ pub(crate) fn run_in_order<T: Send, E: Send>(
     count: u64,
     lead_per_thread: u64,
     run: impl Fn(u64) -> Result<T, E> + Sync,
+    consume: impl FnMut(T) -> Result<ControlFlow<()>, E> + Send,
+) -> Result<(), E> {
+    run_until(count, lead_per_thread, run, |_| false, consume)
+}
+
+/// Like [`run_in_order`], but ends with the first result that `is_last`. Once a job has one, no thread starts a later job, even
+/// while earlier ones still run.
+pub(crate) fn run_until<T: Send, E: Send>(
+    count: u64,
+    lead_per_thread: u64,
+    run: impl Fn(u64) -> Result<T, E> + Sync,
+    is_last: impl Fn(&T) -> bool + Sync,
     mut consume: impl FnMut(T) -> Result<ControlFlow<()>, E> + Send,
 ) -> Result<(), E> {
     assert!(lead_per_thread > 0, "each thread must be able to start a job");
     let thread_count = rayon::current_num_threads() as u64;
     let queue =
         Queue { started: 0, consumed: 0, end: count, running: 0, finished: ChunkMap::new(), consume: &mut consume, error: None };
-    let executor =
-        Executor { run: &run, thread_count, lead: lead_per_thread.saturating_mul(thread_count), queue: Mutex::new(queue) };
+    let executor = Executor {
+        run: &run,
+        is_last: &is_last,
+        thread_count,
+        lead: lead_per_thread.saturating_mul(thread_count),
+        queue: Mutex::new(queue),
+    };
     // If the other threads are busy, a stack of jobs would start the first one last, and it may make all others unnecessary.
     rayon::scope_fifo(|scope| executor.start_jobs(&mut executor.lock(), scope));
     executor.lock().error.take().map_or(Ok(()), Err)
@@ -53,6 +70,7 @@ pub(crate) fn stop_if(is_done: bool) -> ControlFlow<()> {
 
 struct Executor<'a, T, E> {
     run: &'a (dyn Fn(u64) -> Result<T, E> + Sync),
+    is_last: &'a (dyn Fn(&T) -> bool + Sync),
     thread_count: u64,
     lead: u64,
     queue: Mutex<Queue<'a, T, E>>,
@@ -90,8 +108,12 @@ impl<'a, T: Send, E: Send> Executor<'a, T, E> {
             self.lock().end = 0;
             resume_unwind(panic)
         });
+        let is_last = result.as_ref().map_or(true, self.is_last);
         let mut queue = self.lock();
         queue.running -= 1;
+        if is_last {
+            queue.end = queue.end.min(job + 1);
+        }
         queue.finish(job, result);
         self.start_jobs(&mut queue, scope);
     }
@@ -100,9 +122,6 @@ impl<'a, T: Send, E: Send> Executor<'a, T, E> {
 impl<T, E> Queue<'_, T, E> {
     /// Consumes the result if it is next, and then those that have waited for it.
     fn finish(&mut self, job: u64, result: Result<T, E>) {
-        if result.is_err() {
-            self.end = self.end.min(job + 1);
-        }
         if job != self.consumed {
             self.finished.insert(job, result);
             return;
@@ -144,6 +163,22 @@ mod tests {
             assert_eq!(on_threads(threads, || run_in_order(1_000, 16, failing, until_30)), Ok(()));
             assert_eq!(seen, Vec::from_iter(0..=30));
         }
+    }
+
+    #[test]
+    fn no_job_starts_after_a_last_result() {
+        let (started, mut seen) = (AtomicU64::new(0), Vec::new());
+        let run = |job: u64| {
+            started.fetch_add(1, Ordering::SeqCst);
+            Ok::<_, ()>(job)
+        };
+        let keep = |job| {
+            seen.push(job);
+            Ok(stop_if(false))
+        };
+        assert_eq!(on_threads(4, || run_until(1_000, 16, run, |_| true, keep)), Ok(()));
+        assert_eq!(seen, [0]);
+        assert_eq!(started.into_inner(), 4);
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Runs jobs on all cores, with a progress bar.
 
-use super::executor::{RESULTS_PER_THREAD, collect, run_in_order};
+use super::executor::{RESULTS_PER_THREAD, collect, run_until};
 use crate::terminal::CliError;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle, WeakProgressBar};
 use std::io::IsTerminal;
@@ -39,9 +39,21 @@ pub(crate) fn stream_jobs<T: Send>(
     run: impl Fn(u64) -> Result<T, CliError> + Sync,
     consume: impl FnMut(T) -> Result<ControlFlow<()>, CliError> + Send,
 ) -> Result<(), CliError> {
+    stream_jobs_until(threads, count, unit, run, |_| false, consume)
+}
+
+/// Like [`stream_jobs`], but ends with the first result that `is_last`, as [`run_until`] does.
+pub(crate) fn stream_jobs_until<T: Send>(
+    threads: Option<u16>,
+    count: u64,
+    unit: &str,
+    run: impl Fn(u64) -> Result<T, CliError> + Sync,
+    is_last: impl Fn(&T) -> bool + Send + Sync,
+    consume: impl FnMut(T) -> Result<ControlFlow<()>, CliError> + Send,
+) -> Result<(), CliError> {
     let progress = progress_bar(count, unit);
     let run = |job| run(job).inspect(|_| progress.inc(1));
-    thread_pool(threads)?.install(|| run_in_order(count, RESULTS_PER_THREAD, run, consume))
+    thread_pool(threads)?.install(|| run_until(count, RESULTS_PER_THREAD, run, is_last, consume))
 }
 
 /// Creates the worker threads: by default, one for each core.

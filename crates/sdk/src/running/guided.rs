@@ -5,7 +5,7 @@ use super::run::{run_command, run_one};
 use crate::built_in::version::with_commit;
 use crate::flags::{RunFlags, TableFormat};
 use crate::loading::ScenarioInput;
-use crate::resources::executor::{RESULTS_PER_THREAD, run_in_order, stop_if};
+use crate::resources::executor::{RESULTS_PER_THREAD, run_until};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, Format, Status, labelled_command, print_as, report_style};
 use quorate_lab::expect::VerdictStatus;
@@ -14,6 +14,7 @@ use quorate_lab::guide::{Guide, Trial};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::Verify;
 use quorate_lab::text::format_branches;
+use std::ops::ControlFlow;
 
 pub(crate) fn run_guided(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, budget: u32) -> Result<Status, CliError> {
     let mut guide = Guide::new(plan, flags.seed.unwrap_or(plan.seed), budget);
@@ -64,9 +65,9 @@ fn search(
         let mut results = Vec::new();
         let keep = |result| {
             results.push(result);
-            Ok(stop_if(results.last().is_some_and(TrialResult::has_failed)))
+            Ok(ControlFlow::Continue(()))
         };
-        pool.install(|| run_in_order(batch.len() as u64, RESULTS_PER_THREAD, run, keep))?;
+        pool.install(|| run_until(batch.len() as u64, RESULTS_PER_THREAD, run, TrialResult::has_failed, keep))?;
         batch.into_iter().zip(&results).for_each(|(trial, result)| guide.add_run(trial, result));
         if results.last().is_some_and(TrialResult::has_failed) {
             return Ok(());

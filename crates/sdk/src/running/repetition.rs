@@ -7,10 +7,10 @@ use quorate_engine::Time;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::internal::entry_of;
+use quorate_lab::internal::{HANG_CHECKS, entry_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{simulate, trace_seed};
-use quorate_program::{YIELDS, log_to_stderr};
+use quorate_program::log_to_stderr;
 use quorate_trace::divergence::first_difference;
 
 /// Whether the protocol is the user's own in Rust, or a library under an adapter. A class in Python checks its first run itself,
@@ -47,8 +47,9 @@ pub(crate) fn warn(doubt: Option<String>) {
 fn repeat(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
     const ATTEMPTS: usize = 3;
     log_to_stderr(&[]);
-    // Real processor time decides when an endless loop is cut off.
-    let is_stuck = |outcome: &Outcome| outcome.violations.iter().any(|violation| violation.broken.property == YIELDS.name);
+    // Real time decides when an endless loop is cut off.
+    let is_stuck =
+        |outcome: &Outcome| outcome.violations.iter().any(|violation| HANG_CHECKS.contains(&violation.broken.property));
     if simulate(plan, seed).is_ok_and(|outcome| outcome.digest == digest || is_stuck(&outcome)) {
         return None;
     }

@@ -16,7 +16,7 @@ use crate::files::write_file;
 use crate::flags::{RunFlags, TableFormat};
 use crate::loading::{ScenarioInput, programs};
 use crate::resources::executor::stop_if;
-use crate::resources::parallel::stream_jobs;
+use crate::resources::parallel::stream_jobs_until;
 use crate::resources::spill;
 use crate::terminal::{CliError, Status, json_text, labelled_command, print, print_to_stderr, report_style};
 use quorate_check::history::write;
@@ -26,7 +26,7 @@ use quorate_lab::expect::{RunResults, StoppingRule, VerdictStatus};
 use quorate_lab::guide::Guide;
 use quorate_lab::internal::DiagnosisTally;
 use quorate_lab::internal::entry_of;
-use quorate_lab::internal::{RunRow, RunSummary, row_of};
+use quorate_lab::internal::{RunRow, RunSummary, has_any_run_hung, has_hung, is_fatal_hang, row_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{
     MarkTally, Overloaded, ReportDetail, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate,
@@ -85,8 +85,8 @@ pub(crate) fn run_one(
     let plan = &*plan.for_seed(seed);
     let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Evidence)?;
     let history = take_history(&mut report);
-    let has_failed = report.verdict == VerdictStatus::Failed;
-    let doubt = has_failed.then(|| repetition::confirm_failure(plan, seed, report.outcome.digest)).flatten();
+    let needs_confirmation = report.verdict == VerdictStatus::Failed && !has_hung(&report);
+    let doubt = needs_confirmation.then(|| repetition::confirm_failure(plan, seed, report.outcome.digest)).flatten();
     // With many faults, the JSON takes longer than the run, and the text report does not need it.
     let document = LazyCell::new(|| {
         let mut document = report.to_json();
@@ -172,13 +172,14 @@ fn run_many(
     }
     unjudged_comparisons(plan).for_each(|(_, note)| print_to_stderr(&format!("note: {note}\n")));
     let finding = Finding::of(scenario);
+    let may_stop_early = flags.fail_fast || entry_of(plan).capabilities.has_outside_code;
     let run = |index: u64| {
         let seed = first_seed + index;
         let plan = &*plan.for_seed(seed);
         let mut report = run_seed(scenario, flags, plan, seed, ReportDetail::Metrics)?;
         let mut history = take_history(&mut report).filter(|_| out.is_some());
-        // Threads may run past the first failure, and those seeds must leave no file.
-        if let Some(out) = out.as_ref().filter(|_| !flags.fail_fast) {
+        // Threads may run past the first failure or hang, and those seeds must leave no file.
+        if let Some(out) = out.as_ref().filter(|_| !may_stop_early) {
             history.take().iter().try_for_each(|history| out.add_history(seed, history))?;
         }
         let reached = report.outcome.additions().observations.marks().to_vec();
@@ -206,16 +207,19 @@ fn run_many(
             results.add_run(&result).map_err(spill::error)?;
             Ok(stop_if(is_last))
         };
-    stream_jobs(flags.threads, seed_count.into(), "seeds", run, add_run)?;
+    stream_jobs_until(flags.threads, seed_count.into(), "seeds", run, |(row, ..)| is_fatal_hang(plan, row), add_run)?;
     let mut summary = results.summarise(StoppingRule::FixedSample).map_err(spill::error)?;
     (summary.marks, summary.diagnoses) = (marks, diagnoses);
     summary.drawn = all_drawn;
+    let has_hang = has_any_run_hung(&summary);
     if summary.seeds < u64::from(seed_count) {
-        print_to_stderr(&format!("note: --fail-fast stopped after {} of {seed_count} seeds\n", summary.seeds));
+        let cause = if flags.fail_fast { "--fail-fast stopped" } else { "a hang stopped the runs" };
+        print_to_stderr(&format!("note: {cause} after {} of {seed_count} seeds\n", summary.seeds));
     }
     let reproduction = Reproduction::of_report(&summary);
     let digest_of = |seed| results.digest_of(seed).map_err(spill::error);
     let doubt = match summary.verdict {
+        _ if has_hang => None,
         VerdictStatus::Failed => repetition::confirm_failure(plan, reproduction.seed, digest_of(reproduction.seed)?),
         _ => repetition::confirm_sample(plan, first_seed, digest_of(first_seed)?),
     };
@@ -322,7 +326,7 @@ fn run_seed<'p>(
     };
     let run = || run_seed_with_detail(plan, seed, verify, detail).map_err(|failure| scenario.run_error(seed, &failure));
     let report = run()?;
-    if flags.twice {
+    if flags.twice && !has_hung(&report) {
         let second_report = run()?;
         if report.to_json() != second_report.to_json() {
             return Err(CliError::System(format!(

@@ -1,13 +1,13 @@
 //! Runs many seeds on all cores, for a verdict, a figure or a search.
 
-use crate::resources::executor::{self, RESULTS_PER_THREAD, run_in_order, stop_if};
+use crate::resources::executor::{self, RESULTS_PER_THREAD, run_until, stop_if};
 use crate::resources::parallel::run_jobs;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
 use quorate_lab::expect::StoppingRule;
 use quorate_lab::internal::{
-    PlanRuns, RunRow, RunSummary, Runner, WantedMetrics, add_to_stopping_test, run_seed_row, run_seed_row_with,
+    PlanRuns, RunRow, RunSummary, Runner, WantedMetrics, add_to_stopping_test, is_fatal_hang, run_seed_row, run_seed_row_with,
 };
 
 use quorate_lab::plan::Plan;
@@ -72,7 +72,7 @@ pub(crate) fn run_seeds<'p>(
             runs.add_run(&run).map_err(spill::error)?;
             Ok(stop_if(is_last))
         };
-        run_in_order(budget - done, RESULTS_PER_THREAD, run, add_run)?;
+        run_until(budget - done, RESULTS_PER_THREAD, run, |run| is_fatal_hang(plan, run), add_run)?;
         let rule = if seeds == Seeds::Single { StoppingRule::SingleRun } else { stopping.rule() };
         let summary = runs.summarise(rule).map_err(spill::error)?;
         if seeds != Seeds::OfScenario || !stopping.extend_if_close(&summary) {
