@@ -116,6 +116,24 @@ fn operations_without_an_answer_rank_above_every_answer() {
 }
 
 #[test]
+fn operations_without_an_answer_meet_no_lower_bound() {
+    let unmet = ["op.latency >= 1s", "p99(op.latency) >= 1s", "not (op.latency_max < 1s)"];
+    check(RAFT, "run", &[PAUSE], &unmet.map(|claim| (claim, 3, "the answers miss the bound")));
+    check(RAFT, "run", &[PAUSE], &[("op.latency >= 5ms", 0, "")]);
+}
+
+#[test]
+fn operations_without_an_answer_meet_no_lower_bound_over_runs() {
+    let cases = [
+        ("mean(op.latency) >= 1s", 3, "the answers miss the bound"),
+        ("p99(op.latency) >= 1s", 3, "the answers miss the bound"),
+        ("rate(op.latency <= 1s) <= 90%", 1, ""),
+        ("mean(op.latency) >= 5ms", 0, ""),
+    ];
+    check(RAFT, "check --seeds 2", &[PAUSE], &cases);
+}
+
+#[test]
 fn a_refusal_by_a_dead_node_is_no_fast_answer() {
     let cases = [("op.latency_p50 <= 5ms", 1, ""), ("p50(op.latency) <= 5ms", 1, "")];
     check(RAFT, "run", &[], &cases);

@@ -283,7 +283,7 @@ impl Measure {
         match claim {
             Claim::Check(check) => run.reading_of_check(check),
             _ if claim.needs_several_runs() => Reading::Undefined,
-            _ if claim.metric().is_some_and(|metric| run.censoring(&metric.name).is_some()) => match claim.judge_run(run) {
+            _ if claim.metric().is_some_and(|metric| run.censoring(&metric.name).is_some()) => match claim.judge_by_rank(run) {
                 VerdictStatus::Undecided => Reading::Never(None),
                 status => Reading::Number((status == VerdictStatus::Held).into()),
             },

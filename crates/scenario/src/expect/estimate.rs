@@ -1,7 +1,7 @@
 //! Judges an expectation over several runs: estimates its statistic, rate or pooled quantile, and compares that with the bound.
 
 use super::format::{describe_interval, format_metric, format_number, format_value};
-use super::judge::{NO_ANSWERED_OPERATION, explain_unanswered};
+use super::judge::{ANSWERS_MISS_BOUND, NO_ANSWERED_OPERATION, explain_unanswered};
 use super::verdict::{ExpectationVerdict, StoppingRule, VerdictStatus};
 use super::{Comparator, Comparison, Estimator, MetricRef, Rigour, Statistic, Subject};
 use crate::methods::*;
@@ -45,7 +45,25 @@ impl Comparison {
         latencies: impl Iterator<Item = Cow<'r, Latencies>> + Clone,
         runs: u64,
     ) -> ExpectationVerdict {
-        let latencies = latencies.map(|run| Latencies::against_bound(run, self.bound));
+        let ranked = self.judge_quantile(quantile, latencies.clone().map(|run| Latencies::against_bound(run, self.bound)), runs);
+        let may_hold_by_rank = ranked.standing == VerdictStatus::Held && !self.comparator.is_upper_bound();
+        if !may_hold_by_rank || latencies.clone().all(|run| run.unserved().is_none()) {
+            return ranked;
+        }
+        let mut known = self.judge_quantile(quantile, latencies.map(|run| Latencies::known_against_bound(run, self.bound)), runs);
+        if known.standing == VerdictStatus::Failed {
+            known.standing = VerdictStatus::Undecided;
+            known.add_remark(ANSWERS_MISS_BOUND.to_string());
+        }
+        known
+    }
+
+    fn judge_quantile<'r>(
+        &self,
+        quantile: Quantile,
+        latencies: impl Iterator<Item = Cow<'r, Latencies>> + Clone,
+        runs: u64,
+    ) -> ExpectationVerdict {
         let merged = MergedLatencies::of(latencies.clone());
         let Some(value) = merged.all.quantile(quantile) else {
             return self.compare_with_bound(self.worst_value(), None, NO_ANSWERED_OPERATION.to_string(), Unit::Seconds);

@@ -66,19 +66,23 @@ impl Expectation {
 }
 
 impl Claim {
-    /// What a run adds to a statistic over runs: the value that it has shown, and the one that counts if its open waits go on.
-    /// `None` for any other claim.
+    /// What a run adds to a statistic over runs: the value that it has shown, and the one that counts if its open waits go on,
+    /// or if only its answers count. `None` for any other claim.
     pub fn contribution_of(&self, run: &impl RunResults) -> Option<[f64; 2]> {
         let Claim::Compare(comparison @ Comparison { subject: Subject::Statistic(..), .. }) = self else { return None };
         self.metric()?;
         let shown = comparison.value_of(run);
         let may_grow = comparison.censoring(run).is_some_and(|it| it.possible != it.certain && !comparison.accepts(it.possible));
-        Some([shown, if may_grow { comparison.worst_value() } else { shown }])
+        let of_answers = comparison.value_of_answers(run).filter(|value| comparison.badness(*value) > comparison.badness(shown));
+        Some([shown, if may_grow { comparison.worst_value() } else { of_answers.unwrap_or(shown) }])
     }
 
     /// Says which waits that never ended the run's value rests on.
     pub(super) fn explain_censoring(&self, run: &impl RunResults) -> Option<String> {
         let Claim::Compare(comparison) = self else { return None };
+        if comparison.holds_only_by_rank(run) {
+            return Some(ANSWERS_MISS_BOUND.to_string());
+        }
         let Some((_, scope)) = comparison.subject.pooled() else {
             return Some(run.censoring(&self.metric()?.name)?.explanation());
         };
@@ -88,8 +92,12 @@ impl Claim {
     /// Judges the condition of a rate with an upper bound. A run without the metric satisfies it, and so counts against the rate.
     /// Only a time that has no value is certainly not short.
     fn judge_as_harm(&self, run: &impl RunResults) -> VerdictStatus {
-        let status = self.judge_run(run);
+        let status = self.judge_by_rank(run);
         let Claim::Compare(comparison) = self else { return status };
+        // The run must not count for the rate merely because operations got no answer.
+        if status == VerdictStatus::Failed && comparison.value_of_answers(run).is_some_and(|value| comparison.accepts(value)) {
+            return VerdictStatus::Undecided;
+        }
         let is_measured_time =
             comparison.subject.unit() == Unit::Seconds && !self.metric().is_some_and(super::MetricRef::is_derived);
         let asks_for_short_time = is_measured_time && comparison.worst_value() == f64::INFINITY;
@@ -135,7 +143,7 @@ impl Claim {
                     condition.premature_reason(run).map_or_else(|| condition.describe_value(run), str::to_string)
                 }
                 Subject::EachRun(metric) | Subject::Statistic(_, metric) if !self.pools_latencies() => {
-                    match comparison.measured(run) {
+                    match comparison.described_value(run) {
                         Some(value) if metric.is_event_rate() => super::format_rate(value),
                         _ if metric.is_condition() => metric.describe_inputs(run),
                         Some(f64::INFINITY) => "never".to_string(),
@@ -146,7 +154,7 @@ impl Claim {
                         None => format!("this run has no {}, which counts as a failure", metric.name),
                     }
                 }
-                _ => match comparison.pooled_latency_of(run) {
+                _ => match comparison.described_value(run) {
                     Some(f64::INFINITY) => "never".to_string(),
                     Some(value) => format_value(value, Unit::Seconds),
                     None => NO_ANSWERED_OPERATION.to_string(),
@@ -160,6 +168,14 @@ impl Claim {
 pub impl Claim {
     /// Judges one run in isolation. A statistic reduces to the run's own value, and a rate fails if this run counts against it.
     fn judge_run(&self, run: &impl RunResults) -> VerdictStatus {
+        match self {
+            Claim::Compare(comparison) if comparison.holds_only_by_rank(run) => VerdictStatus::Undecided,
+            _ => self.judge_by_rank(run),
+        }
+    }
+
+    /// Like `judge_run`, but operations without an answer may also make a bound hold.
+    fn judge_by_rank(&self, run: &impl RunResults) -> VerdictStatus {
         match self {
             Claim::Check(name) => judge_check(name, run).0,
             // If the rate has an upper bound, the runs that satisfy the condition are the bad ones.
@@ -201,6 +217,15 @@ impl Comparison {
         }
     }
 
+    /// The value that explains the verdict on the run.
+    fn described_value(&self, run: &impl RunResults) -> Option<f64> {
+        if self.holds_only_by_rank(run) {
+            self.value_of_answers(run).filter(|value| value.is_finite())
+        } else {
+            self.measured(run)
+        }
+    }
+
     fn censoring(&self, run: &impl RunResults) -> Option<Censoring> {
         let (Subject::EachRun(metric) | Subject::Statistic(_, metric)) = &self.subject else { return None };
         run.censoring(&metric.name)
@@ -209,6 +234,27 @@ impl Comparison {
     /// Whether a wait that outlasted the run could still move the value across the bound.
     fn depends_on_open_wait(&self, run: &impl RunResults) -> bool {
         self.censoring(run).is_some_and(|censoring| self.accepts(censoring.certain) != self.accepts(censoring.possible))
+    }
+
+    /// The run's value without the operations that got no answer. `None` if it has no such operations.
+    fn value_of_answers(&self, run: &impl RunResults) -> Option<f64> {
+        let value = match self.subject.pooled() {
+            Some((quantile, scope)) => {
+                let latencies = scope.select(run.latencies());
+                latencies.unserved()?;
+                Latencies::known_against_bound(latencies, self.bound).quantile(quantile)
+            }
+            None => {
+                self.censoring(run).filter(|censoring| censoring.unanswered_count > 0)?;
+                run.metric(self.subject.name())
+            }
+        };
+        Some(value.unwrap_or(self.worst_value()))
+    }
+
+    /// Whether the run meets the bound only because operations without an answer rank above every answer.
+    fn holds_only_by_rank(&self, run: &impl RunResults) -> bool {
+        self.value_of_answers(run).is_some_and(|value| !self.accepts(value) && self.accepts(self.value_of(run)))
     }
 
     /// The run's own value of a quantile over operations.
@@ -245,6 +291,9 @@ pub(super) fn explain_unanswered(latencies: &Latencies) -> Option<String> {
     let censoring = Censoring { unanswered_count, operation_count, ..Censoring::open(f64::INFINITY, f64::INFINITY) };
     (unanswered_count > 0).then(|| censoring.explanation())
 }
+
+pub(super) const ANSWERS_MISS_BOUND: &str =
+    "the answers miss the bound, and operations without an answer cannot meet it for them";
 
 pub(super) const NO_ANSWERED_OPERATION: &str = "no operation was answered, which counts as a failure";
 

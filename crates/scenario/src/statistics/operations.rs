@@ -121,11 +121,22 @@ impl Latencies {
     /// The latencies that a bound judges. An operation without an answer is infinitely slow, and so is one in flight that has
     /// waited for longer than `bound_s`.
     pub fn against_bound(run: Cow<'_, Latencies>, bound_s: f64) -> Cow<'_, Latencies> {
-        let Some(Unserved { refused_while_down, abandoned_count, in_flight }) = run.unserved() else { return run };
+        let unanswered_count = run.unserved().map_or(0, |it| it.refused_while_down.count() + it.abandoned_count);
+        Latencies::with_infinite(run, bound_s, unanswered_count)
+    }
+
+    /// Like [`Latencies::against_bound`], but leaves out the operations that have ended without an answer.
+    pub(crate) fn known_against_bound(run: Cow<'_, Latencies>, bound_s: f64) -> Cow<'_, Latencies> {
+        Latencies::with_infinite(run, bound_s, 0)
+    }
+
+    /// The answers, and as infinitely slow the overdue operations and `unanswered_count` others.
+    fn with_infinite(run: Cow<'_, Latencies>, bound_s: f64, unanswered_count: u64) -> Cow<'_, Latencies> {
+        let Some(Unserved { refused_while_down, in_flight, .. }) = run.unserved() else { return run };
         let refused = ChunkMap::from_iter(refused_while_down.counts().map(|(max, count)| (bucket_end(max), count)));
         let answered = run.counts().map(|(max, count)| (max, count - refused.get(&bucket_end(max)).unwrap_or(&0)));
         let overdue_count: u64 = in_flight.counts().filter(|(wait, _)| seconds(*wait) > bound_s).map(|(_, count)| count).sum();
-        let unanswered = (NEVER, refused_while_down.count() + abandoned_count + overdue_count);
+        let unanswered = (NEVER, unanswered_count + overdue_count);
         Cow::Owned(Latencies::from_counts(answered.chain([unanswered]).filter(|(_, count)| *count > 0)))
     }
 
