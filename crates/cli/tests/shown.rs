@@ -177,6 +177,32 @@ fn a_quantile_of_the_latency_is_over_operations() {
 }
 
 #[test]
+fn the_extremes_of_a_latency_are_over_operations() {
+    let changes = ["workload.clients.timeout=10s", "faults=[{ at = '1s', for = '300ms', pause = 'all' }]"];
+    let cases = [
+        ("max(window.latency) <= 150ms", 1, ""),
+        ("max(window.latency, over = runs) <= 150ms", 0, ""),
+        ("min(window.latency) >= 15ms", 1, ""),
+        ("min(op.latency) >= 15ms", 1, ""),
+        ("min(op.latency, over = runs) >= 15ms", 0, ""),
+    ];
+    check(RAFT, "run", &changes, &cases);
+    check(RAFT, "run", &[PAUSE], &[("max(window.latency) / rtt <= 100", 1, "got no answer")]);
+}
+
+#[test]
+fn a_rank_of_a_scaled_latency_must_say_that_it_is_over_runs() {
+    for (claim, advice) in [
+        ("p99(op.latency / rtt) <= 15", "write p99(op.latency), and move the constants into the bound"),
+        ("max(2 * window.latency) <= 1s", "max(2 * window.latency, over = runs)"),
+    ] {
+        let output = folder(RAFT).run(&["run", "s.toml", "--set", &format!("expect.claim={claim}")]);
+        crate::common::check(&output, 2, &[advice]);
+    }
+    check(RAFT, "run", &[], &[("max(op.latency / rtt, over = runs) <= 15", 0, "")]);
+}
+
+#[test]
 fn an_open_gap_meets_no_upper_bound() {
     let late = ["faults=[{ at = '2200ms', crash = [0, 1] }]"];
     for gap in ["leader.longest_gap", "leader.total_gap", "availability.longest_gap", "writes.longest_gap * 1"] {

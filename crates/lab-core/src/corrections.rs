@@ -63,11 +63,13 @@ const CORRECTIONS: &[Correction] = &[
     },
     Correction {
         name: "latency-quantiles",
-        text: "the quantiles of op.latency and window.latency, and the maximum of the first, are over operations",
+        text: "the quantiles and extremes of op.latency and window.latency are over operations",
         after: [0, 1, 6],
         can_cause: |plan, change| {
-            let reads_longest = inputs(plan, change).iter().any(|name| name == "op.latency_max");
-            claim(plan, change).is_some_and(|claim| claim.pools_latencies() || reads_longest && !claim.binds_each_run())
+            let is_extreme =
+                |name: &String| name == "op.latency_max" || crate::metrics::EXTREME_LATENCIES.contains(&name.as_str());
+            let reads_extreme = inputs(plan, change).iter().any(is_extreme);
+            claim(plan, change).is_some_and(|claim| claim.pools_latencies() || reads_extreme && !claim.binds_each_run())
         },
     },
     Correction {

@@ -184,6 +184,9 @@ pub(crate) const SAMPLED: [(&str, Unit); 9] = [
     ("violations", Unit::Count),
 ];
 
+/// Runs measure these only on request, such as that of `max(window.latency)`.
+pub const EXTREME_LATENCIES: [&str; 3] = ["op.latency_min", "window.latency_min", "window.latency_max"];
+
 /// Those of `SAMPLED` whose value is the largest sample.
 pub const SAMPLED_MAXIMA: [&str; 4] = ["ops.pending", "hosts.inbox_max", "nodes.down", "replication.lag"];
 

@@ -9,7 +9,7 @@ use super::window::WindowedRun;
 use crate::expect::{Censoring, RunResults, Statistic, Term};
 use crate::methods::*;
 use crate::metrics::headlines::FAILOVER_TIME;
-use crate::metrics::{Trait, Unit, for_protocol};
+use crate::metrics::{EXTREME_LATENCIES, Trait, Unit, for_protocol};
 use crate::omissions::{Limit, Omission};
 use crate::statistics::LatencyScope;
 use quorate_engine::OpId;
@@ -74,7 +74,7 @@ impl RunReport<'_> {
         let window = WindowedRun::new(self.plan, setup, &self.outcome);
         let mut found = events.censored_operations(&self.outcome);
         let declared = for_protocol(self.plan.protocol.0).filter(|metric| metric.nature() == Nature::Latency);
-        let latencies = Vec::from_iter(declared.map(|metric| metric.name));
+        let latencies = Vec::from_iter(declared.map(|metric| metric.name).chain(EXTREME_LATENCIES));
         let mut times_by_scope = ChunkMap::new();
         let metrics = self.metrics.iter().map(|(name, value)| (*name, *value));
         let slices = self.slices.iter().take(self.plan.slices.len()).map(|(name, value)| (&**name, *value));

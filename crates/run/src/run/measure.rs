@@ -47,6 +47,19 @@ pub(super) fn metrics(
     values
 }
 
+/// Computes those of [`metrics::EXTREME_LATENCIES`] that the plan asks for.
+pub(super) fn extreme_latencies(plan: &Plan, setup: &Setup, outcome: &Outcome) -> Vec<(&'static str, f64)> {
+    let window = || WindowedRun::new(plan, setup, outcome);
+    let measure = |name: &str| match name {
+        "op.latency_min" => answered_operations(outcome).map(latency_s).reduce(f64::min),
+        "window.latency_min" => window().latencies().min().map(seconds),
+        "window.latency_max" => window().latencies().max().map(seconds),
+        _ => unreachable!("{name} is no extreme of latencies"),
+    };
+    let wanted = metrics::EXTREME_LATENCIES.into_iter().filter(|name| plan.slices.iter().any(|slice| *slice.name == **name));
+    wanted.filter_map(|name| Some((name, measure(name)?))).collect()
+}
+
 /// Intermediate results that several metrics share. The costly ones wait for their first use.
 struct SharedInputs<'r> {
     plan: &'r Plan,

@@ -283,6 +283,7 @@ fn measure_run<'p>(
     let of_parts = parts::reported(plan, &report.metrics);
     let sampled = SampledRun { plan, outcome: &report.outcome, checks: &report.checks };
     report.metrics.extend(alert_metric_values(sampled).into_iter().chain(sampled_metric_values(sampled)));
+    report.metrics.extend(measure::extreme_latencies(plan, &setup, &report.outcome));
     let mut value_of = |metric: &MetricRef| match metric.check() {
         Some(check) => expected_checks::measure(plan, &job, &mut report, check),
         None => measure::slice(&report.outcome, &metrics, &report.metrics, &events, metric),

@@ -5,7 +5,7 @@
 //! statistic = "mean" | "min" | "max" | "median" | "stddev" | "p" digits     p99 is 99 %, p999 and p99.9 are 99.9 %
 //! ```
 //!
-//! The quantiles of `op.latency` and `window.latency`, and the maximum of the first, are over operations by default.
+//! The quantiles and extremes of `op.latency` and `window.latency` are over operations by default.
 
 use super::parse::parse_confidence;
 use super::{Aggregate, ExpressionError, Formula, LATENCY, MetricRef, Names, Place, Statistic, Term, WINDOW_LATENCY};
@@ -14,8 +14,7 @@ use crate::methods::*;
 use crate::metrics::Unit;
 use crate::statistics::LatencyScope;
 use crate::suggest::did_you_mean;
-
-const LONGEST_LATENCY: &str = "op.latency_max";
+use quorate_harness::hosted::intern;
 
 impl Names<'_> {
     /// Parses the call at the cursor. Returns `None` for a function of arithmetic.
@@ -47,15 +46,17 @@ impl Names<'_> {
         let is_latency = [LATENCY, WINDOW_LATENCY].contains(&&*metric);
         let is_over_operations = match cursor.take_if(",") {
             Some(_) => parse_population(statistic, &metric, cursor)?,
-            None => is_latency,
+            None if is_latency => true,
+            None => refuse_scaled_latency(statistic, &argument).map(|()| false)?,
         };
         let aggregate = match statistic {
             Statistic::Quantile(quantile) if is_over_operations => Aggregate::Pooled(quantile, LatencyScope::of_metric(&metric)),
             _ => Aggregate::Statistic(statistic),
         };
-        if statistic == Statistic::Max && is_over_operations && metric == LATENCY {
-            argument.node = Node::Leaf(Box::new(Term::Metric(MetricRef::metric(LONGEST_LATENCY, Unit::Seconds))));
-            argument.text = LONGEST_LATENCY.to_string();
+        if matches!(statistic, Statistic::Min | Statistic::Max) && is_over_operations {
+            let extreme = intern(&format!("{metric}_{statistic}"));
+            argument.node = Node::Leaf(Box::new(Term::Metric(MetricRef::metric(extreme, Unit::Seconds))));
+            argument.text = extreme.to_string();
         }
         let dimension = argument.dimension;
         Ok(Formula::of_leaf(Term::OverRuns(aggregate, argument), dimension))
@@ -84,6 +85,20 @@ impl Names<'_> {
         argument.node = Node::Leaf(Box::new(Term::Metric(per_hour)));
         Ok(Formula::of_leaf(Term::OverRuns(Aggregate::EventRate, argument), Dimension::Rate))
     }
+}
+
+/// `p99(op.latency / rtt)` looks like a multiple of `p99(op.latency)`, but an expression has only one value for each run.
+fn refuse_scaled_latency(statistic: Statistic, argument: &Formula) -> Result<(), ExpressionError> {
+    let [input] = &argument.inputs()[..] else { return Ok(()) };
+    if !statistic.is_rank() || argument.is_condition || ![LATENCY, WINDOW_LATENCY].contains(&&*input.name) {
+        return Ok(());
+    }
+    let (latency, text) = (&input.name, &argument.text);
+    let error = argument.error(format!(
+        "{statistic} of this expression would be over the runs' means, and not over operations; write {statistic}({latency}), and move \
+         the constants into the bound"
+    ));
+    Err(error.with_help(format!("for the runs' means, write {statistic}({text}, over = runs)")))
 }
 
 pub(super) fn no_condition_error(argument: &Formula) -> ExpressionError {
@@ -120,8 +135,7 @@ fn parse_population(statistic: Statistic, metric: &str, cursor: &mut Cursor<'_, 
             let latency = if LatencyScope::of_metric(metric) == LatencyScope::Window { WINDOW_LATENCY } else { LATENCY };
             Err(over_token.error(format!("{metric} is not measured per operation; write p99({latency})")))
         }
-        ("operations", Statistic::Quantile(_)) => Ok(true),
-        ("operations", Statistic::Max) if metric == LATENCY => Ok(true),
+        ("operations", _) if statistic.is_rank() => Ok(true),
         ("operations", other) => {
             Err(over_token.error(format!("{other} cannot be taken over operations; write a quantile such as p99")))
         }

@@ -38,7 +38,9 @@ pub(super) fn find_metric(name: &str, scope: &Scope<'_>) -> Option<&'static Metr
 
 /// The metrics with a plain name that runs measure only on request.
 pub(super) fn metrics_on_request() -> impl Iterator<Item = (&'static str, Unit)> {
-    metrics::SAMPLED.into_iter().chain([(SIMULATED_TIME, Unit::Seconds)])
+    metrics::SAMPLED
+        .into_iter()
+        .chain(metrics::EXTREME_LATENCIES.into_iter().chain([SIMULATED_TIME]).map(|name| (name, Unit::Seconds)))
 }
 
 /// Availability metrics, which accept a filter: `availability.recovery(writes)` is another spelling of `writes.recovery`.

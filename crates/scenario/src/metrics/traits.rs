@@ -44,12 +44,21 @@ const FUNCTIONS: [Declared; 3] = [
     ("forced_writes", &[Trait::Cost, Trait::Neutral]),
 ];
 
+/// Those of [`super::EXTREME_LATENCIES`].
+const EXTREME_LATENCY_TRAITS: &[Declared] = &[
+    ("op.latency_min", &[Trait::OperationLatency]),
+    ("window.latency_min", &[Trait::InWindow]),
+    ("window.latency_max", &[Trait::InWindow, Trait::Tail]),
+];
+
 /// `None` unless all protocols share the metric.
 pub(super) fn traits_of(metric: &str) -> Option<&'static [Trait]> {
     let find = |list: &[Declared], name| list.iter().find(|(known, _)| *known == name).map(|(_, traits)| *traits);
     match metric.split_once('(') {
         Some((function, _)) => find(&FUNCTIONS, function),
-        None => [COMMON_TRAITS, LEADER_TRAITS, HEADLINE_TRAITS].into_iter().find_map(|list| find(list, metric)),
+        None => [COMMON_TRAITS, LEADER_TRAITS, HEADLINE_TRAITS, EXTREME_LATENCY_TRAITS]
+            .into_iter()
+            .find_map(|list| find(list, metric)),
     }
 }
 

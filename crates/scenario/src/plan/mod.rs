@@ -447,7 +447,8 @@ pub impl Plan {
             self.take_samples();
         }
         let is_on_request = metric.is_filtered() || metric.is_derived() || metric.is_event_rate() || self.is_sampled(metric);
-        if (is_on_request || *metric.name == *SIMULATED_TIME) && !self.slices.contains(metric) {
+        let is_named_on_request = *metric.name == *SIMULATED_TIME || crate::metrics::EXTREME_LATENCIES.contains(&&*metric.name);
+        if (is_on_request || is_named_on_request) && !self.slices.contains(metric) {
             self.slices.push(metric.clone());
         }
         // Sweeps can then plot each of them.

@@ -123,7 +123,7 @@ impl BillSubject {
             "op.latency_p50" | "window.latency_p50" => operations(Part::At(Quantile::P50)),
             "op.latency_p90" | "window.latency_p90" => operations(Part::At(Quantile::P90)),
             "op.latency_p99" | "window.latency_p99" => operations(Part::At(Quantile::P99)),
-            "op.latency_max" => operations(Part::Slowest),
+            "op.latency_max" | "window.latency_max" => operations(Part::Slowest),
             name if metric.unit == Unit::Seconds && Unanswered::affects_in(Some(plan.protocol.0), name) => {
                 BillSubject { replaced_metric: Some(metric.name.clone()), ..operations(Part::All) }
             }
