@@ -95,7 +95,8 @@ fn a_single_run_shows_a_statistic_over_seeds_and_does_not_judge_it() {
     check(GOSSIP, "run", &[], &cases);
 }
 
-const LATENCY_BOUNDS: [&str; 10] = [
+const LATENCY_BOUNDS: [&str; 11] = [
+    "op.latency_p90 <= 150ms",
     "op.latency_p99 <= 150ms",
     "op.latency <= 150ms",
     "max(op.latency) <= 150ms",

@@ -21,6 +21,9 @@ use quorate_engine::workload::Access;
 use quorate_harness::registry::Nature;
 use std::sync::Arc;
 
+/// No list of declared metrics has this one, because it comes from the samples of a monitored run.
+const SAMPLED_LATENCY: &str = "op.latency_p90";
+
 impl RunReport<'_> {
     /// Covers every latency, and all else that the plan bounds or derives. `setup` is that of this run.
     pub(super) fn find_censored(&self, setup: &Setup, events: &EventMeasures<'_>) -> Vec<(Arc<str>, Censoring)> {
@@ -74,7 +77,7 @@ impl RunReport<'_> {
         let window = WindowedRun::new(self.plan, setup, &self.outcome);
         let mut found = events.censored_operations(&self.outcome);
         let declared = for_protocol(self.plan.protocol.0).filter(|metric| metric.nature() == Nature::Latency);
-        let latencies = Vec::from_iter(declared.map(|metric| metric.name).chain(EXTREME_LATENCIES));
+        let latencies = Vec::from_iter(declared.map(|metric| metric.name).chain(EXTREME_LATENCIES).chain([SAMPLED_LATENCY]));
         let mut times_by_scope = ChunkMap::new();
         let metrics = self.metrics.iter().map(|(name, value)| (*name, *value));
         let slices = self.slices.iter().take(self.plan.slices.len()).map(|(name, value)| (&**name, *value));
