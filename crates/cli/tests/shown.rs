@@ -95,7 +95,8 @@ fn a_single_run_shows_a_statistic_over_seeds_and_does_not_judge_it() {
     check(GOSSIP, "run", &[], &cases);
 }
 
-const LATENCY_BOUNDS: [&str; 10] = [
+const LATENCY_BOUNDS: [&str; 11] = [
+    "op.latency_p90 <= 150ms",
     "op.latency_p99 <= 150ms",
     "op.latency <= 150ms",
     "max(op.latency) <= 150ms",
@@ -113,6 +114,24 @@ fn operations_without_an_answer_rank_above_every_answer() {
     check(RAFT, "run", &[], &LATENCY_BOUNDS.map(|claim| (claim, 0, "")));
     check(RAFT, "run", &[PAUSE], &LATENCY_BOUNDS.map(|claim| (claim, 1, "got no answer")));
     check(RAFT, "run", &[PAUSE], &[("latency(operations(status = ok), statistic = p99) <= 150ms", 0, "")]);
+}
+
+#[test]
+fn operations_without_an_answer_meet_no_lower_bound() {
+    let unmet = ["op.latency >= 1s", "p99(op.latency) >= 1s", "not (op.latency_max < 1s)"];
+    check(RAFT, "run", &[PAUSE], &unmet.map(|claim| (claim, 3, "the answers miss the bound")));
+    check(RAFT, "run", &[PAUSE], &[("op.latency >= 5ms", 0, "")]);
+}
+
+#[test]
+fn operations_without_an_answer_meet_no_lower_bound_over_runs() {
+    let cases = [
+        ("mean(op.latency) >= 1s", 3, "the answers miss the bound"),
+        ("p99(op.latency) >= 1s", 3, "the answers miss the bound"),
+        ("rate(op.latency <= 1s) <= 90%", 1, ""),
+        ("mean(op.latency) >= 5ms", 0, ""),
+    ];
+    check(RAFT, "check --seeds 2", &[PAUSE], &cases);
 }
 
 #[test]
@@ -156,6 +175,32 @@ fn a_quantile_of_the_latency_is_over_operations() {
     assert_eq!(value("p99(op.latency) <= 1s"), value("op.latency_p99 <= 1s"));
     assert_eq!(value("p99(op.latency, over = runs) <= 1s"), value("op.latency <= 1s"));
     check(RAFT, "check --seeds 2", &changes, &[("p99(op.latency) <= 100ms", 1, ""), ("op.latency <= 100ms", 0, "")]);
+}
+
+#[test]
+fn the_extremes_of_a_latency_are_over_operations() {
+    let changes = ["workload.clients.timeout=10s", "faults=[{ at = '1s', for = '300ms', pause = 'all' }]"];
+    let cases = [
+        ("max(window.latency) <= 150ms", 1, ""),
+        ("max(window.latency, over = runs) <= 150ms", 0, ""),
+        ("min(window.latency) >= 15ms", 1, ""),
+        ("min(op.latency) >= 15ms", 1, ""),
+        ("min(op.latency, over = runs) >= 15ms", 0, ""),
+    ];
+    check(RAFT, "run", &changes, &cases);
+    check(RAFT, "run", &[PAUSE], &[("max(window.latency) / rtt <= 100", 1, "got no answer")]);
+}
+
+#[test]
+fn a_rank_of_a_scaled_latency_must_say_that_it_is_over_runs() {
+    for (claim, advice) in [
+        ("p99(op.latency / rtt) <= 15", "write p99(op.latency), and move the constants into the bound"),
+        ("max(2 * window.latency) <= 1s", "max(2 * window.latency, over = runs)"),
+    ] {
+        let output = folder(RAFT).run(&["run", "s.toml", "--set", &format!("expect.claim={claim}")]);
+        crate::common::check(&output, 2, &[advice]);
+    }
+    check(RAFT, "run", &[], &[("max(op.latency / rtt, over = runs) <= 15", 0, "")]);
 }
 
 #[test]
