@@ -70,8 +70,8 @@ fn a_stored_scenario_may_choose_a_gate() {
 
 #[test]
 fn a_slower_failover_fails_the_gate() {
-    let slower = format!("--set election-min=400ms --set election-max=500ms --seeds 12");
-    assert_says(&against(FAILOVER, &slower), 1, &["FAIL failover.leader <= 1.1 * base"]);
+    let slower = "--set election-min=400ms --set election-max=500ms --seeds 12";
+    assert_says(&against(FAILOVER, slower), 1, &["FAIL failover.leader <= 1.1 * base"]);
 }
 
 /// Two nodes, and one message whose latency each seed draws.
@@ -113,6 +113,12 @@ fn a_base_takes_no_seed_from_an_expectation() {
     }
     let worst = &folder.run_line("check s.toml --seeds 100 --format json").json()["files"][0]["cases"][0]["worst"]["seed"];
     assert_eq!(status(&format!("--against few --seeds 6 --set seed={worst}")), 1, "the file's own first seed runs too");
+}
+
+#[test]
+fn a_base_hides_no_fault_that_never_struck() {
+    let scenario = format!("{ONE_MESSAGE}faults = [{{ at = '1s', crash = 1 }}, {{ at = '1500ms', crash = 1 }}]");
+    assert_says(&against(&scenario, "--seeds 6"), 3, &["a planned fault never struck"]);
 }
 
 #[test]

@@ -231,11 +231,7 @@ fn expressions_are_evaluated_for_each_run_with_their_units() {
         ("1 - hosts.busy_max", "y", busy.iter().map(|busy| 1.0 - busy).collect::<Vec<_>>()),
         ("1 - hosts.busy_max", "high", values("hosts.busy_max", "low").iter().map(|low| 1.0 - low).collect()),
         ("ops.goodput / load", "y", goodput.iter().zip([20.0, 100.0, 200.0]).map(|(goodput, load)| goodput / load).collect()),
-        (
-            "max(op.latency + 1s, over = runs)",
-            "y",
-            values("max(op.latency, over = runs)", "y").iter().map(|latency| latency + 1.0).collect(),
-        ),
+        ("max(op.latency + 1s)", "y", values("max(op.latency, over = runs)", "y").iter().map(|latency| latency + 1.0).collect()),
         ("max(op.latency, 10s)", "y", vec![10.0; 3]),
         ("(load * hosts.service) * (2)", "y", vec![0.16, 0.8, 1.6]),
     ];

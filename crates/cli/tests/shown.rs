@@ -192,15 +192,8 @@ fn the_extremes_of_a_latency_are_over_operations() {
 }
 
 #[test]
-fn a_rank_of_a_scaled_latency_must_say_that_it_is_over_runs() {
-    for (claim, advice) in [
-        ("p99(op.latency / rtt) <= 15", "write p99(op.latency), and move the constants into the bound"),
-        ("max(2 * window.latency) <= 1s", "max(2 * window.latency, over = runs)"),
-    ] {
-        let output = folder(RAFT).run(&["run", "s.toml", "--set", &format!("expect.claim={claim}")]);
-        crate::common::check(&output, 2, &[advice]);
-    }
-    check(RAFT, "run", &[], &[("max(op.latency / rtt, over = runs) <= 15", 0, "")]);
+fn a_rank_of_a_scaled_latency_is_over_runs() {
+    check(RAFT, "run", &[], &[("max(op.latency / rtt) <= 15", 0, "")]);
 }
 
 #[test]

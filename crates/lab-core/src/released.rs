@@ -105,7 +105,7 @@ pub mod run {
     pub(crate) use quorate_run::internal::run::*;
     pub use quorate_run::internal::run::{
         CheckSummary, MarkTally, MultiRunReport, OperationLatencies, Overloaded, ReportDetail, RunFailure, RunReport, SeedResult,
-        SequentialRuns, SpillFile, StoppingTest, Unanswered, Verify, check_with_protocol, record_seed, run_seed, run_seed_result,
+        SpillFile, StoppingTest, Unanswered, Verify, check_with_protocol, record_seed, run_seed, run_seed_result,
         run_seed_with_detail, simulate, summarise, trace_seed,
     };
 

@@ -1,5 +1,5 @@
 //! Searches over the keys of a scenario. `find_boundary` brackets the value of one key at which the expectations stop holding,
-//! and `tune_with` looks for the values of several keys that give the best measure while the expectations hold.
+//! and `tune` looks for the values of several keys that give the best measure while the expectations hold.
 //!
 //! A search asks a `Runner` for batches of runs, and decides only between batches. Its result therefore does not depend on
 //! how the simulator distributes the runs over threads.

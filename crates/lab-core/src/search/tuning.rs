@@ -124,7 +124,7 @@ const RUNS_PER_FIRST_SEED: u64 = 400;
 ///
 /// # Errors
 /// If the question is malformed, the scenario is invalid with all settings, or the protocol panics.
-pub fn tune_with(question: &TuningQuestion, budget: Budget, simulator: &dyn Runner) -> Result<Tuning, SearchError> {
+pub fn tune(question: &TuningQuestion, budget: Budget, simulator: &dyn Runner) -> Result<Tuning, SearchError> {
     let space = Space::parse("--vary", &question.ranges, 2, simulator)?;
     let (first_seed, seed_block) = budget.seed_blocks(&space.plan)?;
     let (confirming_seeds, all_seeds) =

@@ -38,7 +38,7 @@ pub(crate) use grid::{parse_number, value_indices};
 pub use judge::{Finding, PointJudge, PointVerdict, rows_agree};
 pub use manifest::{FORMAT, Manifest, ManifestError};
 pub use partitioning::{Partitioning, Shard, format_ranges};
-pub use print::{metrics_html, point_verdicts_html, to_csv, to_markdown, to_markdown_with_verdicts, verdicts_html};
+pub use print::{point_verdicts_html, to_csv, to_markdown, to_markdown_with_verdicts, verdicts_html};
 pub use quantities::QuantityColumn;
 pub use rows::{RowDigest, Rows};
 pub use summary::{MetricSummary, PointSummariser, PointSummary};

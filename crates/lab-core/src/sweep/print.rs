@@ -274,17 +274,8 @@ pub fn point_verdicts_html(manifest: &Manifest, verdicts: &[PointVerdict]) -> St
 }
 
 /// Renders a collapsible table for each metric that has a nonzero value. The metrics named in `open` start expanded.
-pub fn metrics_html(manifest: &Manifest, points: &[PointSummary], open: &[&str]) -> String {
-    metrics_html_with_verdicts(manifest, points, &[], open)
-}
-
-/// Like [`metrics_html`], with what the runs have noted, unless `verdicts` is empty.
-pub fn metrics_html_with_verdicts(
-    manifest: &Manifest,
-    points: &[PointSummary],
-    verdicts: &[PointVerdict],
-    open: &[&str],
-) -> String {
+/// The tables have what the runs have noted, unless `verdicts` is empty.
+pub fn metrics_html(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict], open: &[&str]) -> String {
     let metric = |index: usize| {
         let (title, table) = (&manifest.columns[index].name, grid_of_metric(manifest, index, points, verdicts)?.to_html());
         let open = if open.contains(&title.as_str()) { " open" } else { "" };

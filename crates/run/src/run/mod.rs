@@ -89,7 +89,7 @@ use quorate_harness::registry::{Check, Job, JobError, Report};
 use quorate_scenario::internal::follows_window;
 pub use reruns::longest_timer;
 pub use run_set::{Judgement, NO_IO, RunSet};
-pub use sequential::{SequentialRuns, StoppingTest};
+pub use sequential::StoppingTest;
 use std::borrow::Cow;
 use std::mem::take;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 
 use super::hangs::is_fatal_hang;
 use super::multi_run::has_only_rate_expectations;
-use super::{MultiRunReport, SeedResult, summarise};
+use super::{MultiRunReport, SeedResult};
 use crate::expect::checks::NO_STORM;
 use crate::expect::{Claim, DEFAULT_SEEDS_MAX, RunResults, SequentialTest, StoppingRule, VerdictStatus};
 use crate::measure::RunRow;
@@ -109,38 +109,5 @@ pub impl<'p> StoppingTest<'p> {
             self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)
                 || PYTHON_CONDUCT.iter().any(|check| is_violated(check.name));
         }
-    }
-}
-
-/// A [`StoppingTest`] that keeps every result in memory. For many seeds, use the test with a [`super::PlanRuns`] instead.
-#[derive(Debug)]
-pub struct SequentialRuns<'p> {
-    test: StoppingTest<'p>,
-    runs: Vec<SeedResult>,
-}
-
-impl<'p> SequentialRuns<'p> {
-    /// Takes the arguments of [`StoppingTest::new`].
-    pub fn new(plan: &'p Plan, budget: u64, is_fixed_sample: bool) -> SequentialRuns<'p> {
-        SequentialRuns { test: StoppingTest::new(plan, budget, is_fixed_sample), runs: Vec::new() }
-    }
-
-    /// Whether no more runs are needed.
-    pub fn is_decided(&self) -> bool {
-        self.test.is_decided()
-    }
-
-    /// Adds the run of the next seed.
-    pub fn add_run(&mut self, run: SeedResult) {
-        self.test.add_run(&run);
-        self.runs.push(run);
-    }
-
-    /// Summarises the runs.
-    ///
-    /// # Panics
-    /// If there are no runs.
-    pub fn finish(self) -> (MultiRunReport<'p>, Vec<SeedResult>) {
-        (summarise(self.test.plan, &self.runs, self.test.rule()), self.runs)
     }
 }

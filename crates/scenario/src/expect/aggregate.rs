@@ -46,8 +46,7 @@ impl Names<'_> {
         let is_latency = [LATENCY, WINDOW_LATENCY].contains(&&*metric);
         let is_over_operations = match cursor.take_if(",") {
             Some(_) => parse_population(statistic, &metric, cursor)?,
-            None if is_latency => true,
-            None => refuse_scaled_latency(statistic, &argument).map(|()| false)?,
+            None => is_latency,
         };
         let aggregate = match statistic {
             Statistic::Quantile(quantile) if is_over_operations => Aggregate::Pooled(quantile, LatencyScope::of_metric(&metric)),
@@ -85,20 +84,6 @@ impl Names<'_> {
         argument.node = Node::Leaf(Box::new(Term::Metric(per_hour)));
         Ok(Formula::of_leaf(Term::OverRuns(Aggregate::EventRate, argument), Dimension::Rate))
     }
-}
-
-/// `p99(op.latency / rtt)` looks like a multiple of `p99(op.latency)`, but an expression has only one value for each run.
-fn refuse_scaled_latency(statistic: Statistic, argument: &Formula) -> Result<(), ExpressionError> {
-    let [input] = &argument.inputs()[..] else { return Ok(()) };
-    if !statistic.is_rank() || argument.is_condition || ![LATENCY, WINDOW_LATENCY].contains(&&*input.name) {
-        return Ok(());
-    }
-    let (latency, text) = (&input.name, &argument.text);
-    let error = argument.error(format!(
-        "{statistic} of this expression would be over the runs' means, and not over operations; write {statistic}({latency}), and move \
-         the constants into the bound"
-    ));
-    Err(error.with_help(format!("for the runs' means, write {statistic}({text}, over = runs)")))
 }
 
 pub(super) fn no_condition_error(argument: &Formula) -> ExpressionError {

@@ -8,7 +8,7 @@ use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::PoolSimulator;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
 use quorate_lab::internal::{NotApplied, applied_by_search, not_applied};
-use quorate_lab::internal::{find_boundary, tune_with};
+use quorate_lab::internal::{find_boundary, tune};
 use quorate_lab::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchError, TuningQuestion};
 use quorate_lab::text::{self, Override};
 use std::sync::Once;
@@ -69,7 +69,7 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
             .install(|| find_boundary(&question, budget, &simulator))
             .map(|found| (found.verdict(), found.to_text(report_style(), &replay), found.to_json(&replay))),
         Question::Tuning(question) => pool
-            .install(|| tune_with(&question, budget, &simulator))
+            .install(|| tune(&question, budget, &simulator))
             .map(|found| (found.verdict(), found.to_text(report_style(), &replay), found.to_json(&replay))),
     };
     simulator.progress.finish_and_clear();

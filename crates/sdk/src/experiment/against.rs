@@ -38,8 +38,9 @@ impl Comparison<'_> {
     pub(super) fn judge(&self, point: &mut CheckedFile) -> Result<Findings, CliError> {
         let Comparison { base, plan, paired } = self;
         let gate = Gate { plan, margin: base.margin, looks: &base.looks, means: &|metric| paired.means(metric) };
-        let comparisons =
+        let mut comparisons: Vec<ComparisonVerdict> =
             gate.comparisons().iter().map(|(bound, terms)| paired.judge(bound, *terms)).collect::<Result<_, _>>()?;
+        comparisons.iter_mut().for_each(|comparison| comparison.point.clone_from(&point.settings));
         let new_violations = case_of_new_violations(paired);
         let is_violated = new_violations.standing == Failed;
         let mut found = Findings { comparisons, new_violations: Some(new_violations), ..Findings::default() };

@@ -4,8 +4,8 @@ use crate::files::create_folder;
 use crate::loading::Loader;
 use crate::sweeps::read::Results;
 use crate::sweeps::request::SweepRequest;
-use crate::sweeps::work::Halts;
-use crate::sweeps::{Halt, run_until};
+use crate::sweeps::run_until_halt;
+use crate::sweeps::work::{Halt, Halts};
 use crate::terminal::CliError;
 use quorate_engine::Wire;
 use quorate_lab::internal::{RunRow, temporary_sweep, whole_stored_runs, with_earlier_runs};
@@ -40,7 +40,7 @@ impl<'a> GrowingSweep<'a> {
             None if seeds == self.sweep.manifest.seeds => self.sweep.clone(),
             None => Arc::new(self.with_seeds(seeds)?),
         };
-        let outcome = run_until(self.loader, self.request, sweep, self.threads, out, halts)?;
+        let outcome = run_until_halt(self.loader, self.request, sweep, self.threads, out, halts)?;
         if let Ok(results) = &outcome
             && self.longest.as_ref().is_none_or(|earlier| earlier.manifest.seeds < seeds)
         {

@@ -24,8 +24,8 @@ pub(super) struct OwnRuns<'p> {
     pub(super) report: RunSummary<'p>,
     /// More than have run, unless the report is final.
     pub(super) seeds_wanted: u64,
-    /// The gate's further runs that miss a bound, and do not count.
-    pub(super) excused_count: u64,
+    /// Says that some of the gate's further runs miss a bound, and do not count.
+    pub(super) warning: Option<String>,
 }
 
 impl OwnSeeds {
@@ -41,7 +41,7 @@ impl OwnSeeds {
         let sweep = results.fresh_sweep().expect("the experiment has just run");
         let mut runs = spill::accumulator(plan);
         let mut stopping = StoppingTest::new(plan, self.budget, !self.is_sequential);
-        let (mut decided, mut has_further_failure, mut excused_count) = (None, false, 0);
+        let (mut decided, mut must_count_all, mut further_failure_count) = (None, false, 0);
         let rows = results.manifest.rows_of(point);
         reader.seek(rows.start);
         while let Some(block) = reader.next(rows.end)? {
@@ -54,21 +54,22 @@ impl OwnSeeds {
                     decided.take_if(|report| self.may_grow && stopping.extend_if_close(report));
                 } else if run.verdict == VerdictStatus::Failed {
                     let is_violation = run.checks.iter().any(|(_, verdict)| matches!(verdict, Verdict::Violation(_)));
-                    has_further_failure |= is_violation || !has_base_failed;
-                    excused_count += 1;
+                    must_count_all |= is_violation || !has_base_failed;
+                    further_failure_count += 1;
                 }
             }
         }
         let seeds_wanted = if decided.is_some() { 0 } else { stopping.budget() };
         let report = match decided {
             None => runs.summarise(StoppingRule::Sequential { budget: stopping.budget() }),
-            Some(report) if has_further_failure && report.verdict != VerdictStatus::Failed => {
+            Some(report) if must_count_all && report.verdict != VerdictStatus::Failed => {
                 runs.summarise(StoppingRule::FixedSample)
             }
             Some(report) => Ok(report),
         };
         let report = report.map_err(spill::error)?;
-        let excused_count = if report.verdict == VerdictStatus::Failed { 0 } else { excused_count };
-        Ok(OwnRuns { runs, report, seeds_wanted, excused_count })
+        let warning = (further_failure_count > 0 && report.verdict != VerdictStatus::Failed)
+            .then(|| format!("{further_failure_count} of the gate's further runs miss an expectation, as runs of the base do"));
+        Ok(OwnRuns { runs, report, seeds_wanted, warning })
     }
 }

@@ -8,7 +8,7 @@ use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
 use quorate_lab::figures::{Chart, Figure, comparison_figure, costs_figure, labelled_claims_figure};
-use quorate_lab::internal::{MeasuredTable, RunRow, report_of_table, run_table_job, tune_with};
+use quorate_lab::internal::{MeasuredTable, RunRow, report_of_table, run_table_job, tune};
 use quorate_lab::run::RunFailure;
 use quorate_lab::search::{SearchError, Tuning};
 use quorate_lab::table::{Job, TablePlan, TableReport, TableSearch};
@@ -60,7 +60,7 @@ fn run_search(table: &LoadedTable, search: &TableSearch<'_>) -> Result<Tuning, C
         let overrides = [&scenario.overrides, setting].concat();
         Parser { loader: &table.loader, path: &path, overrides: &overrides, override_folder }.parse_and_check(texts.clone())
     };
-    tune_with(&search.question, search.budget, &PoolSimulator { load: &load, progress: ProgressBar::hidden() }).map_err(|error| {
+    tune(&search.question, search.budget, &PoolSimulator { load: &load, progress: ProgressBar::hidden() }).map_err(|error| {
         let message = format!("{}: {}: {error}", table.name(), scenario.path);
         if matches!(error, SearchError::Panic(..)) { CliError::System(message) } else { CliError::Input(message) }
     })

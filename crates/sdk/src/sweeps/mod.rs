@@ -31,7 +31,7 @@ use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, set_flags, shell_quoted};
 use folder::Folder;
-use quorate_lab::internal::{CASE, RunRow, SweepSource, stands_for, temporary_sweep, with_sized_parts};
+use quorate_lab::internal::{CASE, SweepSource, stands_for, temporary_sweep, with_sized_parts};
 use quorate_lab::plan::Plan;
 use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
 use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
@@ -41,7 +41,7 @@ use request::SweepRequest;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-use work::WorkError;
+use work::{Halt, WorkError};
 
 /// Runs these parts even if they exist, without a progress bar. Used by `bench`.
 pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &rayon::ThreadPool) -> Result<(), CliError> {
@@ -49,17 +49,10 @@ pub(crate) fn run_parts(sweep: &Sweep, path: &Path, parts: Range<u64>, pool: &ra
     folder.claim(sweep, &sweep.manifest, None)?;
     let parts: Vec<u64> = parts.collect();
     let result = work::run_and_write(sweep, &folder, &parts, pool, &indicatif::ProgressBar::hidden(), work::NEVER);
-    result.map_err(|error| match error {
+    result.map(drop).map_err(|error| match error {
         WorkError::Other(error) => error,
         WorkError::Run(_, failure) => CliError::Input(failure.to_string()),
-        WorkError::Halt(..) => unreachable!("no run halts a benchmark"),
     })
-}
-
-/// The run that ended a sweep early.
-pub(crate) struct Halt {
-    pub(crate) point: u64,
-    pub(crate) run: Box<RunRow>,
 }
 
 /// Runs all parts, into a folder that lasts as long as the result.
@@ -69,12 +62,12 @@ pub(crate) fn run_whole(
     sweep: Arc<Sweep>,
     threads: Option<u16>,
 ) -> Result<Results, CliError> {
-    let results = run_until(loader, request, sweep, threads, None, work::NEVER)?;
+    let results = run_until_halt(loader, request, sweep, threads, None, work::NEVER)?;
     Ok(results.unwrap_or_else(|_| unreachable!("no run halts this sweep")))
 }
 
 /// Like [`run_whole`], but into `out` if there is one, and only until a run `halts`.
-pub(crate) fn run_until(
+pub(crate) fn run_until_halt(
     loader: &Loader,
     request: &SweepRequest,
     sweep: Arc<Sweep>,
@@ -91,10 +84,9 @@ pub(crate) fn run_until(
     let (parts, progress) = (Vec::from_iter(0..manifest.partitioning.parts()), progress_bar(manifest.rows(), "runs"));
     let result = work::run_and_write(&sweep, &folder, &parts, &thread_pool(threads)?, &progress, halts);
     progress.finish_and_clear();
-    if let Err(WorkError::Halt(row, run)) = result {
-        return Ok(Err(Halt { point: manifest.point_and_seed(row).0, run }));
+    if let Some(halt) = result.map_err(|error| describe_work_error(loader, request, manifest, error))? {
+        return Ok(Err(halt));
     }
-    result.map_err(|error| describe_work_error(loader, request, manifest, error))?;
     let results = Results::open(loader, path)?;
     Ok(Ok(Results { fresh: Some((sweep, Arc::new(temporary))), ..results }))
 }
@@ -104,7 +96,6 @@ pub(crate) fn describe_work_error(loader: &Loader, request: &SweepRequest, manif
     let ((point, seed), failure) = match error {
         WorkError::Other(error) => return error,
         WorkError::Run(row, failure) => (manifest.point_and_seed(row), failure),
-        WorkError::Halt(..) => unreachable!("whoever asks for a halt handles it"),
     };
     match ScenarioInput::new(loader, &request.file, &all_set_args(manifest, point)).run_error(seed, &failure) {
         located @ CliError::InvalidFile(..) => {

@@ -76,8 +76,6 @@ impl FaultLog {
     }
 }
 
-impl FaultTimeline {}
-
 struct Replay {
     timeline: FaultTimeline,
     /// The indices of the episodes under way, oldest first, by kind and by node or by the id of the fault.

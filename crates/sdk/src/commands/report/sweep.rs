@@ -7,7 +7,7 @@ use crate::sweeps::{judge, merge, resume_command};
 use crate::terminal::{CliError, Status};
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::figures::{Chart, SweepFigureOptions, expected_measure};
-use quorate_lab::internal::{ComparisonVerdict, SweepSource, metrics_html_with_verdicts, sweep_chart};
+use quorate_lab::internal::{ComparisonVerdict, SweepSource, metrics_html, sweep_chart};
 use quorate_lab::report::html::{Source, escape_markup};
 use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, missing_evidence_note};
 use quorate_lab::sweep::{point_verdicts_html, rows_agree, verdicts_html};
@@ -52,7 +52,7 @@ pub(super) fn sweep_page(results: Results, folder: &Path) -> Result<(String, Sta
     let expanded_metrics: Vec<&str> = metric_name.into_iter().chain(["cost.messages", "propagation.p50"]).collect();
     above += &format!(
         "<div class=\"parts\"><section class=\"wide\"><h2>Metrics at each point</h2>\n{}</section></div>\n",
-        metrics_html_with_verdicts(manifest, &points, &verdicts, &expanded_metrics)
+        metrics_html(manifest, &points, &verdicts, &expanded_metrics)
     );
 
     let first_failure = merge::first_failure(&results, &points, &verdicts);

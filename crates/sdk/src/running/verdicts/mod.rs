@@ -21,7 +21,7 @@ use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
 use quorate_lab::expect::{Claim, VerdictStatus};
 use quorate_lab::internal::{Caveats, Estimate, MARK, PlanRuns, RunSummary, WantedMetrics};
-use quorate_lab::internal::{NotApplied, RelativeBound, not_applied, relative_bounds, reservations};
+use quorate_lab::internal::{NotApplied, RelativeBound, has_any_run_hung, not_applied, relative_bounds, reservations};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use quorate_lab::run::{CheckSummary, RunFailure};
@@ -132,6 +132,7 @@ pub(crate) fn judge_runs(
     let mut checked = describe_file(scenario, report, seed_budget, &digest_of)?;
     let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
     let doubt = match failed.find_map(|checked| checked.case.seed) {
+        _ if has_any_run_hung(report) => None,
         Some(seed) => confirm_failure(report.plan, seed, digest_of(seed)?),
         None => confirm_sample(report.plan, report.first_seed, digest_of(report.first_seed)?),
     };
