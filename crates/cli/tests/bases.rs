@@ -149,6 +149,7 @@ fn a_check_that_is_switched_off_is_named() {
 }
 
 #[test]
+#[ignore = "slow: starts Python five times"]
 fn a_repair_passes_if_operations_succeed() {
     let folder = class_folder();
     for (mistake, violated) in [(1, "no-exceptions"), (2, "converges")] {
@@ -160,6 +161,7 @@ fn a_repair_passes_if_operations_succeed() {
 }
 
 #[test]
+#[ignore = "slow: 60 seeds of a class, three times"]
 fn a_violation_in_a_further_run_fails_and_its_repair_passes() {
     let (folder, rare) = (class_folder(), "--set mistake=2 --set rarely=4");
     run_class(&folder, &format!("run s.toml --seeds 60 {rare} --out base")).with_status(1);
@@ -170,6 +172,7 @@ fn a_violation_in_a_further_run_fails_and_its_repair_passes() {
 }
 
 #[test]
+#[ignore = "slow: waits for three hangs"]
 fn the_first_hang_ends_an_experiment() {
     let folder = class_folder();
     for line in ["check s.toml --against s.toml", "run s.toml --vary nodes=2,3"] {

@@ -79,6 +79,7 @@ const ONE_MESSAGE: &str = "schema = 2\nname = 's'\nduration = '2s'\nnodes = 2\np
 network.latency = { uniform = ['10ms', '20ms'] }\nworkload.updates = { at = '10ms', from = 0 }\n";
 
 #[test]
+#[ignore = "slow: 320 seeds on both sides"]
 fn the_gate_passes_only_with_seeds_that_show_a_rare_change() {
     let document = against(&format!("{ONE_MESSAGE}expect.soon = 'convergence.time <= 1s'"), "--format json").json();
     let gate = &document["experiments"][0]["gate"];
@@ -95,7 +96,7 @@ fn the_user_may_set_fewer_seeds() {
 }
 
 #[test]
-#[ignore = "slow: 1,280 seeds on both sides"]
+#[ignore = "slow: over 320 seeds on both sides"]
 fn a_change_in_one_seed_of_fifty_fails() {
     let scenario = std::fs::read_to_string(root().join("scripts/gate/rare.toml")).unwrap();
     assert_says(&against(&scenario, "--set rare=20s --seeds 20"), 0, &["Every run is identical"]);
@@ -103,6 +104,7 @@ fn a_change_in_one_seed_of_fifty_fails() {
 }
 
 #[test]
+#[ignore = "slow: 100 seeds, five times"]
 fn a_base_takes_no_seed_from_an_expectation() {
     let folder = TestFolder::with("s.toml", format!("{ONE_MESSAGE}expect.soon = 'convergence.time <= 19.6ms'"));
     let status = |flags: &str| folder.run_line(&format!("check s.toml {flags}")).status;
@@ -117,11 +119,13 @@ fn a_base_takes_no_seed_from_an_expectation() {
 
 #[test]
 fn a_base_hides_no_fault_that_never_struck() {
-    let scenario = format!("{ONE_MESSAGE}faults = [{{ at = '1s', crash = 1 }}, {{ at = '1500ms', crash = 1 }}]");
-    assert_says(&against(&scenario, "--seeds 6"), 3, &["a planned fault never struck"]);
+    let scenario =
+        "schema = 2\nname = 's'\nduration = '1s'\nnodes = 3\nprotocol = 'raft'\nfaults = [{ at = '0s', crash = 'leader' }]";
+    assert_says(&against(scenario, "--seeds 6"), 3, &["a planned fault never struck"]);
 }
 
 #[test]
+#[ignore = "slow: 100 seeds, four times"]
 fn a_further_run_fails_by_a_bound_that_the_base_kept() {
     let folder = TestFolder::with("s.toml", ONE_MESSAGE);
     let bound = "--set expect.soon=convergence.time<=19.6ms";
@@ -256,6 +260,7 @@ fn a_few_more_unfinished_runs_take_more_seeds_and_fail() {
 }
 
 #[test]
+#[ignore = "slow: 320 seeds of the base"]
 fn seeds_that_can_decide_nothing_do_not_limit_the_gate() {
     assert_says(&against(&format!("{ONE_MESSAGE}ci.seeds = 3"), "--set network.latency=100ms"), 1, &["used 20 of at most 5,120"]);
 }

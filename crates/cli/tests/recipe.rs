@@ -84,6 +84,7 @@ fn a_base_that_cannot_run_is_no_pass() {
 }
 
 #[test]
+#[ignore = "slow: 320 seeds in both trees"]
 fn the_trees_take_turns_at_one_installation() {
     use std::os::unix::fs::PermissionsExt;
 

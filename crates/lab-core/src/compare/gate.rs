@@ -55,7 +55,7 @@ impl Gate<'_> {
         let level_of_failure = Some(self.looks.level_of_failure(metrics.len()));
         let default = |metric| (self.bound_on(metric), Terms { resolution: self.resolution(metric), level_of_failure, ..plain });
         let all = own.map(|bound| (bound.clone(), plain)).chain(metrics.iter().copied().map(default));
-        all.map(|(bound, terms)| (self.looks.adjust(bound), terms)).collect()
+        all.map(|(bound, terms)| (self.looks.adjust(bound, terms.level_of_failure.is_some()), terms)).collect()
     }
 
     /// Whether an earlier release stored the base, without the measures that account for all its traffic.

@@ -3,11 +3,16 @@
 use crate::expect::{DEFAULT_LEVEL, RelativeBound, Rule};
 use crate::methods::*;
 use crate::plan::Plan;
+use std::ops::RangeInclusive;
 
 /// The gate passes a change that misses a margin at most this often, and as rarely fails one that keeps them all.
 pub const GATE_ERROR_RATE: f64 = 0.05;
 
-const LOOKS: [u64; 5] = [20, 80, 320, 1_280, 5_120];
+/// The gate may fail after these numbers of seeds, before it may pass.
+const EARLY_LOOKS: [u64; 2] = [20, 80];
+/// The seeds from which it may pass, and its budget. 320 seeds miss a change in 1 run of 50 in 0.16 % of the checks.
+const PASSING_SEEDS: RangeInclusive<u64> = 320..=5_120;
+const PASSING_SEEDS_OF_PROGRAMS: RangeInclusive<u64> = 80..=320;
 /// Fewer pairs of runs decide no comparison at 95 %.
 const COMPARED_SEEDS_MIN: u64 = 6;
 
@@ -15,18 +20,19 @@ const COMPARED_SEEDS_MIN: u64 = 6;
 pub struct Looks {
     /// In ascending order. The last is the limit.
     seeds: Vec<u64>,
-    /// The gate may fail earlier, but passes only with so many seeds. 320 miss a change in 1 run of 50 in 0.16 % of the checks.
     pub passing_seeds: u64,
 }
 
 impl Looks {
     /// `limit` replaces that of the scenario. With `is_single`, the only look is at the limit.
     pub fn new(plan: &Plan, limit: Option<u64>, is_single: bool) -> Looks {
-        let (passing_seeds, budget) = if plan.entry().capabilities.is_slow { (LOOKS[1], LOOKS[2]) } else { (LOOKS[2], LOOKS[4]) };
+        let usual = if plan.entry().capabilities.is_slow { PASSING_SEEDS_OF_PROGRAMS } else { PASSING_SEEDS };
         let written = (!plan.additions().has_default_seeds).then_some(u64::from(plan.ci.seeds));
-        let limit = limit.or(written.filter(|seeds| *seeds >= COMPARED_SEEDS_MIN)).unwrap_or(budget);
-        let earlier = LOOKS.into_iter().filter(|seeds| *seeds < limit && !is_single);
-        Looks { seeds: earlier.chain([limit]).collect(), passing_seeds: passing_seeds.min(limit) }
+        let limit = limit.or(written.filter(|seeds| *seeds >= COMPARED_SEEDS_MIN)).unwrap_or(*usual.end());
+        let doublings = std::iter::successors(Some(*usual.start()), |seeds| Some(2 * seeds));
+        let all = EARLY_LOOKS.into_iter().filter(|seeds| seeds < usual.start()).chain(doublings);
+        let earlier = all.take_while(|seeds| *seeds < limit && !is_single);
+        Looks { seeds: earlier.chain([limit]).collect(), passing_seeds: limit.min(*usual.start()) }
     }
 
     pub fn limit(&self) -> u64 {
@@ -38,9 +44,11 @@ impl Looks {
         self.seeds.iter().copied().find(|look| *look > seeds).unwrap_or(self.limit())
     }
 
-    /// Raises the confidence of a bound, so that all looks together err at most twice as often on one side as a single one did.
-    pub(super) fn adjust(&self, bound: RelativeBound) -> RelativeBound {
-        let level = 1.0 - (1.0 - bound.rule.level) / (self.seeds.len() as f64 / 2.0).max(1.0);
+    /// Raises the confidence of a bound, so that all looks together err at most twice as often on one side as a single one did. If a
+    /// failure has a level of its own, only the looks at which the gate may pass count.
+    pub(super) fn adjust(&self, bound: RelativeBound, has_level_of_failure: bool) -> RelativeBound {
+        let count = self.seeds.iter().filter(|seeds| !has_level_of_failure || **seeds >= self.passing_seeds).count();
+        let level = 1.0 - (1.0 - bound.rule.level) / (count as f64 / 2.0).max(1.0);
         RelativeBound { rule: Rule { level: libm::round(level * 1e9) / 1e9, ..bound.rule }, ..bound }
     }
 

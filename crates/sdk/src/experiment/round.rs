@@ -13,7 +13,7 @@ use crate::sweeps::read::{Reader, Results};
 use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
-use quorate_lab::expect::VerdictStatus::Failed;
+use quorate_lab::expect::VerdictStatus::{Failed, Held};
 use quorate_lab::internal::{ComparisonVerdict, RunSummary, relative_bounds};
 use quorate_lab::sweep::PointVerdict;
 use std::sync::Arc;
@@ -52,14 +52,14 @@ impl<'e> Round<'e, '_> {
         let mut verdicts = if is_kept { merge_results(results.clone()) } else { summarise_points(results.clone()) }?.verdicts;
         let mut reader = results.reader((0..results.manifest.columns.len()).collect());
         let (after, mut tally) = (StoredResult::Sweep(Box::new(results.clone())), Tally::default());
-        let judge = |verdict| self.judge_point(verdict, &after, &mut reader, &mut tally);
+        let judge = |point| self.judge_point(point, &after, &mut reader, &mut tally);
         let mut points = verdicts.iter_mut().map(judge).collect::<Result<Points<'e>, _>>()?;
         if let (Some(base), Some((first, _))) = (base, points.first_mut()) {
             base.removed_values.iter().for_each(|removal| removal.add_to(first, &base.accepted));
         }
-        let has_failed = points.iter().any(|(point, _)| point.verdict == Failed);
+        let verdict = points.iter().map(|(point, _)| point.verdict).fold(Held, Ord::max);
         let wanted = Wanted {
-            seeds: tally.seeds_wanted.into_iter().filter(|wanted| *wanted > seeds && !has_failed).min(),
+            seeds: tally.seeds_wanted.into_iter().filter(|wanted| *wanted > seeds && verdict != Failed).min(),
             base_seeds: if tally.has_failed_alone { 0 } else { tally.base_seeds_wanted },
         };
         let overview = Arc::new(Overview {
@@ -72,7 +72,7 @@ impl<'e> Round<'e, '_> {
             gate: base.as_ref().map(|base| GateExtent {
                 seeds: base.within_stored_seeds(seeds),
                 seed_limit: base.within_stored_seeds(base.looks.limit()),
-                has_failed,
+                verdict,
                 base_seeds_wanted: Some(wanted.base_seeds).filter(|wanted| base.within_stored_seeds(*wanted) < *wanted),
             }),
         });

@@ -20,7 +20,7 @@ pub(crate) struct Overview {
 pub(crate) struct GateExtent {
     pub(crate) seeds: u64,
     pub(crate) seed_limit: u64,
-    pub(crate) has_failed: bool,
+    pub(crate) verdict: VerdictStatus,
     /// The seeds that a stored base must have for the gate's next step. `None` if it has them.
     pub(crate) base_seeds_wanted: Option<u64>,
 }
@@ -30,10 +30,12 @@ impl GateExtent {
         let (seeds, limit) = (self.seeds, count_with_noun(self.seed_limit, "seed"));
         let mut text =
             format!("The gate used {seeds} of at most {limit}, with an error rate of {:.0} %.", GATE_ERROR_RATE * 100.0);
-        if !self.has_failed {
+        if self.verdict == VerdictStatus::Held {
             let percent = (share_that_may_be_missed(seeds) * 1e3).ceil() / 10.0;
             text += &format!(" It may have missed a change in under {percent} % of runs.");
-            text.extend(self.base_seeds_wanted.map(|wanted| format!(" To see more, store the base with --seeds {wanted}.")));
+        }
+        if let Some(wanted) = self.base_seeds_wanted.filter(|_| self.verdict != VerdictStatus::Failed) {
+            text += &format!(" It ran out of stored seeds; to go on, store the base with --seeds {wanted} or more.");
         }
         text
     }
