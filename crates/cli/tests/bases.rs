@@ -75,6 +75,15 @@ fn a_case_or_a_value_that_is_gone_is_named() {
 }
 
 #[test]
+fn the_grid_of_a_stored_base_does_not_replace_the_scenarios_own_point() {
+    let folder = TestFolder::with("s.toml", format!("{SPREAD}expect.few = 'messages.total <= 200'"));
+    folder.run_line("run s.toml --vary nodes=2,3 --out stored").success();
+    assert_says(&folder.run_line("check s.toml --against stored"), 0, &["2 points"]);
+    folder.write("s.toml", folder.read("s.toml").replace("nodes = 3", "nodes = 9"));
+    assert_says(&folder.run_line("check s.toml --against stored"), 1, &["FAIL messages.total <= 200"]);
+}
+
+#[test]
 fn an_expectation_is_gone_if_it_no_longer_applies() {
     let entries = ["expect.soon = 'convergence.time <= 1s'", "expect.cheap = 'cost.bytes <= 1.01 * base'"];
     let folder = TestFolder::with("old.toml", format!("{SPREAD}{}", entries.join("\n")));

@@ -81,6 +81,7 @@ fn a_base_that_cannot_run_is_no_pass() {
     repository.write("s.toml", SCENARIO);
     let output = repository.compare("HEAD s.toml");
     check(&output, 3, &["cannot run today's s.toml", "s.toml does not run in HEAD"]);
+    assert_says(&repository.compare("HEAD s.toml -- --accept-removed s.toml"), 0, &["not compared, as accepted"]);
 }
 
 #[test]
@@ -151,4 +152,38 @@ fn what_the_working_tree_has_lost_is_named() {
     let flags = ["s/deleted", "s/skipped", "b", "soon"].map(|name| format!("--accept-removed {name}"));
     assert_says(&repository.compare("HEAD s"), 3, &flags.each_ref().map(String::as_str));
     assert_says(&repository.compare(&format!("HEAD s -- {}", flags.join(" "))), 0, &[]);
+}
+
+#[test]
+fn a_scenario_may_have_the_name_of_a_folder() {
+    let grid = format!("{}experiment.vary.nodes = [2, 3]", SCENARIO.replace("= 12", "= 21").replace("'10s'", "'2s'"));
+    let repository = Repository::new(&[("s/a.toml", &grid), ("s/a/b.toml", SCENARIO)]);
+    repository.write("s/a/b.toml", &SCENARIO.replace("100ms", "500ms"));
+    repository.write("s/a.toml", &grid.replace("[2, 3]", "[2]"));
+    assert_says(&repository.compare("HEAD s"), 1, &["FAIL propagation.max", "--accept-removed nodes=3"]);
+}
+
+#[test]
+fn a_move_hides_no_scenario() {
+    let other = "schema = 2\nname = 'other'\nduration = '1s'\nnodes = 2\nprotocol = 'gossip'";
+    let repository = Repository::new(&[("old/a.toml", SCENARIO), ("old/b.toml", other)]);
+    std::fs::remove_dir_all(repository.0.path("lab/old")).unwrap();
+    repository.write("new/a.toml", SCENARIO);
+    assert_says(&repository.compare("HEAD new"), 3, &["--accept-removed new/b"]);
+    repository.write("rewritten.toml", "schema=2\nname='x'\nduration='2s'\nnodes=3\nprotocol='raft'\nci.seeds=1");
+    assert_says(&repository.compare("HEAD rewritten.toml"), 3, &["nothing is compared"]);
+    assert_says(&repository.compare("HEAD rewritten.toml -- --accept-removed rewritten"), 0, &[]);
+}
+
+#[test]
+fn a_search_path_leads_into_the_base_also_through_a_link() {
+    let repository = Repository::new(&[("s.toml", SCENARIO), ("lib/marker", "old")]);
+    repository.write("lib/marker", "new");
+    std::os::unix::fs::symlink(repository.0.path("lab"), repository.0.path("link")).unwrap();
+    let build = "cat \"$PYTHONPATH/marker\" >> \"$INSTALLED/seen\"";
+    let search_path = format!("PYTHONPATH={}", repository.0.path("link/lib").display());
+    let script = root().join("scripts/compare-with-base");
+    let arguments = [&search_path, script.to_str().unwrap(), "--quorate", executable(), "--build", build, "HEAD", "s.toml"];
+    check(&repository.run("env".as_ref(), &arguments), 0, &[]);
+    assert_eq!(repository.0.read("seen"), "oldnew");
 }

@@ -20,6 +20,7 @@ pub use crate::sweep::stored_rows::StoredBlock;
 pub use crate::sweep::verdicts::{ListedVerdict, verdicts_from_csv};
 pub use crate::text::cases::CASE;
 pub use crate::text::experiment::Design;
+pub use quorate_run::internal::run::has_only_rate_expectations;
 
 use crate::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
 use crate::measure::{Estimate, RunNotes, RunRow};

@@ -1,7 +1,7 @@
 //! Compares the runs of one point with those of the base.
 
 use super::base::Base;
-use super::coverage::{removed_checks, removed_expectations, removed_measures};
+use super::coverage::{TELLING_RUNS_MIN, doubt_base, removed_checks, removed_expectations, removed_measures};
 use super::differences::{self, Change};
 use super::shared_code::runs_same_code;
 use crate::running::verdicts::CheckedFile;
@@ -10,7 +10,7 @@ use crate::sweeps::stored_result::Row;
 use crate::terminal::CliError;
 use quorate_engine::collections::ChunkMap;
 use quorate_lab::expect::VerdictStatus::{Failed, Held};
-use quorate_lab::internal::{ComparisonVerdict, Gate, NO_STORM};
+use quorate_lab::internal::{ComparisonVerdict, Gate, NO_STORM, has_only_rate_expectations};
 use quorate_lab::plan::Plan;
 use quorate_lab::report::cases::Case;
 use std::path::Path;
@@ -22,6 +22,8 @@ pub(super) struct Findings {
     pub(super) new_violations: Option<Case>,
     /// Whether the base violated a check that now holds.
     pub(super) is_repair: bool,
+    /// Whether the base cannot show a change, so that no seed could decide a comparison.
+    pub(super) is_in_doubt: bool,
     /// The seeds that the point, and the base, need for a final verdict.
     pub(super) seeds_wanted: u64,
     pub(super) base_seeds_wanted: u64,
@@ -31,12 +33,14 @@ pub(super) struct Comparison<'a> {
     pub(super) base: &'a Base,
     pub(super) plan: &'a Plan,
     pub(super) paired: PairedRuns<'a>,
+    /// The arguments of `--accept-removed`.
+    pub(super) accepted: &'a [String],
 }
 
 impl Comparison<'_> {
     /// Adds its notes to the point, which has the verdict of its own expectations and checks.
     pub(super) fn judge(&self, point: &mut CheckedFile) -> Result<Findings, CliError> {
-        let Comparison { base, plan, paired } = self;
+        let Comparison { base, plan, paired, accepted } = self;
         let gate = Gate { plan, margin: base.margin, looks: &base.looks, means: &|metric| paired.means(metric) };
         let mut comparisons: Vec<ComparisonVerdict> =
             gate.comparisons().iter().map(|(bound, terms)| paired.judge(bound, *terms)).collect::<Result<_, _>>()?;
@@ -85,9 +89,11 @@ impl Comparison<'_> {
         }
         if !doubts.is_empty() {
             (found.seeds_wanted, found.base_seeds_wanted) = (0, 0);
+            found.is_in_doubt = true;
         }
-        doubts.into_iter().for_each(|reason| doubt_base(point, reason));
-        removals.iter().for_each(|removal| removal.add_to(point, &base.accepted));
+        let file = [point.file.clone()];
+        doubts.iter().for_each(|reason| doubt_base(point, reason, &file, accepted));
+        removals.iter().for_each(|removal| removal.add_to(point, accepted));
         Ok(found)
     }
 
@@ -97,21 +103,22 @@ impl Comparison<'_> {
         self.paired.rows[0].iter().filter(move |row| (0..self.base.looks.limit()).contains(&row.seed.wrapping_sub(first_seed)))
     }
 
-    /// Describes the checks that failed the base, and that hold now.
+    /// Describes the checks that the base violated, and that hold now.
     fn repaired_checks(&self) -> Option<String> {
         let mut counts: ChunkMap<&str, usize> = ChunkMap::new();
         for row in self.rows_of_base() {
-            for (check, _) in
-                row.checks().filter(|(check, standing)| *standing == Failed && row.has_failed() || *check == NO_STORM)
-            {
+            for (check, _) in row.checks().filter(|(check, standing)| *standing == Failed || *check == NO_STORM) {
                 *counts.entry(check).or_default() += 1;
             }
         }
         let now = || self.paired.rows[1].iter().flat_map(Row::checks);
         // A run without a storm does not have that check, and one with a storm halts the experiment.
         let holds = |check| check == NO_STORM || now().any(|it| it == (check, Held)) && now().all(|it| it != (check, Failed));
+        // A few violations that the scenario tolerates are no broken base.
+        let is_chance =
+            |check: &str, count| count < TELLING_RUNS_MIN && has_only_rate_expectations(&self.plan.expectations, check);
         let total = self.rows_of_base().count();
-        let repaired = counts.into_iter().filter(|(check, _)| holds(*check));
+        let repaired = counts.into_iter().filter(|(check, count)| holds(*check) && !is_chance(check, *count));
         let repaired = Vec::from_iter(repaired.map(|(check, count)| format!("{check} in {count} of {total} runs")));
         (!repaired.is_empty()).then(|| repaired.join(", "))
     }
@@ -146,10 +153,6 @@ impl Comparison<'_> {
         let no_measure = "its runs have no headline measure to compare; give the scenario a workload";
         gate.unmeasured_convergence().or(found.comparisons.is_empty().then_some(no_measure)).map(String::from)
     }
-}
-
-pub(super) fn doubt_base(point: &mut CheckedFile, reason: String) {
-    point.add_open_case("the base can show a change".to_string(), reason);
 }
 
 /// Fails even if an expectation tolerates some violations.

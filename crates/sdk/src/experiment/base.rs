@@ -2,7 +2,7 @@
 
 use super::Experiment;
 use super::coverage::Removal;
-use super::growing_sweep::{GrowingSweep, with_seeds};
+use super::growing_sweep::GrowingSweep;
 use crate::flags::CheckFlags;
 use crate::loading::Loader;
 use crate::sweeps::request::{SweepRequest, key_of};
@@ -26,8 +26,6 @@ pub(super) struct Base {
     pub(super) points: Vec<Vec<String>>,
     /// The cases and varied values that only the base has.
     pub(super) removed_values: Vec<Removal>,
-    /// The arguments of `--accept-removed`.
-    pub(super) accepted: Vec<String>,
     source: Source,
 }
 
@@ -71,42 +69,36 @@ fn points_of(manifest: &Manifest) -> Vec<Vec<String>> {
     (0..manifest.points()).map(|point| varied_set_args(manifest, point)).collect()
 }
 
+fn is_free(key: &str, set: &[String], vary: &[String]) -> bool {
+    set.iter().chain(vary).all(|flag| !stands_for(key_of(flag), key))
+}
+
 impl Experiment {
     pub(super) fn plan_against(
         loader: &Loader,
-        mut request: SweepRequest,
+        request: SweepRequest,
         path: &Path,
         flags: &CheckFlags,
     ) -> Result<Experiment, CliError> {
-        let is_plain = request.vary.is_empty() && flags.columns.is_empty();
         let stored = StoredResult::is_at(path).then(|| StoredResult::open(loader, path)).transpose()?;
-        let is_free = |key: &str, given: &[&[String]]| given.concat().iter().all(|flag| !stands_for(key_of(flag), key));
         let axes = match &stored {
             Some(StoredResult::Runs { .. }) => Vec::new(),
-            Some(StoredResult::Sweep(results)) => {
-                // A stored sweep brings its grid, unless the scenario has one.
-                let brings = |axis: &&Axis| axis.key != CASE && is_free(&axis.key, &[&request.set, &request.vary]);
-                let brought = Vec::from_iter(results.manifest.axes.iter().filter(brings).map(Axis::text));
-                request.vary.splice(0..0, brought);
-                results.manifest.axes.clone()
-            }
+            Some(StoredResult::Sweep(results)) => results.manifest.axes.clone(),
             None => grid(&SweepRequest::read(path, &[], &[], &[])?.vary, &[]).map_err(CliError::Input)?,
         };
+        let stops_early = request.vary.is_empty() && flags.columns.is_empty() && !flags.all;
         let mut experiment = Experiment::plan(loader, request)?;
-        experiment.own_seeds.is_sequential = is_plain && !flags.all;
-        experiment.own_seeds.may_grow = is_plain && !flags.all && flags.seeds.is_none();
-        let own = &experiment.sweep.manifest;
+        experiment.own_seeds.is_sequential = stops_early;
+        experiment.own_seeds.may_grow = stops_early && flags.seeds.is_none();
+        if let Some(stored) = &stored {
+            experiment = experiment.following(loader, &axes, stored.seeds().0)?;
+        }
         let mut removed_values = Vec::new();
         // A flag chooses among the values of a key, and removes none.
-        for Axis { key, values, .. } in axes.iter().filter(|axis| is_free(&axis.key, &[&flags.set, &flags.vary])) {
-            let is_gone = |value: &&String| own.axes.iter().all(|axis| axis.key != *key || !axis.values.contains(value));
+        for Axis { key, values, .. } in axes.iter().filter(|axis| is_free(&axis.key, &flags.set, &flags.vary)) {
+            let own = &experiment.sweep.manifest.axes;
+            let is_gone = |value: &&String| own.iter().all(|axis| axis.key != *key || !axis.values.contains(value));
             removed_values.extend(values.iter().filter(is_gone).map(|value| Removal::of_value(key, value)));
-        }
-        if let Some((first_seed, _)) = stored.as_ref().map(StoredResult::seeds).filter(|(first, _)| *first != own.first_seed) {
-            let (request, sweep) = (experiment.request.clone(), Arc::new(with_seeds(&experiment.sweep, first_seed, own.seeds)?));
-            let own_seeds = experiment.own_seeds;
-            experiment =
-                Experiment { request, sweep, own_seeds, base: None, unfit_base: None, alone: Some(Box::new(experiment)) };
         }
         let source = stored.map_or_else(|| experiment.plan_base(loader, path), |stored| Ok(Source::Stored(stored)))?;
         let points = match &source {
@@ -121,10 +113,20 @@ impl Experiment {
             looks: Looks::new(&experiment.sweep.plans()[0], experiment.request.seeds, flags.all),
             points,
             removed_values,
-            accepted: flags.accept_removed.clone(),
             source,
         };
         Ok(Experiment { base: Some(base), ..experiment })
+    }
+
+    /// A stored result brings its first seed, and the keys that only it varies. The scenario's own runs must then still pass.
+    fn following(self, loader: &Loader, axes: &[Axis], first_seed: u64) -> Result<Experiment, CliError> {
+        let brought = axes.iter().filter(|axis| axis.key != CASE && is_free(&axis.key, &self.request.set, &self.request.vary));
+        let vary = Vec::from_iter(brought.map(Axis::text).chain(self.request.vary.iter().cloned()));
+        if vary == self.request.vary && first_seed == self.sweep.manifest.first_seed {
+            return Ok(self);
+        }
+        let following = Experiment::plan(loader, SweepRequest { vary, seed: Some(first_seed), ..self.request.clone() })?;
+        Ok(Experiment { alone: Some(Box::new(self)), ..following })
     }
 
     /// Other cases can share one base, but five nodes must not be compared with three.

@@ -1,6 +1,6 @@
 //! Matches scenarios and their bases in a *collection*: a folder that `--against` names, with scenarios or results at any depth.
 
-use super::coverage::Removal;
+use super::coverage::{Removal, stem};
 use crate::built_in::library;
 use crate::files::scenario_files;
 use crate::loading::written_keys::written_keys;
@@ -29,14 +29,14 @@ pub(super) fn is_collection(against: &Path) -> bool {
 pub(super) fn find_base(collection: &Path, argument: &Path, file: &Path) -> Result<Option<PathBuf>, UnfitBase> {
     let places = Vec::from_iter(endings(argument, file).map(|ending| collection.join(ending)));
     let base_at = |scenario: &PathBuf| {
-        let result = scenario.with_extension("");
-        if StoredResult::is_at(&result) { Some(result) } else { scenario.is_file().then(|| scenario.clone()) }
+        let exact = (scenario.is_file() || StoredResult::is_at(scenario)).then(|| scenario.clone());
+        Some(scenario.with_extension("")).filter(|result| StoredResult::is_at(result)).or(exact)
     };
     if let Some(base) = places.iter().find_map(base_at) {
         return Ok(Some(base));
     }
     let mut entries = Vec::new();
-    collect_entries(collection, DEPTH_MAX, &mut entries);
+    collect_entries(collection, DEPTH_MAX, false, &mut entries);
     let roots = [Path::new(""), if argument.is_dir() { argument } else { file.parent().unwrap_or(argument) }];
     let owner_of = |entry: &PathBuf| owner(entry.strip_prefix(collection).ok()?, roots);
     let mut found =
@@ -78,14 +78,14 @@ pub(super) fn removed_scenarios(collection: &Path, folder: &Path, bases: &[(&Pat
     let mut removals = Vec::new();
     for root in &roots {
         let mut entries = Vec::new();
-        collect_entries(root, DEPTH_MAX, &mut entries);
+        collect_entries(root, DEPTH_MAX, StoredResult::is_at(root), &mut entries);
         let scenarios = ChunkSet::from_iter(scenario_files(root).unwrap_or_default());
         for entry in entries.iter().filter(|entry| entry.is_dir() || scenarios.contains(*entry)) {
             let below = entry.strip_prefix(root).expect("the entry lies below its root");
             let owner = owner(entry.strip_prefix(collection).unwrap_or(entry), [Path::new(""), folder]);
             let is_foreign = owner.is_some_and(|owner| !is_below(&owner, folder)) || StoredResult::is_at(&folder.join(below));
             if !is_foreign && was_checked(entry) && known.insert(stem(entry)) {
-                let name = if entry.is_dir() { below.to_path_buf() } else { below.with_extension("") };
+                let name = stem(below);
                 let spellings = [folder.join(&name), name, stem(entry)].map(|path| path.to_text());
                 let names =
                     ["", ".toml", ".json"].iter().flat_map(|suffix| spellings.iter().map(move |name| format!("{name}{suffix}")));
@@ -94,11 +94,6 @@ pub(super) fn removed_scenarios(collection: &Path, folder: &Path, bases: &[(&Pat
         }
     }
     removals
-}
-
-/// A result and its scenario have the same stem.
-fn stem(path: &Path) -> PathBuf {
-    if path.is_dir() { path.to_path_buf() } else { path.with_extension("") }
 }
 
 /// Whether a check of the entry's folder would not have skipped its scenario.
@@ -126,16 +121,16 @@ fn endings(argument: &Path, file: &Path) -> impl Iterator<Item = PathBuf> {
     is_downwards.then_some(whole).into_iter().chain(below.or(file.file_name().map(Path::new)).map(Path::to_path_buf))
 }
 
-/// Adds the folders of results, and the files that may be scenarios, in the order of their names.
-fn collect_entries(folder: &Path, depth: usize, entries: &mut Vec<PathBuf>) {
+/// Adds the folders of results, and the files that may be scenarios, in the order of their names. No file below a result is a scenario.
+fn collect_entries(folder: &Path, depth: usize, is_in_result: bool, entries: &mut Vec<PathBuf>) {
     let children = std::fs::read_dir(folder).into_iter().flatten().flatten();
     for path in ChunkSet::from_iter(children.map(|child| child.path())) {
-        if path.is_dir() && !StoredResult::is_at(&path) {
-            if depth > 0 && !FOLDERS_OF_TOOLS.iter().any(|name| path.ends_with(name)) {
-                collect_entries(&path, depth - 1, entries);
-            }
-        } else if path.is_dir() || path.extension().is_some_and(|extension| extension == "toml" || extension == "json") {
-            entries.push(path);
+        if path.is_dir() && StoredResult::is_at(&path) || path.is_file() && !is_in_result && stem(&path) != path {
+            entries.push(path.clone());
+        }
+        // The result of `a.toml` may hold that of `a/b.toml`.
+        if path.is_dir() && depth > 0 && !FOLDERS_OF_TOOLS.iter().any(|name| path.ends_with(name)) {
+            collect_entries(&path, depth - 1, is_in_result || StoredResult::is_at(&path), entries);
         }
     }
 }

@@ -3,14 +3,15 @@
 use crate::running::verdicts::CheckedFile;
 use crate::sweeps::comparisons::PairedRuns;
 use crate::sweeps::stored_result::Row;
-use crate::terminal::{CliError, shell_quoted};
+use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::collections::ChunkMap;
 use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{CASE, ComparisonVerdict, applied_by_search};
 use quorate_lab::plan::Plan;
+use std::path::{Component, Path, PathBuf};
 
-/// A check that fewer runs of the base have judged may lack a case now by chance.
-const JUDGING_RUNS_MIN: usize = 6;
+/// What fewer runs of the base have may be missing now by chance.
+pub(super) const TELLING_RUNS_MIN: usize = 6;
 
 pub(super) struct Removal {
     /// Such as "check".
@@ -41,6 +42,24 @@ impl Removal {
     }
 }
 
+/// Leaves the point undecided, unless the user has accepted that the scenarios at these paths lose their base.
+pub(super) fn doubt_base(point: &mut CheckedFile, reason: &str, paths: &[PathBuf], accepted: &[String]) {
+    let name_of = |path: &Path| PathBuf::from_iter(stem(path).components().filter(|part| *part != Component::CurDir));
+    match paths.iter().find(|path| accepted.iter().all(|name| name_of(Path::new(name)) != name_of(path))) {
+        Some(path) => {
+            let advice = format!("to do without it, add --accept-removed {}", shell_quoted(&stem(path).to_text()));
+            point.add_open_case("the base can show a change".to_string(), format!("{reason}\n{advice}"));
+        }
+        None => point.remarks.push(format!("not compared, as accepted: {reason}")),
+    }
+}
+
+/// A scenario and its result have the same stem.
+pub(super) fn stem(path: &Path) -> PathBuf {
+    let is_scenario = path.extension().is_some_and(|extension| extension == "toml" || extension == "json");
+    if is_scenario { path.with_extension("") } else { path.to_path_buf() }
+}
+
 pub(super) fn removed_checks(paired: &PairedRuns<'_>) -> Vec<Removal> {
     let mut counts: ChunkMap<&str, usize> = ChunkMap::new();
     let before = paired.indices(0).into_iter().flat_map(|index| paired.rows[0][index].checks());
@@ -50,7 +69,7 @@ pub(super) fn removed_checks(paired: &PairedRuns<'_>) -> Vec<Removal> {
     for (check, _) in paired.rows[1].iter().flat_map(Row::checks) {
         counts.remove(check);
     }
-    let removed = counts.into_iter().filter(|(_, count)| *count >= JUDGING_RUNS_MIN.min(paired.pairs.len()));
+    let removed = counts.into_iter().filter(|(_, count)| *count >= TELLING_RUNS_MIN.min(paired.pairs.len()));
     removed.map(|(check, _)| Removal { kind: "check", names: vec![check.to_string()] }).collect()
 }
 

@@ -51,7 +51,8 @@ impl<'a> GrowingSweep<'a> {
     }
 
     fn with_seeds(&self, seeds: u64) -> Result<Sweep, CliError> {
-        with_seeds(self.sweep, self.sweep.manifest.first_seed, seeds)
+        let Manifest { file, set, axes, first_seed, .. } = &self.sweep.manifest;
+        temporary_sweep(file, set, axes.clone(), self.sweep.plans().to_vec(), seeds, *first_seed).map_err(CliError::Input)
     }
 
     /// Its name stands for all that decides the runs, but the code and the number of seeds.
@@ -78,11 +79,6 @@ impl<'a> GrowingSweep<'a> {
         };
         (0..earlier.manifest.points()).map(read_point).collect()
     }
-}
-
-pub(super) fn with_seeds(sweep: &Sweep, first_seed: u64, seeds: u64) -> Result<Sweep, CliError> {
-    let Manifest { file, set, axes, .. } = &sweep.manifest;
-    temporary_sweep(file, set, axes.clone(), sweep.plans().to_vec(), seeds, first_seed).map_err(CliError::Input)
 }
 
 /// Makes `to`, which belongs to this module, a copy of the files in `from`.

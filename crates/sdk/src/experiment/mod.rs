@@ -39,7 +39,9 @@ pub(crate) struct Experiment {
     own_seeds: OwnSeeds,
     base: Option<Base>,
     unfit_base: Option<UnfitBase>,
-    /// The experiment with the scenario's own first seed, if a stored base has another.
+    /// The arguments of `--accept-removed`.
+    accepted: Vec<String>,
+    /// The experiment as it runs without a base, if a stored one brings other seeds or points.
     alone: Option<Box<Experiment>>,
 }
 
@@ -54,7 +56,15 @@ impl Experiment {
         let sweep = plan_sweep(loader, &request, &request.columns)?;
         summary::check_columns(&request.columns, &sweep)?;
         let own_seeds = OwnSeeds { budget: sweep.manifest.seeds, is_sequential: false, may_grow: false };
-        Ok(Experiment { request, sweep: Arc::new(sweep), own_seeds, base: None, unfit_base: None, alone: None })
+        Ok(Experiment {
+            request,
+            sweep: Arc::new(sweep),
+            own_seeds,
+            base: None,
+            unfit_base: None,
+            accepted: Vec::new(),
+            alone: None,
+        })
     }
 
     /// Runs all seeds at all points, and as many more as the gate needs. `out` keeps them as the folder of a sweep; otherwise, a

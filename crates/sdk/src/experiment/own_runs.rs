@@ -41,7 +41,7 @@ impl OwnSeeds {
         let sweep = results.fresh_sweep().expect("the experiment has just run");
         let mut runs = spill::accumulator(plan);
         let mut stopping = StoppingTest::new(plan, self.budget, !self.is_sequential);
-        let (mut decided, mut must_count_all, mut further_failure_count) = (None, false, 0);
+        let (mut decided, mut must_count_all, mut missing_count) = (None, false, 0);
         let rows = results.manifest.rows_of(point);
         reader.seek(rows.start);
         while let Some(block) = reader.next(rows.end)? {
@@ -55,7 +55,7 @@ impl OwnSeeds {
                 } else if run.verdict == VerdictStatus::Failed {
                     let is_violation = run.checks.iter().any(|(_, verdict)| matches!(verdict, Verdict::Violation(_)));
                     must_count_all |= is_violation || !has_base_failed;
-                    further_failure_count += 1;
+                    missing_count += u64::from(!is_violation);
                 }
             }
         }
@@ -68,8 +68,8 @@ impl OwnSeeds {
             Some(report) => Ok(report),
         };
         let report = report.map_err(spill::error)?;
-        let warning = (further_failure_count > 0 && report.verdict != VerdictStatus::Failed)
-            .then(|| format!("{further_failure_count} of the gate's further runs miss an expectation, as runs of the base do"));
+        let warning = (missing_count > 0 && report.verdict != VerdictStatus::Failed)
+            .then(|| format!("{missing_count} of the gate's further runs miss an expectation, as runs of the base do; see them with --seeds {}", rows.end - rows.start));
         Ok(OwnRuns { runs, report, seeds_wanted, warning })
     }
 }

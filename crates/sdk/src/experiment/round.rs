@@ -1,6 +1,7 @@
 //! Judges all points of an experiment on the seeds that have run so far, and says which seeds are still wanted.
 
-use super::against::{Comparison, Findings, doubt_base};
+use super::against::{Comparison, Findings};
+use super::coverage::doubt_base;
 use super::own_runs::OwnRuns;
 use super::{Experiment, Points};
 use crate::loading::{Loader, ScenarioInput};
@@ -47,7 +48,7 @@ struct Tally {
 impl<'e> Round<'e, '_> {
     /// `is_kept` says that the results are the user's folder, which also gets their summary.
     pub(super) fn judge(&self, is_kept: bool) -> Result<(Points<'e>, Wanted), CliError> {
-        let (Experiment { request, base, .. }, results) = (self.experiment, self.results);
+        let (Experiment { request, base, accepted, .. }, results) = (self.experiment, self.results);
         let seeds = results.manifest.seeds;
         let mut verdicts = if is_kept { merge_results(results.clone()) } else { summarise_points(results.clone()) }?.verdicts;
         let mut reader = results.reader((0..results.manifest.columns.len()).collect());
@@ -55,7 +56,7 @@ impl<'e> Round<'e, '_> {
         let judge = |point| self.judge_point(point, &after, &mut reader, &mut tally);
         let mut points = verdicts.iter_mut().map(judge).collect::<Result<Points<'e>, _>>()?;
         if let (Some(base), Some((first, _))) = (base, points.first_mut()) {
-            base.removed_values.iter().for_each(|removal| removal.add_to(first, &base.accepted));
+            base.removed_values.iter().for_each(|removal| removal.add_to(first, accepted));
         }
         let verdict = points.iter().map(|(point, _)| point.verdict).fold(Held, Ord::max);
         let wanted = Wanted {
@@ -87,7 +88,7 @@ impl<'e> Round<'e, '_> {
         reader: &mut Reader<'_>,
         tally: &mut Tally,
     ) -> Result<(CheckedFile, RunSummary<'e>), CliError> {
-        let (Experiment { request, sweep, own_seeds, base, unfit_base, .. }, results) = (self.experiment, self.results);
+        let (Experiment { request, sweep, own_seeds, base, unfit_base, accepted, .. }, results) = (self.experiment, self.results);
         let (plan, seeds) = (&sweep.plans()[verdict.point as usize], results.manifest.seeds);
         let settings = varied_set_args(&results.manifest, verdict.point);
         let sets = [&request.set[..], &settings].concat();
@@ -112,13 +113,13 @@ impl<'e> Round<'e, '_> {
         if let Some(base) = base {
             tally.seeds_wanted.extend(comparisons.iter().any(ComparisonVerdict::wants_seeds).then(|| base.looks.after(seeds)));
             match paired {
-                Some(paired) => found = Comparison { base, plan, paired }.judge(&mut point)?,
+                Some(paired) => found = Comparison { base, plan, paired, accepted }.judge(&mut point)?,
                 None => {
                     point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")))
                 }
             }
         }
-        unfit_base.iter().for_each(|unfit| doubt_base(&mut point, unfit.reason.clone()));
+        unfit_base.iter().for_each(|unfit| doubt_base(&mut point, &unfit.reason, std::slice::from_ref(&request.file), accepted));
         tally.seeds_wanted.extend([seeds_wanted, found.seeds_wanted]);
         tally.base_seeds_wanted = tally.base_seeds_wanted.max(found.base_seeds_wanted);
         found.comparisons.iter().for_each(|comparison| comparison.add_to(verdict));
@@ -126,7 +127,8 @@ impl<'e> Round<'e, '_> {
 
         found.new_violations.into_iter().try_for_each(|case| point.add_case(scenario, &runs, case, None, seeds))?;
         // A gate that stops early leaves comparisons open, which is no finding beside the reason for which it stopped.
-        let has_stopped = base.is_some() && (!point.has_held() || comparisons.iter().any(|it| it.verdict == Failed));
+        let has_stopped =
+            base.is_some() && (found.is_in_doubt || !point.has_held() || comparisons.iter().any(|it| it.verdict == Failed));
         for comparison in comparisons.iter().filter(|comparison| !has_stopped || !comparison.is_open_default()) {
             let bound = comparison.worst.as_ref().and_then(|worst| worst.bound.as_deref());
             point.add_case(scenario, &runs, comparison.to_case(), bound, seeds)?;

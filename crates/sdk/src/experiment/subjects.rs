@@ -1,8 +1,8 @@
 //! Loads what `quorate check` tests: plain scenarios, which stop when they are decided, and experiments.
 
 use super::Experiment;
-use super::against::doubt_base;
 use super::collection::{UnfitBase, find_base, is_collection, removed_scenarios};
+use super::coverage::doubt_base;
 use crate::files::scenario_files;
 use crate::flags::{CheckFlags, TableFormat};
 use crate::loading::{Loader, ScenarioInput};
@@ -100,11 +100,8 @@ pub(crate) fn check_collection(flags: &CheckFlags, subjects: &[Subject]) -> Opti
     let mut verdict = CheckedFile::of_bases(collection);
     removals.iter().for_each(|removal| removal.add_to(&mut verdict, &flags.accept_removed));
     if bases.is_empty() && removals.is_empty() {
-        let advice = "store one with run FILE --seeds 320 --out DIR";
-        doubt_base(
-            &mut verdict,
-            format!("nothing is compared: the folder has no scenario or result for a checked file; {advice}"),
-        );
+        let reason = "nothing is compared: the folder has no scenario or result for a checked file; store one with run --out";
+        doubt_base(&mut verdict, reason, &flags.paths, &flags.accept_removed);
     }
     (bases.is_empty() || !removals.is_empty()).then_some(verdict)
 }
@@ -127,15 +124,17 @@ fn load_subject(
     if may_skip && request.design.is_skipped {
         return Ok(None);
     }
+    let subject =
+        |experiment| Some(Subject::Experiment(Box::new(Experiment { accepted: flags.accept_removed.clone(), ..experiment })));
     let unfit_base = match base {
         Ok(Some(base)) => match plan_against(loader, request.clone(), &base, flags) {
             // One unfit base must not keep the other files from their verdicts. An error of the file itself recurs below.
             Err(error) if flags.against.as_ref() != Some(&base) => Some(UnfitBase { path: base, reason: error.reason() }),
-            planned => return planned.map(|experiment| Some(Subject::Experiment(Box::new(experiment)))),
+            planned => return planned.map(subject),
         },
         other => other.err(),
     };
-    Ok(Some(Subject::Experiment(Box::new(Experiment { unfit_base, ..Experiment::plan(loader, request)? }))))
+    Ok(subject(Experiment { unfit_base, ..Experiment::plan(loader, request)? }))
 }
 
 fn plan_against(loader: &Loader, request: SweepRequest, base: &Path, flags: &CheckFlags) -> Result<Experiment, CliError> {

@@ -42,7 +42,7 @@ pub(crate) struct ShowFlags {
     /// Print the file as it is written, with its comments and without defaults.
     #[arg(long, conflicts_with_all = ["seed", "set", "format"])]
     pub(crate) source: bool,
-    /// With --source, take the protocol and its options from this scenario, and the cases and expectations that only it has. Save the result beside it, to run its code in the experiment of FILE.
+    /// With --source, take the protocol and its options from this scenario, and the cases, varied values and expectations that only it has. Save the result beside it, to run its code in the experiment of FILE.
     #[arg(long, value_name = "OTHER", value_hint = ValueHint::FilePath, value_parser = scenario_path(), requires = "source")]
     pub(crate) protocol_of: Option<PathBuf>,
 }

@@ -122,7 +122,8 @@ pub(crate) struct CheckFlags {
     /// By how much the main costs and times may exceed those of the baseline. Default: 10%.
     #[arg(long, value_name = "PART", value_parser = unambiguous_margin, requires = "against")]
     pub(crate) margin: Option<f64>,
-    /// Accept that the baseline has a scenario, case, check, expectation or measure of this name, which is now gone. Can be repeated.
+    /// Accept that the baseline has a scenario, case, check, expectation or measure of this name, which is now gone,
+    /// or that the baseline of this scenario is of no use. Can be repeated.
     #[arg(long, value_name = "NAME", requires = "against")]
     pub(crate) accept_removed: Vec<String>,
     /// Grade each subfolder and each Python file in this folder: run its protocol in the scenarios that have points in [ci], and print a

@@ -55,6 +55,10 @@ pub(crate) fn with_protocol_of(mut scenario: Table, other: &Table) -> Table {
     for (name, case) in entries(other, "cases").filter(|(_, case)| !is_paired(case)) {
         add_missing(&mut scenario, "cases", name, case);
     }
+    if let Some(varied) = other.get("experiment").and_then(|experiment| experiment.get("vary")) {
+        add_missing(&mut scenario, "experiment", "vary", &Table::new().into());
+        scenario["experiment"].get_mut("vary").into_iter().for_each(|own| take_removed_values(own, varied));
+    }
     if !entries(other, "ci").any(|(key, value)| key == "skip" && value.as_bool() == Some(true)) {
         scenario.get_mut("ci").and_then(Value::as_table_mut).into_iter().for_each(|ci| drop(ci.remove("skip")));
     }
@@ -68,6 +72,22 @@ fn entries<'t>(table: &'t Table, section: &str) -> impl DoubleEndedIterator<Item
 fn add_missing(table: &mut Table, section: &str, name: &str, value: &Value) {
     if let Value::Table(own) = table.entry(section).or_insert_with(|| Table::new().into()) {
         own.entry(name).or_insert_with(|| value.clone());
+    }
+}
+
+/// Joins two grids, key by key. A range stays as it is.
+fn take_removed_values(own: &mut Value, other: &Value) {
+    match (own, other) {
+        (Value::Array(own), Value::Array(other)) => {
+            let removed = Vec::from_iter(other.iter().filter(|value| !own.contains(value)).cloned());
+            own.extend(removed);
+        }
+        (Value::Table(own), Value::Table(other)) => {
+            for (key, values) in other {
+                take_removed_values(own.entry(key).or_insert_with(|| values.clone()), values);
+            }
+        }
+        _ => {}
     }
 }
 
