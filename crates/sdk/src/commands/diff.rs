@@ -187,7 +187,7 @@ fn compare_point(
     let has_passed = |row: &Row| !row.has_failed();
     let mut unanswered = [None, None];
     if names.iter().any(|name| Unanswered::affects(name)) {
-        unanswered = [before.unanswered(settings, &paired.indices(0))?, after.unanswered(settings, &paired.indices(1))?];
+        unanswered = [paired.unanswered(0)?, paired.unanswered(1)?];
     }
     Ok(PointComparison {
         unanswered,

@@ -29,6 +29,12 @@ pub(super) struct Findings {
     pub(super) base_seeds_wanted: u64,
 }
 
+impl Findings {
+    fn has_failed(&self) -> bool {
+        self.new_violations.iter().any(|case| case.standing == Failed) || self.comparisons.iter().any(|it| it.verdict == Failed)
+    }
+}
+
 pub(super) struct Comparison<'a> {
     pub(super) base: &'a Base,
     pub(super) plan: &'a Plan,
@@ -45,9 +51,7 @@ impl Comparison<'_> {
         let mut comparisons: Vec<ComparisonVerdict> =
             gate.comparisons().iter().map(|(bound, terms)| paired.judge(bound, *terms)).collect::<Result<_, _>>()?;
         comparisons.iter_mut().for_each(|comparison| comparison.point.clone_from(&point.settings));
-        let new_violations = case_of_new_violations(paired);
-        let is_violated = new_violations.standing == Failed;
-        let mut found = Findings { comparisons, new_violations: Some(new_violations), ..Findings::default() };
+        let mut found = Findings { comparisons, new_violations: Some(case_of_new_violations(paired)), ..Findings::default() };
         let changes = differences::changes(paired);
         point.difference = Some(differences::describe_difference(changes.as_deref(), paired, point.does_not_repeat));
         let mut removals = removed_expectations(paired, plan)?;
@@ -57,36 +61,10 @@ impl Comparison<'_> {
             removals.extend(removed_measures(paired, &mut found.comparisons));
         }
         let mut doubts = self.doubt_sides(&changes.unwrap_or_default(), &point.file, &mut found);
-        let (seeds, pairs, looks) = (paired.rows[1].len() as u64, paired.pairs.len() as u64, &base.looks);
-        if let Some(repaired) = self.repaired_checks() {
-            let worse = found.comparisons.drain(..).filter(|comparison| comparison.verdict == Failed);
-            let worse = Vec::from_iter(worse.map(|comparison| comparison.describe_change()));
-            let worse = if worse.is_empty() { String::new() } else { format!("; worse now: {}", worse.join(", ")) };
-            point.remarks.push(format!("the base violated {repaired}, so its costs were not compared{worse}"));
-            doubts.extend((paired.means("availability")[1] == Some(0.0)).then(|| "no operation succeeds now".to_string()));
-            // The repair must hold in every seed in which the base may have failed.
-            let seeds_of_base = self.rows_of_base().map(|row| row.seed - paired.rows[1][0].seed + 1).max().unwrap_or(0);
-            (found.is_repair, found.seeds_wanted) = (true, seeds_of_base.max(looks.passing_seeds));
-        } else {
-            doubts.extend(self.doubt_measures(&gate, &mut found));
-            point.warnings.extend(gate.coarse_probes());
-            if gate.is_base_incomplete() {
-                point
-                    .remarks
-                    .push("not compared: some measures, since an earlier release stored the base; store it again".to_string());
-            }
-            if pairs < seeds {
-                let count = seeds - pairs;
-                point
-                    .remarks
-                    .push(format!("not compared: {count} seeds, since the base has only {pairs}; store it with more --seeds"));
-            }
-            let has_failed = is_violated || found.comparisons.iter().any(|it| it.verdict == Failed);
-            let is_open = !has_failed && found.comparisons.iter().any(ComparisonVerdict::wants_seeds);
-            // Even a failure needs those seeds of the base, since one of them may show that the change is a repair.
-            found.base_seeds_wanted = if is_open { looks.after(pairs) } else { looks.passing_seeds }.max(seeds);
-            found.seeds_wanted = base.within_stored_seeds(found.base_seeds_wanted);
-        }
+        doubts.extend(match self.repaired_checks() {
+            Some(checks) => self.judge_repair(&checks, point, &mut found),
+            None => self.judge_change(&gate, point, &mut found),
+        });
         if !doubts.is_empty() {
             (found.seeds_wanted, found.base_seeds_wanted) = (0, 0);
             found.is_in_doubt = true;
@@ -95,6 +73,41 @@ impl Comparison<'_> {
         doubts.iter().for_each(|reason| doubt_base(point, reason, &file, accepted));
         removals.iter().for_each(|removal| removal.add_to(point, accepted));
         Ok(found)
+    }
+
+    /// Withdraws the comparisons. Returns the doubt if the repair does nothing.
+    fn judge_repair(&self, checks: &str, point: &mut CheckedFile, found: &mut Findings) -> Option<String> {
+        let worse = found.comparisons.drain(..).filter(|comparison| comparison.verdict == Failed);
+        let worse = Vec::from_iter(worse.map(|comparison| comparison.describe_change()));
+        let worse = if worse.is_empty() { String::new() } else { format!("; worse now: {}", worse.join(", ")) };
+        point.remarks.push(format!("the base violated {checks}, so its costs were not compared{worse}"));
+        found.is_repair = true;
+        // The repair must hold in every seed in which the base may have failed.
+        let seeds_of_base = self.rows_of_base().map(|row| row.seed - self.paired.rows[1][0].seed + 1);
+        found.seeds_wanted = seeds_of_base.fold(self.base.looks.passing_seeds, u64::max);
+        (self.paired.means("availability")[1] == Some(0.0)).then(|| "no operation succeeds now".to_string())
+    }
+
+    /// Chooses the next seeds. Returns the doubt if the measures of the base cannot show a change.
+    fn judge_change(&self, gate: &Gate<'_>, point: &mut CheckedFile, found: &mut Findings) -> Option<String> {
+        let (seeds, pairs) = (self.paired.rows[1].len() as u64, self.paired.pairs.len() as u64);
+        point.warnings.extend(gate.coarse_probes());
+        let old = "not compared: some measures, since an earlier release stored the base; store it again";
+        point.remarks.extend(gate.is_base_incomplete().then(|| old.to_string()));
+        let few = format!("not compared: {} seeds, since the base has only {pairs}; store it with more --seeds", seeds - pairs);
+        point.remarks.extend((pairs < seeds).then_some(few));
+        let is_open = found.comparisons.iter().any(ComparisonVerdict::wants_seeds) && !found.has_failed();
+        // Even a failure needs the seeds of a pass from the base, since one of them may show that the change is a repair.
+        found.base_seeds_wanted = seeds.max(if is_open { gate.looks.after(pairs) } else { gate.looks.passing_seeds });
+        found.seeds_wanted = self.base.within_stored_seeds(found.base_seeds_wanted);
+
+        let means = ["ops.ok", "messages.total"].map(|metric| self.paired.means(metric).map(|mean| mean.unwrap_or(0.0)));
+        if means.into_iter().find(|means| *means != [0.0; 2]).is_some_and(|[before, _]| before == 0.0) {
+            found.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
+            return Some("nothing succeeded in the runs of the base; see whether it can run this scenario".to_string());
+        }
+        let no_measure = "its runs have no headline measure to compare; give the scenario a workload";
+        gate.unmeasured_convergence().or(found.comparisons.is_empty().then_some(no_measure)).map(String::from)
     }
 
     /// Those within the gate's limit, also if the checked scenario has not run their seeds yet.
@@ -141,17 +154,6 @@ impl Comparison<'_> {
             doubts.push(format!("both sides run the same build of your code, so a change of it cannot show; {advice}"));
         }
         doubts
-    }
-
-    /// Why the measures of the base cannot show a change.
-    fn doubt_measures(&self, gate: &Gate<'_>, found: &mut Findings) -> Option<String> {
-        let means = ["ops.ok", "messages.total"].map(|metric| self.paired.means(metric).map(|mean| mean.unwrap_or(0.0)));
-        if means.into_iter().find(|means| *means != [0.0; 2]).is_some_and(|[before, _]| before == 0.0) {
-            found.comparisons.iter_mut().for_each(ComparisonVerdict::leave_open);
-            return Some("nothing succeeded in the runs of the base; see whether it can run this scenario".to_string());
-        }
-        let no_measure = "its runs have no headline measure to compare; give the scenario a workload";
-        gate.unmeasured_convergence().or(found.comparisons.is_empty().then_some(no_measure)).map(String::from)
     }
 }
 

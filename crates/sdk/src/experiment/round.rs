@@ -113,7 +113,9 @@ impl<'e> Round<'e, '_> {
         if let Some(base) = base {
             tally.seeds_wanted.extend(comparisons.iter().any(ComparisonVerdict::wants_seeds).then(|| base.looks.after(seeds)));
             match paired {
-                Some(paired) => found = Comparison { base, plan, paired, accepted }.judge(&mut point)?,
+                Some(paired) => {
+                    found = Comparison { base, plan, paired: paired.with_all_columns()?, accepted }.judge(&mut point)?
+                }
                 None => {
                     point.remarks.push(format!("not compared: the base has other points, such as {}", base.points[0].join(" ")))
                 }

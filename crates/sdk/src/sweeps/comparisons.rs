@@ -3,7 +3,7 @@
 use super::earlier_comparisons::{keep_stored_verdicts, stored_failures};
 use super::read::Results;
 use super::request::key_of;
-use super::stored_result::{Row, StoredResult};
+use super::stored_result::{Column, Row, StoredResult};
 use super::varied_set_args;
 use crate::loading::Loader;
 use crate::terminal::CliError;
@@ -14,6 +14,7 @@ use quorate_lab::internal::{
     relative_bounds,
 };
 use quorate_lab::plan::Plan;
+use quorate_lab::run::Unanswered;
 use quorate_lab::sweep::PointVerdict;
 use std::cell::OnceCell;
 
@@ -25,6 +26,8 @@ pub(crate) struct PairedRuns<'a> {
     pub(crate) rows: [Vec<Row>; 2],
     pub(crate) pairs: Vec<Pair>,
     plans: OnceCell<[Option<Plan>; 2]>,
+    /// The columns of each side that have been read ahead.
+    columns: [ChunkMap<String, Column>; 2],
 }
 
 /// A check that no run before violates, and the seeds that violate it after.
@@ -39,7 +42,17 @@ impl<'a> PairedRuns<'a> {
         let rows = [before?, after?];
         let index_after: ChunkMap<u64, usize> = rows[1].iter().enumerate().map(|(index, row)| (row.seed, index)).collect();
         let pairs = rows[0].iter().enumerate().filter_map(|(index, row)| Some((row.seed, [index, *index_after.get(&row.seed)?])));
-        Ok(PairedRuns { loader, sides, pairs: pairs.collect(), rows, plans: OnceCell::new() })
+        Ok(PairedRuns { loader, sides, pairs: pairs.collect(), rows, plans: OnceCell::new(), columns: Default::default() })
+    }
+
+    /// Reads all metrics in one pass, which is faster if many are needed.
+    pub(crate) fn with_all_columns(mut self) -> Result<PairedRuns<'a>, CliError> {
+        for ((result, point), columns) in self.sides.iter().zip(&mut self.columns) {
+            let names = result.columns();
+            let values = result.read_columns(point, (0..names.len()).collect())?;
+            *columns = names.into_iter().zip(values).collect();
+        }
+        Ok(self)
     }
 
     pub(crate) fn results(&self) -> [&StoredResult; 2] {
@@ -71,15 +84,26 @@ impl<'a> PairedRuns<'a> {
     pub(crate) fn means(&self, metric: &str) -> [Option<f64>; 2] {
         let is_redefined = self.is_redefined(metric);
         [0, 1].map(|side| {
-            let column = self.column(side, metric).filter(|_| !is_redefined)?;
+            let column = self.column(side, metric).ok().filter(|_| !is_redefined)?;
             let values = Vec::from_iter(self.indices(side).into_iter().filter_map(|index| column[index]));
             (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values))
         })
     }
 
-    fn column(&self, side: usize, metric: &str) -> Option<Vec<Option<f64>>> {
+    fn column(&self, side: usize, metric: &str) -> Result<Column, CliError> {
         let (result, point) = &self.sides[side];
-        result.column(point, metric).ok()
+        self.columns[side].get(metric).cloned().map_or_else(|| result.column(point, metric), Ok)
+    }
+
+    /// The unanswered operations of the paired runs of a side, if their share is large.
+    pub(crate) fn unanswered(&self, side: usize) -> Result<Option<Unanswered>, CliError> {
+        if !Unanswered::METRICS.iter().all(|name| self.sides[side].0.columns().iter().any(|column| column == name)) {
+            return Ok(None);
+        }
+        let total =
+            |name| self.column(side, name).map(|values| self.indices(side).iter().filter_map(|index| values[*index]).sum());
+        let [unknown, ok, refused] = Unanswered::METRICS.map(total);
+        Ok(Unanswered::from_totals([unknown?, ok?, refused?]))
     }
 
     /// The name and the text of each entry of `[expect]` that applies to a side.
@@ -108,7 +132,7 @@ impl<'a> PairedRuns<'a> {
 
     pub(crate) fn measure(&self, side: usize, text: &str) -> Result<MeasuredRuns, CliError> {
         let (result, point) = &self.sides[side];
-        result.measure(self.loader, point, &self.rows[side], self.plans()[side].as_ref(), text)
+        result.measure(self.loader, point, &self.rows[side], self.plans()[side].as_ref(), text, &|name| self.column(side, name))
     }
 
     /// A measure that one side lacks leaves the comparison undecided.
@@ -127,10 +151,7 @@ impl<'a> PairedRuns<'a> {
         }
         let mut verdict = bound.judge(sides.each_ref(), &self.pairs, self.are_identical(), terms);
         for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| sides[1].omits_unanswered()) {
-            let (result, point) = &self.sides[side];
-            verdict
-                .remarks
-                .extend(result.unanswered(point, &self.indices(side))?.map(|share| format!("the latency {name} {share}")));
+            verdict.remarks.extend(self.unanswered(side)?.map(|share| format!("the latency {name} {share}")));
         }
         if self.counts_unequal_rounds(&bound.measure) {
             verdict.remarks.push("the rounds differ in length; compare convergence.time instead".to_string());

@@ -11,7 +11,6 @@ use quorate_lab::expect::VerdictStatus;
 use quorate_lab::internal::{MeasuredRuns, RunNotes, RunRow, check_verdicts, stored_notes};
 use quorate_lab::metrics;
 use quorate_lab::plan::Plan;
-use quorate_lab::run::Unanswered;
 use serde_json::Value;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -30,6 +29,9 @@ pub(crate) enum StoredResult {
     },
     Sweep(Box<Results>),
 }
+
+/// The values of a metric, in the order of the runs.
+pub(super) type Column = Vec<Option<f64>>;
 
 /// The identity and verdict of one run. Its metrics are stored by column.
 #[derive(Clone)]
@@ -160,16 +162,6 @@ impl StoredResult {
         }
     }
 
-    /// The unanswered operations of the runs with these indices, if their share is large.
-    pub(crate) fn unanswered(&self, point: &str, indices: &[usize]) -> Result<Option<Unanswered>, CliError> {
-        if !Unanswered::METRICS.iter().all(|name| self.columns().iter().any(|column| column == name)) {
-            return Ok(None);
-        }
-        let total = |name| self.column(point, name).map(|values| indices.iter().filter_map(|index| values[*index]).sum());
-        let [unknown, ok, refused] = Unanswered::METRICS.map(total);
-        Ok(Unanswered::from_totals([unknown?, ok?, refused?]))
-    }
-
     /// The scenario at a point, if it can still be read.
     pub(crate) fn plan(&self, loader: &Loader, point: &str) -> Option<Plan> {
         match self {
@@ -203,6 +195,7 @@ impl StoredResult {
         rows: &[Row],
         plan: Option<&Plan>,
         text: &str,
+        column: &dyn Fn(&str) -> Result<Column, CliError>,
     ) -> Result<MeasuredRuns, CliError> {
         let unit_of = |index: usize, name: &str| match self {
             StoredResult::Runs { .. } => metrics::unit_of(loader.registry.iter(), name),
@@ -214,7 +207,7 @@ impl StoredResult {
             _ => None,
         };
         let mut runs = stored.map_or_else(|| MeasuredRuns::new(text, columns, plan), Ok).map_err(CliError::Input)?;
-        let columns = runs.columns.iter().map(|name| self.column(point, name)).collect::<Result<Vec<_>, _>>()?;
+        let columns = runs.columns.iter().map(|name| column(name)).collect::<Result<Vec<_>, _>>()?;
         let assumed_notes = RunNotes::of_earlier_release(plan);
         for (index, row) in rows.iter().enumerate() {
             runs.add_run(row.seed, row.notes.as_ref().unwrap_or(&assumed_notes), columns.iter().map(|values| values[index]));
@@ -234,19 +227,23 @@ impl StoredResult {
         Ok(runs)
     }
 
-    /// The values of a metric, in the order of the runs.
-    pub(crate) fn column(&self, point: &str, name: &str) -> Result<Vec<Option<f64>>, CliError> {
-        let column_index = self.columns().iter().position(|column| column == name);
-        let column_index = column_index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
+    pub(crate) fn column(&self, point: &str, name: &str) -> Result<Column, CliError> {
+        let index = self.columns().iter().position(|column| column == name);
+        let index = index.ok_or_else(|| CliError::Input(format!("unknown column {name}")))?;
+        Ok(self.read_columns(point, vec![index])?.remove(0))
+    }
+
+    /// Takes indices into [`StoredResult::columns`].
+    pub(super) fn read_columns(&self, point: &str, indices: Vec<usize>) -> Result<Vec<Column>, CliError> {
         match self {
-            StoredResult::Runs { values, .. } => Ok(values[column_index].clone()),
+            StoredResult::Runs { values, .. } => Ok(indices.iter().map(|index| values[*index].clone()).collect()),
             StoredResult::Sweep(results) => {
-                let mut values = Vec::new();
-                let (mut reader, end) = reader(results, point, vec![column_index]);
+                let mut columns = vec![Column::new(); indices.len()];
+                let (mut reader, end) = reader(results, point, indices);
                 while let Some(block) = reader.values(end)? {
-                    values.extend(block.into_iter().flatten());
+                    columns.iter_mut().zip(block).for_each(|(column, cells)| column.extend(cells));
                 }
-                Ok(values)
+                Ok(columns)
             }
         }
     }
