@@ -99,8 +99,8 @@ fn the_user_may_set_fewer_seeds() {
 #[ignore = "slow: over 320 seeds on both sides"]
 fn a_change_in_one_seed_of_fifty_fails() {
     let scenario = std::fs::read_to_string(root().join("scripts/gate/rare.toml")).unwrap();
-    assert_says(&against(&scenario, "--set rare=20s --seeds 20"), 0, &["Every run is identical"]);
-    assert_says(&against(&scenario, "--set rare=20s"), 1, &["FAIL propagation.max"]);
+    assert_says(&against(&scenario, "--set rare=20s --set seed=21 --seeds 20"), 0, &["Every run is identical"]);
+    assert_says(&against(&scenario, "--set rare=20s --set seed=21"), 1, &["FAIL propagation.max"]);
 }
 
 #[test]
