@@ -172,6 +172,9 @@ fn a_bound_of_the_users_replaces_only_its_own_measure() {
 fn a_base_with_other_faults_cannot_show_a_change() {
     let doubt = "the base differs in faults, so the two sides do not measure the same";
     assert_says(&against(HEAL, "--set faults.0.for=5s --set interval=3s"), 3, &[doubt, "used 20 of", "1 undecided"]);
+    let accepted = against(HEAL, "--set faults.0.for=5s --seeds 6 --accept-removed s");
+    assert_says(&accepted, 0, &["not compared, as accepted"]);
+    assert!(!accepted.stdout.contains("may have missed"), "{}", accepted.stdout);
 }
 
 #[test]

@@ -26,11 +26,12 @@ pub(crate) struct GateExtent {
 }
 
 impl GateExtent {
-    fn describe(&self) -> String {
+    /// `has_compared` is false if a comparison was withdrawn, so that any change may have been missed.
+    fn describe(&self, has_compared: bool) -> String {
         let (seeds, limit) = (self.seeds, count_with_noun(self.seed_limit, "seed"));
         let mut text =
             format!("The gate used {seeds} of at most {limit}, with an error rate of {:.0} %.", GATE_ERROR_RATE * 100.0);
-        if self.verdict == VerdictStatus::Held {
+        if self.verdict == VerdictStatus::Held && has_compared {
             let percent = (share_that_may_be_missed(seeds) * 1e3).ceil() / 10.0;
             text += &format!(" It may have missed a change in under {percent} % of runs.");
         }
@@ -62,7 +63,8 @@ impl Overview {
     }
 
     pub(super) fn describe_gate(&self) -> Option<String> {
-        self.gate.as_ref().filter(|_| !self.comparisons.is_empty()).map(GateExtent::describe)
+        let has_compared = self.comparisons.iter().all(|comparison| comparison.verdict == VerdictStatus::Held);
+        self.gate.as_ref().filter(|_| !self.comparisons.is_empty()).map(|gate| gate.describe(has_compared))
     }
 
     pub(crate) fn to_json(&self) -> Value {
