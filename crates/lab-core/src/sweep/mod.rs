@@ -221,7 +221,7 @@ impl Sweep {
         self.shared_runs.get_or_run(point, seed_index, || run_seed_row(&self.plans[point as usize], seed))
     }
 
-    /// The inverse of [`Sweep::run_rows_with_evidence`], for one of `rows`, which have all columns. A violation has the evidence of the
+    /// The inverse of [`Sweep::run_rows_through`], for one of `rows`, which have all columns. A violation has the evidence of the
     /// first one of its kind.
     pub(crate) fn stored_run(&self, rows: &Rows, index: usize, evidence: &Evidence) -> Option<RunRow> {
         let row = rows.first + index as u64;
@@ -253,18 +253,10 @@ impl Sweep {
     /// # Errors
     /// Stops at the first row for which [`Sweep::run`] fails, and returns that row's number with the failure.
     pub fn run_rows(&self, range: Range<u64>) -> Result<Rows, (u64, RunFailure)> {
-        self.run_rows_with_evidence(range).map(|(rows, _)| rows)
+        self.run_rows_through(range, |row, result| result.map_err(|failure| (row, failure))).map(|(rows, _)| rows)
     }
 
-    /// Like [`Sweep::run_rows`], but also returns what [`PointJudge`] needs beyond the rows.
-    ///
-    /// # Errors
-    /// Like [`Sweep::run_rows`].
-    pub fn run_rows_with_evidence(&self, range: Range<u64>) -> Result<(Rows, Evidence), (u64, RunFailure)> {
-        self.run_rows_through(range, |row, result| result.map_err(|failure| (row, failure)))
-    }
-
-    /// Like [`Sweep::run_rows_with_evidence`], but passes each row's result through `inspect`.
+    /// Like [`Sweep::run_rows`], but passes each row's result through `inspect`, and also returns what [`PointJudge`] needs.
     ///
     /// # Errors
     /// Stops at the first error of `inspect`.

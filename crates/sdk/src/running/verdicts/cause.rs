@@ -2,18 +2,13 @@
 
 use super::{CheckedCase, CheckedFile};
 use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{BillSubject, BilledRun, HANG_CHECKS, entry_of};
+use quorate_lab::internal::{BillSubject, BilledRun, entry_of};
 use quorate_lab::plan::Plan;
 use quorate_lab::run::{Verify, run_seed};
 use quorate_trace::internal::describe_request;
 
 /// Only the first missed bound on a time gets a cause, because that takes further runs.
 pub(super) fn add_to(checked: &mut CheckedFile, plan: &Plan) {
-    let is_hang =
-        |CheckedCase { case, .. }: &CheckedCase| case.standing == VerdictStatus::Failed && HANG_CHECKS.contains(&&*case.text);
-    if checked.cases.iter().any(is_hang) {
-        return;
-    }
     let mut failed = checked.cases.iter_mut().filter(|checked| checked.case.standing == VerdictStatus::Failed);
     let first = failed.find_map(|CheckedCase { case, failure, .. }| {
         let bound = plan.expectations.iter().find(|expectation| Some(&expectation.name) == case.expectation.as_ref())?;

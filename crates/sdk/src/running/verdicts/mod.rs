@@ -130,9 +130,12 @@ pub(crate) fn judge_runs(
 ) -> Result<CheckedFile, CliError> {
     let digest_of = |seed| runs.digest_of(seed).map_err(spill::error);
     let mut checked = describe_file(scenario, report, seed_budget, &digest_of)?;
+    // What follows repeats a run, which would hang again.
+    if has_any_run_hung(report) {
+        return Ok(checked);
+    }
     let mut failed = checked.cases.iter().filter(|checked| checked.case.standing == VerdictStatus::Failed);
     let doubt = match failed.find_map(|checked| checked.case.seed) {
-        _ if has_any_run_hung(report) => None,
         Some(seed) => confirm_failure(report.plan, seed, digest_of(seed)?),
         None => confirm_sample(report.plan, report.first_seed, digest_of(report.first_seed)?),
     };
