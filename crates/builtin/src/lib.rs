@@ -6,7 +6,7 @@ extern crate quorate_harness as quorate;
 
 mod bench;
 
-use quorate_lab::bundle::Bundle;
+use quorate_lab_core::bundle::Bundle;
 pub use quorate_protocols::registry::builtin as registry;
 
 /// The built-in parts, as `quorate-sdk` takes them.

@@ -1,9 +1,5 @@
 //! Shared with the other crates of quorate. Not offered to users: any release may change it.
 
-pub use crate::compat::evidence::rename_process;
-pub use crate::linearizable::refute::observes_unwritten_zero;
-pub use crate::wording::{group_thousands, join_with_and, list_alternatives, pluralize};
-
 use crate::history::{History, Model};
 
 /// Describes the first violation of a FIFO, causal or total order. `name` says how to call a message.

@@ -12,7 +12,7 @@ pub mod budget;
 pub mod decode;
 mod test_random;
 pub mod visible;
-mod wording;
+pub mod wording;
 
 // Layer: histories and verdicts
 pub mod describe;
@@ -57,7 +57,7 @@ pub mod visibility;
 
 // Layer: registry
 pub mod checks;
-mod compat;
+pub mod compat;
 #[doc(hidden)]
 pub mod internal;
 pub mod recorded;

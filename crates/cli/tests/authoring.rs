@@ -2,12 +2,12 @@
 
 use crate::common::{
     self, TestFolder, assert_contains, assert_fits_80_columns, check, collapse_whitespace, effort, is_thorough, items, json,
-    root, run, sample, scenario, scenarios, select, tables,
+    parse_scenario, root, run, sample, scenario, scenarios, select, tables,
 };
-use quorate_lab::describe::{TopicKind, find};
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{Files, Source, parse, required_files};
 use quorate_protocols::registry::protocols;
+use quorate_run::describe::{TopicKind, find};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::{Files, Source, required_files};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -97,12 +97,12 @@ fn parse_plan_in(folder: &Path, text: &str) -> Plan {
         let bytes = fs::read(folder.join(&file.path)).map_err(|error| error.to_string());
         files.add(file, "beside it", bytes);
     }
-    parse(&source, &[], &files).unwrap_or_else(|errors| panic!("{}: {text}", errors.problems[0]))
+    parse_scenario(&source, &[], &files).unwrap_or_else(|errors| panic!("{}: {text}", errors.problems[0]))
 }
 
 #[test]
 fn show_prints_a_scenario_that_parses_to_the_same_plan() {
-    let everything = root().join("crates/lab/tests/data/everything.toml").to_str().unwrap().to_string();
+    let everything = root().join("crates/lab-core/tests/data/everything.toml").to_str().unwrap().to_string();
     for file in sample(2, scenarios()).iter().map(|name| scenario(name)).chain([everything]) {
         let expected = parse_plan_in(Path::new(&file).parent().unwrap(), &fs::read_to_string(&file).unwrap());
         assert_eq!(parse_plan(&common::shown(&file)), expected, "{file} as TOML");

@@ -4,9 +4,9 @@ use crate::common::{
     self, TestFolder, assert_contains, assert_fits_80_columns, collapse_whitespace, effort, is_thorough, items, json, root, run,
     sample, select,
 };
-use quorate_lab::table;
-use quorate_lab::text::Source;
-use quorate_lab::text::schema::{COMPARISON, Key, ValueShape};
+use quorate_lab_core::table;
+use quorate_scenario::text::Source;
+use quorate_scenario::text::schema::{COMPARISON, Key, ValueShape};
 use serde_json::Value;
 use std::fs;
 

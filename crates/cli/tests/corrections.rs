@@ -1,9 +1,10 @@
 //! Tests which corrections `verify` and `replay` name.
 
 use crate::common::{TestFolder, check, words};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{Change, Correction};
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_lab_core::corrections::{Change, Correction};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Source};
 
 #[test]
 fn a_correction_is_named_only_for_the_changes_that_it_can_cause() {

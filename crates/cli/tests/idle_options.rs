@@ -5,8 +5,9 @@ use crate::common::is_thorough;
 use quorate::harness::options::conditions::Condition;
 use quorate::harness::options::{Field, OptionType};
 use quorate::harness::registry::{Protocol, Registry};
-use quorate_lab::describe::option_default;
-use quorate_lab::text::{Files, Override, Source, parse_with, warnings};
+use quorate_run::describe::option_default;
+use quorate_scenario::scenario::{parse_with, warnings};
+use quorate_scenario::text::{Files, Override, Source};
 
 /// The named tables that the scenarios have, in which every option has a place.
 const TABLES: [(&str, &str); 7] = [

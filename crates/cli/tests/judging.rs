@@ -5,11 +5,12 @@ use quorate::checkers::Verdict;
 use quorate::harness::judge::{Finding, Status};
 use quorate::harness::options::OptionType;
 use quorate::harness::registry::{Nature, Protocol};
-use quorate_harness::internal::WORDING;
-use quorate_lab::expect::{RunResults, VerdictStatus};
-use quorate_lab::run::{RunReport, Unanswered, Verify, run_seed};
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_harness::judge::verdict::WORDING;
 use quorate_protocols::registry::protocols;
+use quorate_run::run::{RunReport, Unanswered, Verify, run_seed};
+use quorate_scenario::expect::{RunResults, VerdictStatus};
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Source};
 use serde_json::Value;
 
 const UPDATES: &str = "workload.updates = [{ at = \"1s\", from = 1, count = 3, every = \"2s\" }, { at = \"3500ms\", from = 0 }]";
@@ -118,7 +119,7 @@ fn an_expected_check_that_saw_nothing_is_undecided_for_every_protocol() {
 /// Stored results keep only names, from which `Unanswered::affects` must still tell the latencies.
 #[test]
 fn every_metric_that_is_named_like_a_latency_is_declared_as_one() {
-    for metric in protocols().iter().flat_map(quorate_lab::metrics::for_protocol) {
+    for metric in protocols().iter().flat_map(quorate_scenario::metrics::for_protocol) {
         let is_named_so = metric.unit == "s" && Unanswered::affects(metric.name) && !metric.name.ends_with("_sum");
         assert!(!is_named_so || metric.nature() == Nature::Latency, "{}", metric.name);
     }

@@ -2,7 +2,7 @@
 //! `answered`, `ops.goodput`, and the unanswered operations behind a latency.
 
 use crate::common::{self, TestFolder, assert_contains, collapse_whitespace, effort, is_thorough, items, sample, select};
-use quorate_harness::internal::WORDING;
+use quorate_harness::judge::verdict::WORDING;
 use serde_json::Value;
 
 /// Clients write until the last instant.

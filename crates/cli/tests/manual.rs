@@ -2,8 +2,8 @@
 //! `QUORATE_BLESS=1 cargo test -p quorate --test cli manual::` updates `docs/catalogue.md`, `docs/SUMMARY.md` and the pictures.
 
 use crate::common::{TestFolder, assert_golden, check, covers_all_golden_files, file_names, root, run, sample, tables, words};
-use quorate_lab::report::escape::markdown;
 use quorate_protocols::FAMILIES;
+use quorate_scenario::escape::markdown;
 use regex_lite::Regex;
 use std::collections::BTreeSet;
 use std::fs;

@@ -2,10 +2,10 @@
 
 use crate::common::{TestFolder, assert_contains, check, is_thorough, sample, tables, words};
 use quorate_engine::outcome::Digest;
-use quorate_lab::figures::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable};
-use quorate_lab::metrics::Unit;
-use quorate_lab::statistics::Interval;
-use quorate_lab::sweep::{Axis, Column, Manifest, MetricSummary, Partitioning, PointSummary};
+use quorate_lab_core::figures::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable};
+use quorate_lab_core::sweep::{Axis, Column, Manifest, MetricSummary, Partitioning, PointSummary};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::statistics::Interval;
 use regex_lite::Regex;
 use std::collections::BTreeMap;
 use std::process::Command;

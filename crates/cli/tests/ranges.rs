@@ -4,7 +4,7 @@
 use crate::common::{TestFolder, assert_contains, check, sample, words};
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::Field;
-use quorate_lab::sweep::Axis;
+use quorate_lab_core::sweep::Axis;
 use serde_json::json;
 
 const SCENARIO: &str = "schema = 1\nname = \"s\"\nduration = \"1s\"\nnodes = 3\n\n[protocol.gossip]\ninterval = \"100ms\"\n\n\

@@ -1,7 +1,7 @@
 //! Tests that a number, sentence or picture says what happened, on small scenarios whose right answer can be worked out by hand.
 
 use crate::common::{TestFolder, assert_contains, check, collapse_whitespace, effort, sample, words};
-use quorate_harness::internal::WORDING;
+use quorate_harness::judge::verdict::WORDING;
 use serde_json::Value;
 
 fn scenario(keys: &str) -> TestFolder {

@@ -3,8 +3,8 @@
 #[path = "common/json_schema.rs"]
 mod json_schema;
 
-use crate::common::{self, effort, sample};
-use quorate_lab::text::{Files, Source, parse};
+use crate::common::{self, effort, parse_scenario, sample};
+use quorate_scenario::text::{Files, Source};
 use serde_json::Value;
 use std::path::Path;
 use std::sync::LazyLock;
@@ -20,7 +20,7 @@ static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
 
 /// Lists the scenarios in `scenarios/` and in the test data of `quorate-lab`.
 fn scenario_files() -> Vec<String> {
-    let test_files = std::fs::read_dir(common::root().join("crates/lab/tests/data")).unwrap();
+    let test_files = std::fs::read_dir(common::root().join("crates/lab-core/tests/data")).unwrap();
     let test_files =
         test_files.map(|entry| entry.unwrap().path().to_str().unwrap().to_string()).filter(|path| path.ends_with(".toml"));
     common::scenarios().iter().map(|name| common::scenario(name)).chain(test_files).collect()
@@ -68,7 +68,7 @@ fn the_schema_rejects_unknown_keys() {
 /// Whether the parser accepts `key`. Errors that do not mention the key are ignored.
 fn parser_accepts(scenario: &Value, key: &str) -> bool {
     let text = toml::to_string(scenario).unwrap();
-    match parse(&Source { name: "x".to_string(), bytes: text.as_bytes() }, &[], &Files::default()) {
+    match parse_scenario(&Source { name: "x".to_string(), bytes: text.as_bytes() }, &[], &Files::default()) {
         Ok(_) => true,
         Err(errors) => !errors.problems.iter().any(|problem| problem.message.contains(key)),
     }

@@ -1,8 +1,8 @@
 //! Tests that options and parameters survive the choice of a protocol and the copies that `show` prints, or else cause a warning.
 
-use crate::common::{self, TestFolder, assert_contains, check, effort, root, sample, scenario, scenarios, words};
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{Files, Override, Source, parse, required_files};
+use crate::common::{self, TestFolder, assert_contains, check, effort, parse_scenario, root, sample, scenario, scenarios, words};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::{Files, Override, Source, required_files};
 use serde_json::json;
 use std::fs;
 use std::path::Path;
@@ -94,13 +94,13 @@ fn parse_plan(folder: &Path, text: &str, sets: &[String]) -> Option<Plan> {
         let bytes = fs::read(folder.join(&file.path)).map_err(|error| error.to_string());
         files.add(file, "beside it", bytes);
     }
-    parse(&source, &overrides, &files).ok()
+    parse_scenario(&source, &overrides, &files).ok()
 }
 
 #[test]
 fn a_shown_copy_follows_overrides_like_the_original() {
     let data = ["everything", "faults", "nemesis", "parameters", "schedule", "world"];
-    let data = data.map(|name| root().join(format!("crates/lab/tests/data/{name}.toml")).to_str().unwrap().to_string());
+    let data = data.map(|name| root().join(format!("crates/lab-core/tests/data/{name}.toml")).to_str().unwrap().to_string());
     let all = scenarios().into_iter().map(|name| scenario(&name)).chain(data.clone());
     let mut changed_parameters = 0;
     for file in effort(data[3..4].to_vec(), all.collect()) {

@@ -5,7 +5,7 @@ use crate::common::{
     self, Output, TestFolder, assert_fits_80_columns, capture, check, effort, is_thorough, items, json, quorate, root, run,
     sample, scenario,
 };
-use quorate_lab::text::schema::{BUG, COLUMN, MUSEUM, ROW, TABLE};
+use quorate_scenario::text::schema::{BUG, COLUMN, MUSEUM, ROW, TABLE};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;

@@ -2,10 +2,10 @@
 //! `QUORATE_BLESS=1 cargo test -p quorate --test cli table_list::` updates the list.
 
 use crate::common::{self, assert_golden, root, scenario};
-use quorate_lab::metrics::Unit;
-use quorate_lab::report::escape::markdown;
-use quorate_lab::table::{Basis, Cell, Table, parse};
-use quorate_lab::text::Source;
+use quorate_lab_core::table::{Basis, Cell, Table, parse};
+use quorate_scenario::escape::markdown;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::text::Source;
 use std::collections::BTreeMap;
 use std::fs;
 

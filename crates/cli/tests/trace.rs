@@ -1,11 +1,11 @@
 //! Tests `quorate trace` on runs with known events. Each export format must follow its published specification.
 
-use crate::common::{self, TestFolder, check, effort, items, run, sample};
+use crate::common::{self, TestFolder, check, effort, items, parse_scenario, run, sample};
 use quorate_engine::NodeId;
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{Verify, run_seed, trace_seed};
-use quorate_lab::text::{Files, Source, parse};
+use quorate_run::run::{Verify, run_seed, trace_seed};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::{Files, Source};
 use quorate_trace::shiviz::EXPRESSION;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ fn run_successfully(args: &[&str], extra_args: &[&str]) -> String {
 
 fn load_plan(name: &str) -> Plan {
     let bytes = std::fs::read(common::scenario(&format!("{name}.toml"))).unwrap();
-    parse(&Source { name: name.to_string(), bytes: &bytes }, &[], &Files::default())
+    parse_scenario(&Source { name: name.to_string(), bytes: &bytes }, &[], &Files::default())
         .unwrap_or_else(|_| panic!("{name} is invalid"))
 }
 

@@ -85,8 +85,8 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         }
 
         #[inline]
-        fn logged_fields(&self) -> ::quorate::derived::internal::Datum {
-            use ::quorate::derived::internal::ReadFactField as _;
+        fn logged_fields(&self) -> ::quorate::derived::Datum {
+            use ::quorate::derived::ReadFactField as _;
             match self { #(#fields_arms)* }
         }
 
@@ -117,9 +117,9 @@ fn fields_arm(variant: &Variant) -> TokenStream {
     let names = field_names(&members);
     let bindings: Vec<_> = (0..members.len()).map(|index| format_ident!("field_{index}")).collect();
     quote! {
-        Self::#ident { #(#members: #bindings),* } => ::quorate::derived::internal::Datum::variant(
+        Self::#ident { #(#members: #bindings),* } => ::quorate::derived::Datum::variant(
             #name,
-            ::std::vec![#((#names, (&&&&&::quorate::derived::internal::FactField(#bindings)).read_field())),*],
+            ::std::vec![#((#names, (&&&&&::quorate::derived::FactField(#bindings)).read_field())),*],
         ),
     }
 }

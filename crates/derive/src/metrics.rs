@@ -90,8 +90,7 @@ fn declare(statement: &str, attributes: &[Attribute], arguments: &Group, lists: 
     if value.is_empty() {
         return Err(Error::new(arguments.span(), "expected the metric and its value"));
     }
-    let add =
-        |name: TokenStream| quote! { ::quorate::derived::internal::TakesValue::take_value(&mut __measured, #name, #(#value)*) };
+    let add = |name: TokenStream| quote! { ::quorate::derived::TakesValue::take_value(&mut __measured, #name, #(#value)*) };
     let (list, code) = match NATURES.iter().find(|(nature, ..)| *nature == statement) {
         Some(_) if doc.is_empty() => return Err(Error::new(arguments.span(), "a metric needs a doc comment as its description")),
         Some((.., nature)) if is_harm => {
@@ -105,7 +104,7 @@ fn declare(statement: &str, attributes: &[Attribute], arguments: &Group, lists: 
             (quote! { &[::quorate::derived::MetricInfo::#constructor(#name, #doc)] }, add(name))
         }
         None if statement == "shared" => (quote! { &[#name] }, add(quote! { #name.name })),
-        None => (name, quote! { ::quorate::derived::internal::TakesGroup::take_group(&mut __measured, #(#value)*) }),
+        None => (name, quote! { ::quorate::derived::TakesGroup::take_group(&mut __measured, #(#value)*) }),
     };
     lists.push(list);
     Ok(code)
@@ -127,6 +126,6 @@ fn declare_fact_count(
         true => quote! { ::quorate::derived::MetricInfo::harm(::quorate::derived::Nature::Count, #name, #doc) },
         false => quote! { ::quorate::derived::MetricInfo::count(#name, #doc) },
     };
-    let count = quote! { ::quorate::derived::internal::count_facts(#(#outcome)*, #kind) };
-    Ok((quote! { &[#info] }, quote! { ::quorate::derived::internal::TakesValue::take_value(&mut __measured, #name, #count) }))
+    let count = quote! { ::quorate::derived::count_facts(#(#outcome)*, #kind) };
+    Ok((quote! { &[#info] }, quote! { ::quorate::derived::TakesValue::take_value(&mut __measured, #name, #count) }))
 }

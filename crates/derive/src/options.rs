@@ -120,11 +120,11 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
 fn schema_rules(name: &str, field: &Field, attribute: &OptionAttribute) -> Result<TokenStream> {
     let mut rules = TokenStream::new();
     if attribute.is_added {
-        rules.extend(quote! { ::quorate::internal::mark_added(rules, #name); });
+        rules.extend(quote! { ::quorate::options::schemas::mark_added(rules, #name); });
     }
     if let Some(default) = &attribute.schema_2 {
         let improved = ScenarioOption::new(name, field, attribute, Some(default))?.field;
-        rules.extend(quote! { ::quorate::internal::improve_default(rules, #name, #improved.default_value()); });
+        rules.extend(quote! { ::quorate::options::schemas::improve_default(rules, #name, #improved.default_value()); });
     }
     Ok(rules)
 }

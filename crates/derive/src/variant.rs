@@ -50,7 +50,7 @@ fn with_other_enum(input: &DeriveInput, mistakes: &[TokenStream]) -> Result<Toke
     let also = arguments(&input.attrs, "variant")?.into_iter().flatten().find(|argument| argument.name == "also");
     let Some(other) = also.map(|argument| argument.value) else { return Ok(own) };
     let other = quote! { <#other as ::quorate::derived::Variants>::VARIANTS };
-    Ok(quote! { &::quorate::internal::join_variants::<{ #count + #other.len() }>(&[#own, #other]) })
+    Ok(quote! { &::quorate::compat::mistakes::join_variants::<{ #count + #other.len() }>(&[#own, #other]) })
 }
 
 /// Reads the `#[exempt]` attributes of a mistake.

@@ -91,7 +91,7 @@ pub struct OutcomeAdditions {
     /// Whether the recorded script passed [its limit](crate::internal::limit_recorded_script), and was discarded.
     pub is_script_too_long: bool,
     pub cut_short: Option<CutShort>,
-    /// `None` unless the run [expects an order](crate::internal::expected_orders).
+    /// `None` unless the run [expects an order](crate::deliveries::expected_orders).
     pub deliveries: Option<Box<Deliveries>>,
 }
 

@@ -9,7 +9,7 @@
 
 mod embedding;
 mod peers;
-pub(crate) mod repeats;
+pub mod repeats;
 
 pub use embedding::Embeds;
 pub use peers::Peers;

@@ -1,53 +1,17 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
-pub use crate::abridge::abridge;
-pub use crate::actions::costs::{expected_costs, is_cost_name, judge_wait, judges_waits, set_expected_costs, starts_handler};
-pub use crate::additions::{CutShort, DiskLoad, FindingAdditions, HasAdditions, OutcomeAdditions};
-pub use crate::bottlenecks::{Bottlenecks, HostLimits, SharedLink, TimePerByte};
-pub use crate::compat::stand_aside::{hand_over, stand_aside};
-pub use crate::compat::sync_causes::link_syncs_across_crashes;
-pub use crate::context::repeats::{is_repeating, send_first};
-pub use crate::convergence::arrivals::HeadlineWaits;
-pub use crate::convergence::blur::Unseen;
-pub use crate::counters::{Exhaustion, claim_unused, exhaust};
-pub use crate::cuts::as_cut;
-pub use crate::deliveries::{Deliveries, DeliveryEvent, expected_orders, set_expected_orders};
-pub use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
-pub use crate::drivers::explore::moments::{MomentWatcher, watch_moments};
-pub use crate::drivers::explore::outcomes::{Fixation, end_paths_at};
-pub use crate::drivers::stepper::{Stepper, start_stepper};
-pub use crate::drivers::storm::Storm;
-pub use crate::drivers::timer_storm::{TimerStorm, TimerStormLimits};
-pub use crate::event_log::{
-    Ancestry, Datum, EventLog, FactField, LazyDatum, LogEntry, MessageBody, ReadFactField, SentMessage, StatedFact,
-    request_event_log,
-};
-pub use crate::events::{
-    EventQueries, EventSource, EventStatus, EventValues, MeasuredWait, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, NodeFilter, Query,
-    Selection, WaitEnd, event_queries, set_event_queries,
-};
-pub use crate::groups::group_in_order;
-pub use crate::headlines::{Amount, Headlines, LeaderLoss, OperationTally, Outage, OutsideView, TrafficSplit, Unobserved};
-pub use crate::leaders::report_voters;
-pub use crate::named_steps::{MessageChoice, NamedStep, StepAction, StepEffect};
-pub use crate::network::inbound::InboundQueue;
-pub use crate::omissions::{Limit, Omission, Share, ShareKind};
-pub use crate::retries::{Retries, RetryCause, RetryCounts, retries, role_of};
-pub use crate::stalls::{Stall, Stalls};
-pub use crate::state::initial::Initial;
-pub use crate::state::log::NODES_MAX as TRACED_NODES_MAX;
-pub use crate::state::log::{
-    PrivateState, Snapshot, StateChange, StateDetail, StateLog, StatePath, limit_states, request_states,
-};
-pub use crate::trace::programs::{ProgramDetails, sent_message, stated_fact};
-pub use crate::waiting::{Doubt, Lag, is_long_wait};
-pub use crate::waits::{
-    Awaited, Delay, MessageName, Owners, Step, StepId, WaitGraph, begin_wait, end_wait, name_timeout, request_wait_graph,
-    start_timeout,
-};
-pub use crate::workload::writes::{Writes, written_value};
-
+use crate::additions::HasAdditions;
+use crate::event_log::Datum;
+use crate::event_log::EventLog;
 use crate::fault::timeline::FaultTimeline;
+use crate::network::inbound::InboundQueue;
+use crate::retries::RetryCause;
+use crate::retries::RetryCounts;
+use crate::stalls::Stalls;
+use crate::state::initial::Initial;
+use crate::state::log::StateLog;
+use crate::timer_storm::TimerStormLimits;
+use crate::waits::WaitGraph;
 use std::borrow::Cow;
 
 /// The links at the start, and after each change. Empty for a full mesh.

@@ -53,7 +53,7 @@ pub fn report_voters<A: Actor>(ctx: &mut Context<'_, A>, sets: Vec<NodeSet>) {
 struct Claim {
     node: NodeId,
     term: u128,
-    /// See [`crate::internal::hand_over`].
+    /// See [`crate::compat::stand_aside::hand_over`].
     successor: Option<NodeId>,
 }
 

@@ -142,7 +142,7 @@ pub struct Observations {
     pub(crate) queues: Option<Box<ProtocolQueues>>,
     /// The notes of the running handler; `None` unless the run keeps a wait graph.
     pub(crate) holds: Option<Vec<HoldNote>>,
-    /// The results of [`crate::internal::judge_wait`] that the auditor has yet to take.
+    /// The results of [`crate::actions::costs::judge_wait`] that the auditor has yet to take.
     pub(crate) judged_waits: Vec<(NodeId, Result<(), String>)>,
 }
 

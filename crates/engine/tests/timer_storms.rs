@@ -1,12 +1,14 @@
 //! Tests which chains of timers end a run, with limits far below the real ones.
 
-use quorate_engine::internal::{CutShort, HasAdditions, TimerStormLimits, end_timer_storms};
+use quorate_engine::additions::{CutShort, HasAdditions};
+use quorate_engine::internal::end_timer_storms;
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::{PlannedOperation, Setup};
 use quorate_engine::simulate::Simulation;
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
+use quorate_engine::timer_storm::TimerStormLimits;
 use quorate_engine::{Actor, Context, Message, MessageKind, NodeId, OpId, Sink, Timer, TimerSlot, Wire};
 
 const LIMITS: TimerStormLimits = TimerStormLimits { events: 2_000, remaining_events: 4_000, ..TimerStormLimits::COMPILED };

@@ -1,8 +1,8 @@
 //! Properties of links and clocks on which the promises of several families depend.
 
 use crate::options::conditions::{Condition, Scope, custom};
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::Bottlenecks;
 use quorate_engine::setup::Setup;
 
 /// Promises disregard latencies above this quantile.

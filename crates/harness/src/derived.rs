@@ -1,20 +1,15 @@
 //! Re-exports the items that the derive macros refer to in generated code.
 
+pub use crate::measurements::measured::{TakesGroup, TakesValue, count_facts};
 pub use crate::measurements::{add_measurement, count_metrics, join_metrics};
 pub use crate::options::{
     Choice, Choices, Default, Field, FieldKind, OptionError, OptionRules, OptionalMistake, Options, Tuning, Variants, conditions,
     count_fields, join_fields, planted_mistake, read_choice,
 };
 pub use crate::registry::{Exemption, Job, MetricInfo, Nature, ObservedMetrics, SharedTest, Variant};
+pub use quorate_engine::event_log::{Datum, FactField, ReadFactField};
 pub use quorate_engine::timers::count as timer_count;
 pub use quorate_engine::wire::{Copier, FieldVisitor, ValueField};
 pub use quorate_engine::{
     Fact, FactKind, Leadership, Message, MessageKind, MessagePurpose, Metric, Sink, Timer, TimerSlot, Wire,
 };
-
-/// Not offered: only the derives may use it.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::measurements::measured::{TakesGroup, TakesValue, count_facts};
-    pub use quorate_engine::internal::{Datum, FactField, ReadFactField};
-}

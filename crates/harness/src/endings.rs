@@ -2,8 +2,9 @@
 
 use crate::registry::{Report, ReportDetail};
 use crate::run::RunView;
-use quorate_check::internal::{group_thousands, join_with_and};
-use quorate_engine::internal::{HasAdditions, group_in_order};
+use quorate_check::wording::{group_thousands, join_with_and};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::groups::group_in_order;
 use quorate_engine::state::Datum;
 use quorate_engine::{Actor, NodeId, NodeSet};
 

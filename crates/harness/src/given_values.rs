@@ -2,9 +2,9 @@
 //! to choose the numbers.
 
 use crate::registry::{ClientOperation, Job, JobError};
-use quorate_engine::internal::{Writes, written_value};
 use quorate_engine::setup::PlannedOperation;
 use quorate_engine::wire::Wire;
+use quorate_engine::workload::writes::{Writes, written_value};
 use std::borrow::Cow;
 
 fn given_value(job: &Job<'_>, index: usize) -> Option<u64> {

@@ -5,8 +5,9 @@ use crate::judge::Finding;
 use crate::options::OptionError;
 use crate::registry::{Job, JobError, Report};
 use crate::run::{CONVERGES, DIGESTS_MATCH_STATES};
-use quorate_engine::internal::{Initial, expected_costs};
+use quorate_engine::actions::costs::expected_costs;
 use quorate_engine::monitor::UNIQUE_UPDATES;
+use quorate_engine::state::initial::Initial;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{Actor, Monitor, RunDescription};
 

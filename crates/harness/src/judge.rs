@@ -8,10 +8,10 @@ mod cases;
 mod convergence;
 pub(crate) mod difference;
 mod locks;
-pub(crate) mod measuring;
+pub mod measuring;
 mod report;
 mod rules;
-pub(crate) mod verdict;
+pub mod verdict;
 
 use super::machine::{Access, Object, Request, Response};
 use crate::history::{self, HistoryAdapter};

@@ -257,7 +257,7 @@ impl<B: Clone> Links<B> {
     }
 }
 
-pub(crate) mod inspection {
+pub mod inspection {
     use super::{Links, Message, NodeId};
 
     /// The sender and the kind of each message that has overtaken a missing one. FIFO links have not delivered these yet.

@@ -1,8 +1,8 @@
 //! Helpers that compute the metrics and the JSON details of reports. A [`Ledger`] counts the messages of a run by kind.
 
-pub(crate) mod limits;
-pub(crate) mod measured;
-pub(crate) mod units;
+pub mod limits;
+pub mod measured;
+pub mod units;
 mod waits;
 
 pub use measured::{Measured, MetricSet};

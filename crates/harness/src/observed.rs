@@ -3,8 +3,9 @@
 use crate::declaration::Declaration;
 use crate::measurements::measured::note_omission;
 use crate::registry::{MetricInfo, Report};
-use quorate_engine::internal::{HasAdditions, Omission};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::observations::Summary;
+use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, SECOND};
 

@@ -2,11 +2,11 @@
 
 pub mod conditions;
 mod join;
-pub(crate) mod reach;
+pub mod reach;
 mod rules;
-pub(crate) mod schemas;
+pub mod schemas;
 mod tables;
-pub(crate) mod tuning;
+pub mod tuning;
 mod types;
 
 use crate::draws::{DrawnValue, Draws};

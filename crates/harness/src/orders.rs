@@ -6,8 +6,9 @@ use crate::options::OptionRules;
 use crate::registry::{CheckInfo, Job, Report};
 use quorate_check::internal::find_disorder;
 use quorate_check::order::{Action, Event, Process, Property, Run, Scope};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::internal::{DeliveryEvent, HasAdditions, expected_orders};
+use quorate_engine::deliveries::{DeliveryEvent, expected_orders};
 use quorate_engine::{NodeId, UpdateId};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,7 +1,7 @@
 //! Holds back outgoing messages and responses until the node's log is durable.
 
 use crate::journal::{Journal, SyncQueue};
-use quorate_engine::internal::is_repeating;
+use quorate_engine::context::repeats::is_repeating;
 use quorate_engine::{Actor, Context, NodeId, OpId};
 
 /// A node's log, plus the messages and responses that are waiting for it to become durable. Holding them back ensures that no

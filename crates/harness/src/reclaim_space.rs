@@ -4,7 +4,7 @@ use crate::options::conditions::custom;
 use crate::options::schemas::{improve_default, mark_added};
 use crate::options::{Field, OptionRules, OptionValue, Tuning, Value};
 use crate::registry::Job;
-use quorate_engine::internal::RECLAIM_SPACE_OPTION;
+use quorate_engine::disk::reclaim::RECLAIM_SPACE_OPTION;
 
 pub const RECLAIM_SPACE: Field = Field::flag(
     RECLAIM_SPACE_OPTION,

@@ -10,7 +10,7 @@
 //! With either timer, [`Resends`] skips the repeats that a slow link or a busy peer would make needless.
 
 mod limits;
-pub(crate) mod reordering;
+pub mod reordering;
 mod resends;
 mod round_trip;
 

@@ -1,7 +1,7 @@
 //! Numbers of 32 bits that a node never uses twice, even without its disk. Prefer [`IdGenerator`](crate::unique::IdGenerator) if
 //! the messages have room for 64.
 
-use quorate_engine::internal::claim_unused;
+use quorate_engine::counters::claim_unused;
 use quorate_engine::{Actor, Context};
 
 /// Counts from 1 in a block of 2^`BITS` numbers. The first block is that of the node's restart count, if it is still unused.

@@ -6,13 +6,11 @@
 #![warn(missing_docs)]
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]
 
-mod compat;
+pub mod compat;
 mod console;
 mod counting_loops;
 mod ending;
-mod hosting;
-#[doc(hidden)]
-pub mod internal;
+pub mod hosting;
 mod machine;
 mod real_time;
 pub mod records;

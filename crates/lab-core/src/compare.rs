@@ -2,20 +2,20 @@
 //! compared in pairs and the variation between seeds cancels out (common random numbers). A Bonferroni correction makes all
 //! intervals hold jointly at [`LEVEL`]; without it, comparing fifty unchanged metrics would often report a regression.
 
-pub(crate) mod doubt;
-pub(crate) mod gate;
-pub(crate) mod looks;
-pub(crate) mod measured_runs;
+pub mod doubt;
+pub mod gate;
+pub mod looks;
+pub mod measured_runs;
 mod paired_test;
-pub(crate) mod relative;
-pub(crate) mod sides;
-pub(crate) mod stored;
-pub(crate) mod verdict;
+pub mod relative;
+pub mod sides;
+pub mod stored;
+pub mod verdict;
 
-use crate::metrics::{self, Direction, Unit};
-use crate::numbers::format_value;
-use crate::statistics::{Interval, Moments, Support, hoeffding_interval, is_binary, mean, share_interval};
 use quorate_harness::registry::Registry;
+use quorate_scenario::metrics::{self, Direction, Unit};
+use quorate_scenario::numbers::format_value;
+use quorate_scenario::statistics::{Interval, Moments, Support, hoeffding_interval, is_binary, mean, share_interval};
 use serde_json::{Value, json};
 
 /// The joint confidence level of all intervals.

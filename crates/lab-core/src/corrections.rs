@@ -1,18 +1,17 @@
 //! The corrections that change what a stored run gives when it is repeated. Commands name them, so that the user can tell a
 //! corrected result from a false one. A new correction gets a row in [`CORRECTIONS`], and a case in `crates/cli/tests/stored/`.
 
-use crate::expect::checks::TESTED;
-use crate::expect::{Claim, MetricRef, VerdictStatus};
-use crate::measure::Unanswered;
-use crate::methods::*;
-use crate::metrics::headlines::is_headline;
-use crate::metrics::{Trait, nature_of};
-use crate::plan::Plan;
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::NamedStep;
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::random::Probability;
 use quorate_engine::topology::Topology;
 use quorate_harness::registry::Nature;
+use quorate_run::measure::Unanswered;
+use quorate_scenario::expect::checks::TESTED;
+use quorate_scenario::expect::{Claim, MetricRef, VerdictStatus};
+use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics::{Trait, nature_of};
+use quorate_scenario::plan::Plan;
 use std::fmt;
 
 /// The part of a repeated run that differs from the stored one.
@@ -67,7 +66,7 @@ const CORRECTIONS: &[Correction] = &[
         after: [0, 1, 6],
         can_cause: |plan, change| {
             let is_extreme =
-                |name: &String| name == "op.latency_max" || crate::metrics::EXTREME_LATENCIES.contains(&name.as_str());
+                |name: &String| name == "op.latency_max" || quorate_scenario::metrics::EXTREME_LATENCIES.contains(&name.as_str());
             let reads_extreme = inputs(plan, change).iter().any(is_extreme);
             claim(plan, change).is_some_and(|claim| claim.pools_latencies() || reads_extreme && !claim.binds_each_run())
         },

@@ -1,63 +1,29 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
+use crate::figures::sweep::source::SweepSource;
+use crate::outcomes::OutcomeQuestion;
+use crate::outcomes::moments::MomentQuestion;
+use crate::table::counted::MeasuredPart;
+use crate::table::measured::CellEstimate;
+use quorate_run::measure::caveats::Caveats;
+use quorate_run::measure::notes::RunNotes;
+use quorate_run::measure::row::RunRow;
+use quorate_scenario::expect::proviso::NotApplied;
 mod experiments;
 
 pub use experiments::*;
 
-pub use crate::arithmetic::list::split_list;
-pub use crate::compare::measured_runs::MeasuredRuns;
-pub use crate::corrections::{Change, Correction};
-pub use crate::describe::comparison::comparison_with_original;
-pub use crate::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
-pub use crate::describe::starter::starter;
-use crate::expect::Expectation;
-pub use crate::expect::checks::{HANG_CHECKS, NO_STORM, has_hung};
-pub use crate::expect::proviso::NotApplied;
-pub use crate::explore::moment::starting_at;
-pub use crate::explore::outcomes::{FoundOutcomes, FoundValue};
-pub use crate::figures::run_data::draw_with_operation_names;
-pub use crate::figures::sweep::distribution::SweepDistribution;
-pub use crate::figures::sweep::source::SweepSource;
 use crate::figures::{DistributionFigure, SweepChart, SweepFigureOptions, SweepTable};
-pub use crate::measure::caveats::{CaveatKind, Caveats, MARK};
-pub use crate::measure::estimate::Estimate;
-pub use crate::measure::notes::RunNotes;
-pub use crate::measure::row::RunRow;
-pub use crate::measure::stored::may_be_derived;
-use crate::methods::*;
-pub use crate::metrics::headlines::{HEADLINES, Twin, is_headline, twin_of};
-pub use crate::numbers::count_with_noun;
-pub use crate::outcomes::moments::{MomentQuestion, Occurrence, RunValues};
-pub use crate::outcomes::start::describe_assumed_start;
-pub use crate::outcomes::{OutcomeQuestion, warn_of_retry};
-use crate::plan::Plan;
-pub use crate::report::data_files::{data_files_json, describe_data_files};
-pub use crate::report::steps::{describe_steps, describe_steps_of_seed};
-pub use crate::report::synopsis::{Grade, Statement, Synopsis};
-pub use crate::report::workload::{describe_workload, workload_json};
-pub use crate::run::diagnosis::DiagnosisTally;
-pub use crate::run::hangs::{has_any_run_hung, is_fatal_hang};
-pub use crate::run::launcher::with_launched_job;
-pub use crate::run::plan_runs::{PlanRuns, RunSummary};
-pub use crate::run::reservations::reservations;
-pub use crate::run::wanted::WantedMetrics;
-use crate::run::{RunFailure, RunReport, StoppingTest};
-pub use crate::scenario::schemas::{ChangedDefault, changed_defaults, changed_defaults_of};
-pub use crate::shrink::concise::concise_toml;
-pub use crate::steering::{Steered, steer};
-pub use crate::suggest::did_you_mean;
 use crate::sweep::{Axis, Sweep};
-pub use crate::table::counted::{CountedMessages, MeasuredPart};
-pub use crate::table::measured::{CellEstimate, MeasuredTable};
 use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, TableReport};
-pub use crate::text::python::{ClassTable, class_tables};
-pub use crate::text::short_keys::stands_for;
-use crate::text::{Errors, Source};
-pub use crate::why::bill::{Bill, BillSubject, BilledRun, PathSegment};
 use quorate_engine::Time;
-use quorate_engine::internal::{StateDetail, limit_states, request_states};
+use quorate_engine::state::log::{StateDetail, limit_states, request_states};
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_harness::internal::Entry;
+use quorate_harness::entry::Entry;
+use quorate_run::run::{RunFailure, RunReport, StoppingTest};
+use quorate_scenario::expect::Expectation;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::{Errors, Source};
 
 /// The value of `ci.points`.
 pub fn points_of(plan: &Plan) -> u32 {
@@ -96,7 +62,7 @@ pub fn row_of(report: &RunReport<'_>) -> RunRow {
 pub fn caveats_of_runs<'r>(runs: impl Iterator<Item = &'r RunNotes>, text: &str) -> Vec<String> {
     let mut caveats = Caveats::default();
     runs.for_each(|notes| caveats.add_run(0, &notes.caveats));
-    caveats.concerning(crate::measure::Concern::any(crate::expect::mentions_duration(text))).short_lines()
+    caveats.concerning(quorate_run::measure::Concern::any(quorate_scenario::expect::mentions_duration(text))).short_lines()
 }
 
 /// The notes of a run without those on single values, which cost more to find.
@@ -110,25 +76,25 @@ pub fn add_to_stopping_test(test: &mut StoppingTest<'_>, plan: &Plan, run: &RunR
     test.has_failed_for_good(plan, run)
 }
 
-/// Like [`crate::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.
+/// Like [`quorate_run::run::trace_seed`], with the causes that the certificates of version 0.1.0 hash.
 ///
 /// # Errors
-/// Like [`crate::run::run_seed`].
+/// Like [`quorate_run::run::run_seed`].
 pub fn trace_seed_as_released(plan: &Plan, seed: u64, selection: TraceSelection) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    crate::run::trace_adjusted_seed(plan, seed, selection, quorate_engine::internal::link_syncs_across_crashes)
+    quorate_run::run::trace_adjusted_seed(plan, seed, selection, quorate_engine::compat::sync_causes::link_syncs_across_crashes)
 }
 
-/// Like [`crate::run::trace_seed`], with the states of the nodes. Programs have none.
+/// Like [`quorate_run::run::trace_seed`], with the states of the nodes. Programs have none.
 ///
 /// # Errors
-/// Like [`crate::run::run_seed`].
+/// Like [`quorate_run::run::run_seed`].
 pub fn trace_with_states(
     plan: &Plan,
     seed: u64,
     selection: TraceSelection,
     detail: StateDetail,
 ) -> Result<(RunReport<'_>, Trace), RunFailure> {
-    crate::run::trace_adjusted_seed(
+    quorate_run::run::trace_adjusted_seed(
         plan,
         seed,
         selection,
@@ -151,7 +117,7 @@ pub fn trace_periods(plan: &Plan, seed: u64, selection: TraceSelection, periods:
 /// Like [`TablePlan::run`], with the findings and the notes.
 ///
 /// # Errors
-/// Like [`crate::run::run_seed`].
+/// Like [`quorate_run::run::run_seed`].
 pub fn run_table_job(table: &TablePlan, job: Job) -> Result<RunRow, RunFailure> {
     table.run_row(job)
 }
@@ -169,7 +135,7 @@ pub fn report_of_table(table: &TablePlan, runs: &[RunRow]) -> (TableReport, Vec<
 /// The messages or the path that a cell measures in the run of this seed, if it measures either.
 ///
 /// # Errors
-/// Like [`crate::run::run_seed`].
+/// Like [`quorate_run::run::run_seed`].
 pub fn measured_part(table: &TablePlan, cell: &SelectedCell, seed: u64) -> Result<Option<MeasuredPart>, RunFailure> {
     table.measured_part(cell, seed)
 }
@@ -251,10 +217,6 @@ pub fn defines_metric(plan: &Plan, name: &str) -> bool {
         || plan.slices.iter().any(|slice| *slice.name == *name && plan.event_measure(slice).is_some())
 }
 
-pub use crate::event_tables::{Cell, Column, ColumnType, EVENT_TABLES, EventTable, event_tables};
-pub use crate::run::logged::{LoggedRun, log_seed};
-pub use quorate_run::internal::run::{run_seed_row, run_seed_row_with};
-
 /// A table as HTML. In a comparison, `link` gives the id of the element to which the cell of a row and a column leads.
 pub fn linked_table_html(report: LabelledReport<'_>, link: &mut dyn FnMut(&str, usize) -> Option<String>) -> String {
     report.comparison.as_ref().map_or_else(|| report.to_html(), |comparison| comparison.to_html(&report, link))
@@ -279,6 +241,6 @@ pub fn recorded_inputs(plan: &Plan) -> &[(String, String)] {
 }
 
 /// The schedule of `run --record`. Fails early if it would be too long for a file.
-pub fn recording(plan: &Plan, seed: u64) -> Result<Plan, crate::run::RunFailure> {
-    crate::schedule::write_out_for_file(plan, seed)
+pub fn recording(plan: &Plan, seed: u64) -> Result<Plan, quorate_run::run::RunFailure> {
+    quorate_run::schedule::write_out_for_file(plan, seed)
 }

@@ -1,12 +1,11 @@
 //! Adds a user's interventions to one run, so that everything before them stays as it was. The result is an ordinary scenario.
 
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::resolved::layout::format_inline;
-use crate::run::simulate;
-use crate::schedule::{faults, parse_json_scenario};
-use crate::units::parse_duration;
 use quorate_engine::Time;
+use quorate_run::run::simulate;
+use quorate_run::schedule::{faults, parse_json_scenario};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::resolved::layout::format_inline;
+use quorate_scenario::units::parse_duration;
 use serde_json::{Value, json};
 
 const STEPS: [&str; 3] = ["lose", "delay", "fire"];

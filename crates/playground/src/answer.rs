@@ -4,7 +4,7 @@ use crate::request::Request;
 use crate::scenario::{Host, Problems, Scenario};
 use crate::{controls, many_seeds, one_seed};
 use quorate_harness::registry::ClientOperation;
-use quorate_lab::plan::Plan;
+use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
 
 pub fn answer(host: &dyn Host, request: &Request, emit: &mut dyn FnMut(Value)) {
@@ -37,7 +37,7 @@ fn run(host: &dyn Host, request: &Request, emit: &mut dyn FnMut(Value)) -> Resul
             "warnings": scenario.warnings(),
             "controls": controls::controls(&scenario, seed),
             "file": scenario.file_to_save(),
-            "style": quorate_lab::figures::dark_page_css("figures"),
+            "style": quorate_lab_core::figures::dark_page_css("figures"),
         }));
     }
     scenario.steer(seed)?;

@@ -2,8 +2,8 @@
 
 use crate::one_seed::formatted_metrics;
 use crate::scenario::Steering;
-use quorate_lab::internal::describe_steps;
-use quorate_lab::run::{RunFailure, RunReport, Verify, run_seed};
+use quorate_run::report::steps::describe_steps;
+use quorate_run::run::{RunFailure, RunReport, Verify, run_seed};
 use serde_json::{Value, json};
 
 #[inline(never)]

@@ -5,14 +5,14 @@ use crate::ladder::ladder;
 use crate::scenario::Scenario;
 use quorate_engine::time::{MILLISECOND, format_duration};
 use quorate_harness::options::{Field, OptionType, OptionValue, Value as BasicValue};
-use quorate_lab::arithmetic::{Dimension, Quantity};
-use quorate_lab::describe::option_text;
-use quorate_lab::internal::stands_for;
-use quorate_lab::metrics::Unit;
-use quorate_lab::plan::Plan;
-use quorate_lab::report::text::format_value;
-use quorate_lab::text::Override;
-use quorate_lab::units::parse_duration;
+use quorate_run::describe::option_text;
+use quorate_run::report::text::format_value;
+use quorate_scenario::arithmetic::{Dimension, Quantity};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Override;
+use quorate_scenario::text::short_keys::stands_for;
+use quorate_scenario::units::parse_duration;
 use serde_json::{Value, json};
 
 /// Larger clusters get no slider, because finding out whether their size can change means parsing them again.

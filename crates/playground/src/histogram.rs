@@ -1,7 +1,7 @@
 //! The distribution of a metric over seeds, with a seed to open for each part of it.
 
-use quorate_lab::metrics::Unit;
-use quorate_lab::report::text::format_value;
+use quorate_run::report::text::format_value;
+use quorate_scenario::metrics::Unit;
 use serde_json::{Value, json};
 
 const BINS_MAX: f64 = 20.0;

@@ -13,22 +13,13 @@
 //! | `seed` | for each of many seeds | its verdict |
 //! | `seeds` | after the last `seed` | verdict, distributions, full report and command |
 
-mod answer;
+pub mod answer;
 mod changes;
 mod controls;
 mod histogram;
 mod ladder;
 mod many_seeds;
 mod one_seed;
-mod pictures;
-mod request;
-mod scenario;
-
-/// What quorate's own crates share. It is not offered, and may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::answer::answer;
-    pub use crate::pictures::{bill_json, default_chart, describe_run, synopsis_json, viewed_run};
-    pub use crate::request::Request;
-    pub use crate::scenario::{Host, Refusal};
-}
+pub mod pictures;
+pub mod request;
+pub mod scenario;

@@ -3,11 +3,13 @@
 use crate::histogram::histogram;
 use crate::one_seed::{figures, metric_summary, overview_json};
 use crate::scenario::{Problems, Scenario};
-use quorate_lab::expect::{RunResults, StoppingRule};
-use quorate_lab::figures::RunData;
-use quorate_lab::internal::{DiagnosisTally, RunSummary, row_of};
-use quorate_lab::report::text::{KeyMetric, Style, format_value};
-use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail};
+use quorate_lab_core::figures::RunData;
+use quorate_lab_core::internal::row_of;
+use quorate_run::report::text::{KeyMetric, Style, format_value};
+use quorate_run::run::diagnosis::DiagnosisTally;
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_run::run::{ReportDetail, Verify, run_seed_with_detail};
+use quorate_scenario::expect::{RunResults, StoppingRule};
 use serde_json::{Value, json};
 
 // Not inlined, so that `scripts/web-split.py` can keep it out of the first download.

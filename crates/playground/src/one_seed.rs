@@ -5,16 +5,19 @@ use crate::pictures::{bill_json, describe_run, synopsis_json, viewed_run};
 use crate::scenario::{Problems, Scenario};
 use quorate_engine::Time;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_lab::figures::{FigureKind, RunData, default_kind, draw};
-use quorate_lab::internal::{BilledRun, trace_periods};
-use quorate_lab::metrics::{self, Unit};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::shell_quoted;
-use quorate_lab::report::section::{Part, Section};
-use quorate_lab::report::text::{KeyMetric, Overview, Style, format_value};
-use quorate_lab::run::{RunReport, Verify, run_seed};
+use quorate_lab_core::figures::{FigureKind, RunData, default_kind, draw};
+use quorate_lab_core::internal::trace_periods;
+use quorate_lab_core::why::bill::BilledRun;
+use quorate_run::report::section::{Part, Section};
+use quorate_run::report::text::{KeyMetric, Overview, Style, format_value};
+use quorate_run::run::{RunReport, Verify, run_seed};
+use quorate_scenario::escape::shell_quoted;
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::plan::Plan;
+use quorate_trace::describe::describe_request;
 use quorate_trace::diagram;
-use quorate_trace::internal::{describe_request, further_recording, selection_around};
+use quorate_trace::excerpt::selection_around;
+use quorate_trace::viewer::further_recording;
 use serde_json::{Map, Value, json};
 
 /// With fewer operations, a curve of latencies or of availability shows only single steps.

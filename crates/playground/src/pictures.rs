@@ -1,16 +1,20 @@
 //! What the pictures of the playground and of the command need both from a run's report and from its trace.
 
 use quorate_engine::NodeId;
-use quorate_engine::internal::{HasAdditions, graphs_over_time};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::internal::graphs_over_time;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_lab::figures::{Chart, RunGroup};
-use quorate_lab::internal::{BilledRun, Statement, Synopsis, draw_with_operation_names};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::one_line;
-use quorate_lab::run::{RunReport, trace_seed};
+use quorate_lab_core::figures::run_data::draw_with_operation_names;
+use quorate_lab_core::figures::{Chart, RunGroup};
+use quorate_lab_core::why::bill::BilledRun;
+use quorate_run::report::synopsis::{Statement, Synopsis};
+use quorate_run::run::{RunReport, trace_seed};
+use quorate_scenario::escape::one_line;
+use quorate_scenario::plan::Plan;
 use quorate_trace::RunInfo;
-use quorate_trace::internal::{describe_exchange, viewer_data};
+use quorate_trace::diagram::operations::describe_exchange;
+use quorate_trace::viewer::viewer_data;
 use serde_json::{Value, json};
 
 /// The viewer gets no topology with more links or versions.

@@ -3,8 +3,8 @@
 
 use crate::scenario::Problems;
 use quorate_engine::{NodeSet, Time};
-use quorate_lab::text::{Override, Source};
-use quorate_lab::units::{parse_duration, parse_node_set};
+use quorate_scenario::text::{Override, Source};
+use quorate_scenario::units::{parse_duration, parse_node_set};
 use serde_json::Value;
 
 /// The page keeps every run in memory and draws a square for each.

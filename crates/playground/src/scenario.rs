@@ -2,11 +2,13 @@
 
 use crate::request::Request;
 use quorate_engine::Time;
-use quorate_lab::internal::{concise_toml, entry_of, steer};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::shell_quoted;
-use quorate_lab::run::RunFailure;
-use quorate_lab::text::{self, Errors, Files, Origin, Override, Source, line_column};
+use quorate_lab_core::internal::entry_of;
+use quorate_lab_core::shrink::concise::concise_toml;
+use quorate_lab_core::steering::steer;
+use quorate_run::run::RunFailure;
+use quorate_scenario::escape::shell_quoted;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::{self, Errors, Files, Origin, Override, Source, line_column};
 use serde_json::{Value, json};
 
 /// Decides which protocols and files a request may use.
@@ -88,7 +90,7 @@ impl<'r> Scenario<'r> {
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {
-        text::warnings(
+        quorate_scenario::scenario::warnings(
             self.steering.as_ref().map_or(&self.plan, |steering| &steering.unsteered),
             &self.request.source(),
             &self.overrides,

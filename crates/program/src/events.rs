@@ -6,7 +6,7 @@ use crate::node::Node;
 use crate::own::Sample;
 use crate::services::Service;
 use quorate_engine::actor::Leadership;
-use quorate_engine::internal::Datum;
+use quorate_engine::event_log::Datum;
 use quorate_engine::wire::FieldVisitor;
 use quorate_engine::{
     Fact, FactKind, Message, MessageKind, Monitor, Nanos, NodeId, PropertyViolation, Sink, Time, Timer, TimerSlot, Wire,

@@ -3,7 +3,7 @@
 use crate::command::{is_executable, search_folders};
 use crate::platform::PLATFORM;
 use quorate_engine::collections::ChunkMap;
-use quorate_host::internal::{FIXED_PATH, InstalledPrograms};
+use quorate_host::hosting::{FIXED_PATH, InstalledPrograms};
 use std::cell::RefCell;
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};

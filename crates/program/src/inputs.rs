@@ -4,7 +4,7 @@ use crate::cluster::Shared;
 use crate::command::FIXED_VARIABLES;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_host::Launch;
-use quorate_host::internal::{BYTECODE_FOLDER, visible_properties};
+use quorate_host::hosting::{BYTECODE_FOLDER, visible_properties};
 use sha2::{Digest, Sha256};
 use std::ffi::{OsStr, OsString};
 use std::fs;

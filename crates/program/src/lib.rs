@@ -12,15 +12,15 @@
 mod abort;
 mod cluster;
 mod command;
-mod compat;
+pub mod compat;
 mod diagnosis;
 mod disks;
 mod envelope;
 mod events;
-mod fixed_paths;
-mod folders;
+pub mod fixed_paths;
+pub mod folders;
 mod foresight;
-mod inputs;
+pub mod inputs;
 mod install;
 mod integration;
 mod journal;
@@ -29,11 +29,11 @@ mod launch;
 mod logging;
 mod node;
 mod operator;
-mod options;
+pub mod options;
 mod output;
-mod own;
+pub mod own;
 mod platform;
-mod portable;
+pub mod portable;
 mod records;
 mod roles;
 mod run;
@@ -63,18 +63,3 @@ pub use quorate_host::check_supervisor;
 #[doc(hidden)]
 pub use quorate_host::stop_count;
 pub use run::PROTOCOLS;
-
-/// What quorate's own crates share. It is not offered, and may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::compat::input_watch::with_inputs;
-    pub use crate::fixed_paths::FIXED_PATHS;
-    pub use crate::folders::TemporaryFolder;
-    pub use crate::inputs::{InputKind, Inputs, UNHASHED};
-    pub use crate::options::has_machines;
-    pub use crate::own::checker::judge_by_command;
-    pub use crate::own::checks::{judge_expression, refuse_shell_operators};
-    pub use crate::own::expression::Expression;
-    pub use crate::own::history::{Exchange, history_entries};
-    pub use crate::portable::PORTABLE;
-}

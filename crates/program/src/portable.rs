@@ -7,7 +7,7 @@ use crate::roles::Words;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
 use quorate_host::Launch;
-use quorate_host::internal::{BYTECODE_FOLDER, Hosting, NODES_FOLDER, Portable};
+use quorate_host::hosting::{BYTECODE_FOLDER, Hosting, NODES_FOLDER, Portable};
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf, absolute};
 use std::rc::Rc;

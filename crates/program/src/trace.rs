@@ -9,11 +9,11 @@ use crate::services::Service;
 use crate::workloads::{Request, Response, history_adapter};
 use quorate_check::visible::is_hidden;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{ProgramDetails, sent_message, stated_fact};
 use quorate_engine::ledger::CLIENT_KINDS;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::random::{Purpose, RandomStreams};
 use quorate_engine::setup::Setup;
+use quorate_engine::trace::programs::{ProgramDetails, sent_message, stated_fact};
 use quorate_engine::trace::{
     InitialState, OperationTexts, ProgramNames, StateSummary, Trace, TraceEvent, TraceEventKind, TraceSelection, list_briefly,
 };

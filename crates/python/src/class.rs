@@ -13,7 +13,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::state::StateVariable;
 use quorate_harness::extension;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
-use quorate_harness::internal::ProblemKind;
+use quorate_harness::problems::kind::ProblemKind;
 use quorate_harness::registry::{CheckInfo, ObservedMetrics, Protocol};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

@@ -5,7 +5,7 @@ use crate::value::Value;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_harness::objects::{broadcast, register, set};
 use quorate_harness::{machine, problems};
-use quorate_program::internal::{Exchange, history_entries};
+use quorate_program::own::history::{Exchange, history_entries};
 use serde_json::{Value as Json, json};
 
 pub(crate) fn entries(calls: &[(Request, Option<Response>)], outcome: &Outcome) -> Vec<Json> {

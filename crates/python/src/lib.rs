@@ -8,13 +8,13 @@
 
 mod abort;
 mod agreement;
-mod class;
+pub mod class;
 mod compat;
-mod debugger;
+pub mod debugger;
 mod description;
 mod effects;
 mod elements;
-mod embedded;
+pub mod embedded;
 mod facts;
 mod history;
 mod log;
@@ -24,7 +24,7 @@ mod node;
 mod objects;
 mod own;
 mod packed;
-mod process;
+pub mod process;
 mod run;
 mod scenario_checks;
 mod session;
@@ -32,18 +32,8 @@ mod sharing;
 mod state;
 mod timers;
 mod value;
-mod worker;
+pub mod worker;
 
 #[doc(hidden)]
 pub use class::load_as;
 pub use class::{LoadError, load};
-
-/// What quorate's own crates share. It is not offered, and may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::class::{Loaded, load_with_invariants};
-    pub use crate::debugger::debug_failures;
-    pub use crate::embedded::{JobBuilder, Usage, end_embedded_workers, serve_if_embedded, usage_of};
-    pub use crate::process::worker_ids;
-    pub use crate::worker::round_trip_count;
-}

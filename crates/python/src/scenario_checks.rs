@@ -5,7 +5,8 @@ use crate::own::Operations;
 use quorate_harness::hosted::{CHECK, COMMAND};
 use quorate_harness::options::{Field, OptionError};
 use quorate_harness::registry::Job;
-use quorate_program::internal::{Expression, refuse_shell_operators};
+use quorate_program::own::checks::refuse_shell_operators;
+use quorate_program::own::expression::Expression;
 
 pub(crate) const FIELDS: [Field; 3] = [
     Field::text(

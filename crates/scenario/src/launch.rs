@@ -1,13 +1,13 @@
 //! Calls a plan's protocol, and traces its errors to the keys of the scenario.
 
-use crate::methods::*;
 use crate::plan::Plan;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::Pattern;
 use quorate_engine::outcome::RunError;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::{LoadModel, Population};
-use quorate_harness::internal::{is_machine_error, validate_job};
+use quorate_harness::compat::hosted::is_machine_error;
+use quorate_harness::compat::validation::validate_job;
 use quorate_harness::options::Values;
 use quorate_harness::registry::{ClientOperation, JobError};
 use quorate_harness::settings;
@@ -26,9 +26,8 @@ pub struct RunFailure {
     pub is_panic: bool,
 }
 
-#[easy_ext::ext(RunFailureExt)]
-pub impl RunFailure {
-    fn new(path: impl Into<String>, message: impl Into<String>) -> RunFailure {
+impl RunFailure {
+    pub fn new(path: impl Into<String>, message: impl Into<String>) -> RunFailure {
         RunFailure { path: path.into(), message: message.into(), is_panic: false }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::metrics::Unit;
 use crate::statistics::Interval;
-use quorate_check::internal::group_thousands;
+use quorate_check::wording::group_thousands;
 use quorate_engine::time::{Nanos, seconds};
 use serde_json::{Value, json};
 

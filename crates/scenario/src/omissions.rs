@@ -1,7 +1,7 @@
 //! The names and the words of the marks on single values. A note says what is amiss in the run, and what to change.
 
 use crate::numbers::{count_with_noun, format_count, format_nanos};
-pub use quorate_engine::internal::{Limit, Omission, Share, ShareKind};
+pub use quorate_engine::omissions::{Limit, Omission, Share, ShareKind};
 use quorate_engine::time::{Nanos, SECOND, seconds};
 use serde_json::{Value, json};
 

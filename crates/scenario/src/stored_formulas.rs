@@ -2,7 +2,6 @@
 
 use crate::arithmetic::{Binary, Comparator, Dimension, Node, Number, Origin, Rational, Unary};
 use crate::expect::{Aggregate, DerivedMetric, Formula, MetricRef, NamedMeasure, RelativeBound, Rule, Statistic, Term};
-use crate::methods::*;
 use crate::metrics::{parse_unit, unit_name};
 use crate::statistics::LatencyScope;
 use serde_json::{Value, json};

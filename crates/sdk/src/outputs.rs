@@ -6,7 +6,7 @@ use crate::files::target::Target;
 use crate::files::{beginning, diagram_beside, probe_folder, refuse_foreign, result_folder};
 use crate::flags::{Command, HistoryCommand, TraceFlags, TraceFormat};
 use crate::terminal::{CliError, PathText};
-use quorate_lab::text::SOURCE_BYTES_MAX;
+use quorate_scenario::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
 use std::fs::OpenOptions;
 use std::io::{self, ErrorKind};

@@ -21,7 +21,7 @@ pub use {quorate_check as checkers, quorate_engine as engine, quorate_harness as
 /// What quorate's own crates share. It is not offered, and may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub fn run_of(result: quorate_lab::run::SeedResult) -> crate::ScenarioRun {
+    pub fn run_of(result: quorate_run::run::SeedResult) -> crate::ScenarioRun {
         crate::ScenarioRun { result }
     }
 }

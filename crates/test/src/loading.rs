@@ -1,10 +1,10 @@
 //! Reads a scenario and the files that it names.
 
 use quorate_harness::registry::Registry;
-use quorate_lab::internal::Design;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::check_with_protocol;
-use quorate_lab::text::{self, Errors, Files, Override, PathBase, Source};
+use quorate_run::run::check_with_protocol;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::experiment::Design;
+use quorate_scenario::text::{self, Errors, Files, Override, PathBase, Source};
 use std::fs;
 use std::path::Path;
 
@@ -27,9 +27,9 @@ pub(crate) fn load(registry: &Registry, path: &Path, overrides: &[Override]) -> 
         };
         files.add(file, included.display().to_string(), fs::read(&included).map_err(|error| error.to_string()));
     }
-    let parsed = text::parse_with_warnings(registry, &source, overrides, &files);
+    let parsed = quorate_scenario::scenario::parse_with_warnings(registry, &source, overrides, &files);
     let (plan, mut warnings) = parsed.map_err(|errors| errors.plain(&source, &files))?;
     check_with_protocol(&plan).map_err(|failure| format!("{name}: {failure}"))?;
-    warnings.extend(text::warnings(&plan, &source, overrides));
+    warnings.extend(quorate_scenario::scenario::warnings(&plan, &source, overrides));
     Ok((plan, warnings))
 }

@@ -1,8 +1,8 @@
 //! The measurements of one run, for `cargo test` tests of a protocol.
 
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::did_you_mean;
-use quorate_lab::run::SeedResult;
+use quorate_run::run::SeedResult;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::suggest::did_you_mean;
 
 /// One run of a scenario. Created by the methods `run` and `runs` of a test.
 #[derive(Clone, Debug)]

@@ -3,12 +3,15 @@
 use crate::ScenarioRun;
 use crate::loading::load;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{RunRow, RunSummary, add_to_stopping_test, relative_bounds, reservations, run_seed_row};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::cases::Case;
-use quorate_lab::run::{RunFailure, StoppingTest, run_seed_result, simulate};
-use quorate_lab::text::Override;
+use quorate_lab_core::internal::{add_to_stopping_test, relative_bounds};
+use quorate_run::measure::row::RunRow;
+use quorate_run::report::cases::Case;
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_run::run::reservations::reservations;
+use quorate_run::run::{RunFailure, StoppingTest, run_seed_result, run_seed_row, simulate};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Override;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 

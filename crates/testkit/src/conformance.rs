@@ -17,8 +17,8 @@ use quorate_engine::random::Probability;
 use quorate_harness::judge::{Cases, Status, finding_of};
 use quorate_harness::options::{Value, Values};
 use quorate_harness::registry::{ClientOperation, Job, JobError, Protocol, Report, SharedTest, Variant};
-use quorate_lab::expect::RunResults;
-use quorate_lab::run::{Verify, run_seed};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::RunResults;
 use std::iter::once_with;
 
 /// The number of seeds for each protocol and world.

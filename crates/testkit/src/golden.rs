@@ -4,8 +4,8 @@
 use crate::{Suite, is_thorough, scenarios};
 use quorate_harness::options::{Field, OptionType};
 use quorate_harness::registry::Protocol;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::run::{Verify, run_seed};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
 use std::fs;
 use std::path::Path;
 

@@ -5,7 +5,7 @@ use crate::golden::{assert_golden, is_blessing};
 use crate::{Suite, is_thorough, sample, scenarios};
 use quorate_check::Verdict;
 use quorate_harness::registry::{Family, Protocol, Variant};
-use quorate_lab::run::{Verify, run_seed};
+use quorate_run::run::{Verify, run_seed};
 use std::ops::RangeInclusive;
 
 /// The column `own` says whether the scenario runs the protocol without an override.

@@ -1,9 +1,10 @@
 //! Loads the files in `scenarios/` with the protocols of one family.
 
 use quorate_harness::registry::{Family, Registry};
-use quorate_lab::internal::ignoring_changes;
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{Files, Override, Source, parse_with, required_files};
+use quorate_lab_core::internal::ignoring_changes;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Override, Source, required_files};
 use std::fs;
 use std::path::Path;
 

@@ -1,8 +1,8 @@
 //! Runs single seeds of scenario files, for tests of seeds that once failed.
 
 use crate::{Suite, scenarios};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::run::{Verify, run_seed};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
 
 /// Asserts that `seed` holds. `scenario` is a name such as `raft/swarm`, followed by any overrides as `KEY=VALUE`.
 #[track_caller]

@@ -2,10 +2,11 @@
 
 use crate::Suite;
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::{RunResults, VerdictStatus};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{Verify, run_seed};
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::{RunResults, VerdictStatus};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Source};
 
 /// Parses the text of a scenario with the protocols of the family.
 pub fn parse(suite: &Suite, text: &str) -> Plan {

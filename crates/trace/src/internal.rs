@@ -1,12 +1,5 @@
 //! What quorate's own crates share. It is not offered, and may change in any release.
 
-pub use crate::describe::describe_request;
-pub use crate::diagram::emphasis::{Emphasis, Marked, Segment, emphasised_svg};
-pub use crate::diagram::operations::describe_exchange;
-pub use crate::excerpt::selection_around;
-pub use crate::story::steps::{describe_final_states, narrate_steps};
-pub use crate::viewer::{further_recording, instants_without_states, viewer_data};
-
 use crate::story::{Sentence, narrate};
 use crate::{RunInfo, arrows, evidence, html, program, with_reported_violations};
 use quorate_engine::trace::Trace;

@@ -6,7 +6,8 @@ use crate::program::{content, escape_hidden_in_json, logged_line, note, replica_
 use crate::words::named_parts;
 use crate::{RunInfo, node_name};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{StateChange, StateLog, message_value, state_log};
+use quorate_engine::internal::{message_value, state_log};
+use quorate_engine::state::log::{StateChange, StateLog};
 use quorate_engine::trace::{FAULTS_MAX, Trace, TraceEvent, TraceEventKind};
 use serde_json::{Map, Value, json};
 

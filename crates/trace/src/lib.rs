@@ -8,11 +8,11 @@ pub mod blocks;
 pub mod chrome;
 mod colours;
 mod compat;
-mod describe;
+pub mod describe;
 pub mod diagram;
 pub mod divergence;
 mod evidence;
-mod excerpt;
+pub mod excerpt;
 mod facts;
 pub mod html;
 #[doc(hidden)]
@@ -29,7 +29,7 @@ mod states;
 pub mod story;
 mod svg;
 mod twins;
-mod viewer;
+pub mod viewer;
 pub mod violation;
 mod words;
 

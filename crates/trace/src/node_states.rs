@@ -3,7 +3,8 @@
 use crate::describe::{format_rounded_duration, shorten};
 use crate::words::named_parts;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{PrivateState, StateChange, state_log};
+use quorate_engine::internal::state_log;
+use quorate_engine::state::log::{PrivateState, StateChange};
 use quorate_engine::state::{Datum, State};
 use quorate_engine::trace::Trace;
 use quorate_engine::{NodeId, Time};

@@ -6,10 +6,11 @@ mod allocator;
 #[cfg(target_family = "wasm")]
 mod exports;
 
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{self, Files, Override, PathBase};
-use quorate_playground::internal::{Host, Refusal, Request};
+use quorate_playground::request::Request;
+use quorate_playground::scenario::{Host, Refusal};
 use quorate_protocols::registry;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::{self, Files, Override, PathBase};
 use serde_json::Value;
 
 /// Answers a request by passing messages to `emit`.
@@ -17,7 +18,7 @@ use serde_json::Value;
 /// # Panics
 /// If the request lacks the shape that `web/pane.js` gives it. Anything that a user can type yields `problems` instead.
 pub fn answer(request: &[u8], emit: &mut dyn FnMut(Value)) {
-    quorate_playground::internal::answer(&Browser, &Request::parse(request).expect("the request has no scenario text"), emit);
+    quorate_playground::answer::answer(&Browser, &Request::parse(request).expect("the request has no scenario text"), emit);
 }
 
 struct Browser;
@@ -35,7 +36,7 @@ impl Host for Browser {
                 let content = request.file(&path).map(|content| content.as_bytes().to_vec());
                 files.add(file, path, content.ok_or_else(|| "the playground has only the built-in data files".to_string()));
             }
-            text::parse_with(&registry::builtin(), &source, overrides, &files)
+            quorate_scenario::scenario::parse_with(&registry::builtin(), &source, overrides, &files)
         });
         plan.map_err(|errors| Refusal::Invalid(errors, Box::new(files)))
     }

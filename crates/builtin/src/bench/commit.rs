@@ -3,8 +3,8 @@
 
 use super::table::{Column, DIGEST_LINE, number, text};
 use super::{built_in_plan, round_to_thousandths, timed};
-use quorate_lab::run::{Verify, run_seed};
-use quorate_lab::text::Override;
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::text::Override;
 use serde_json::{Value, json};
 
 /// Runs the transactions sequentially on one core. A single run is long enough for a stable measurement.

@@ -2,7 +2,7 @@
 //! machine.
 
 use super::table::{Column, number, percent, text};
-use quorate_lab::statistics::coverage::{Coverage, Family, MeanCoverage, measure_coverages, measure_mean_coverages};
+use quorate_scenario::statistics::coverage::{Coverage, Family, MeanCoverage, measure_coverages, measure_mean_coverages};
 use serde_json::{Value, json};
 
 /// Simulates each method 2,000 times, or 50 times with `quick`.

@@ -7,7 +7,7 @@ use super::{REPEATS, SEED, built_in_plan, median, round_to_thousandths, spread, 
 use quorate_engine::actor::Actor;
 use quorate_engine::ledger::{Ledger, NullObserver};
 use quorate_engine::queue::{Heap, Hold, Wheel};
-use quorate_lab::text::Override;
+use quorate_scenario::text::Override;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -146,7 +146,7 @@ pub(super) fn compare_gossip(quick: bool) -> Result<Value, String> {
     let (mut rates, mut w2_rates, mut ratios) = (Vec::new(), Vec::new(), Vec::new());
     let mut digest = String::new();
     for _ in 0..3 {
-        let (outcome, spent) = timed(|| quorate_lab::run::simulate(&plan, plan.seed));
+        let (outcome, spent) = timed(|| quorate_run::run::simulate(&plan, plan.seed));
         let outcome = outcome.map_err(|error| error.to_string())?;
         let mut w2 = start::<Gossiper, Ledger>(plan.nodes);
         let (result, w2_time) = timed(|| w2.run_events(u64::MAX));

@@ -14,9 +14,10 @@ mod table;
 mod workloads;
 
 use engine::ENGINE_BENCHMARKS;
-use quorate_lab::bundle::BenchmarkRequest;
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{Files, Override, Source, parse_with};
+use quorate_lab_core::bundle::BenchmarkRequest;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Override, Source};
 use serde_json::{Value, json};
 use std::time::Duration;
 use table::append_table;

@@ -3,7 +3,7 @@
 use super::table::{Column, DIGEST_LINE, number, percent, text};
 use super::{REPEATS, built_in_plan, median, round_to_thousandths, spread, timed};
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::run::{Verify, run_seed, trace_seed};
+use quorate_run::run::{Verify, run_seed, trace_seed};
 use serde_json::{Value, json};
 
 /// Runs five servers for ten simulated seconds, with a hundred operations per second, on one core.

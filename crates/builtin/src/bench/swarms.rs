@@ -3,7 +3,7 @@
 use super::table::{Column, append_table, number, text};
 use super::{built_in_plan, timed};
 use quorate_engine::Wire;
-use quorate_lab::run::{ReportDetail, Verify, run_seed_with_detail};
+use quorate_run::run::{ReportDetail, Verify, run_seed_with_detail};
 use serde_json::{Value, json};
 
 /// The same seeds for every swarm and on every machine, so that digests can be compared.

@@ -6,10 +6,10 @@ use quorate_engine::actor::{Actor, NoTimer};
 use quorate_engine::context::Context;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::id::{NodeId, NodeSet, OpId};
-use quorate_engine::internal::{Stepper, start_stepper};
 use quorate_engine::latency::Distribution;
 use quorate_engine::ledger::Observer;
 use quorate_engine::setup::Setup;
+use quorate_engine::stepper::{Stepper, start_stepper};
 use quorate_engine::time::{MILLISECOND, SECOND, Time};
 use quorate_harness::prelude::{Message, Timer, Wire};
 

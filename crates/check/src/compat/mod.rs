@@ -1,3 +1,3 @@
 //! The workarounds that released signatures force.
 
-pub(crate) mod evidence;
+pub mod evidence;

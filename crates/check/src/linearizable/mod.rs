@@ -26,7 +26,7 @@ mod objects;
 mod oracle;
 mod order;
 mod part;
-pub(crate) mod refute;
+pub mod refute;
 mod search;
 mod shrink;
 mod stale;

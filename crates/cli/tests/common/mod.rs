@@ -2,6 +2,9 @@
 
 #![cfg_attr(not(all(target_os = "linux", feature = "parquet")), allow(dead_code, reason = "some tests are left out"))]
 
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Errors, Files, Override, Source};
 pub(crate) use quorate_testkit::golden::assert_golden;
 pub(crate) use quorate_testkit::{effort, is_thorough, sample};
 use serde_json::Value;
@@ -328,4 +331,9 @@ pub(crate) fn listed_protocols() -> &'static [Value] {
 /// The entries of `list protocols`, without the one that needs a program to start. `tests/programs` covers that.
 pub(crate) fn simulated_protocols() -> Vec<serde_json::Value> {
     listed_protocols().iter().filter(|protocol| protocol["name"] != "program").cloned().collect()
+}
+
+/// Parses a scenario of a built-in protocol.
+pub(crate) fn parse_scenario(source: &Source<'_>, overrides: &[Override], files: &Files) -> Result<Plan, Errors> {
+    parse_with(&quorate_protocols::registry::builtin(), source, overrides, files)
 }

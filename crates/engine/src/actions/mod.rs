@@ -15,7 +15,7 @@
 
 #![warn(missing_docs)]
 
-pub(crate) mod costs;
+pub mod costs;
 mod invariants;
 mod leaders;
 mod promises;

@@ -5,5 +5,5 @@ mod behaviour;
 mod outcome;
 pub(crate) mod repeats;
 pub(crate) mod setup;
-pub(crate) mod stand_aside;
-pub(crate) mod sync_causes;
+pub mod stand_aside;
+pub mod sync_causes;

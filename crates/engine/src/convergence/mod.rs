@@ -7,8 +7,8 @@
 mod agreement;
 #[cfg(test)]
 mod arrival_tests;
-pub(crate) mod arrivals;
-pub(crate) mod blur;
+pub mod arrivals;
+pub mod blur;
 mod curves;
 mod holdings;
 mod lag;

@@ -12,7 +12,7 @@
 mod faults;
 mod frame;
 mod queue;
-pub(crate) mod reclaim;
+pub mod reclaim;
 #[cfg(test)]
 mod tests;
 

@@ -7,9 +7,9 @@ mod livelock;
 pub mod replay;
 mod run;
 pub mod simulate;
-pub(crate) mod stepper;
-pub(crate) mod storm;
-pub(crate) mod timer_storm;
+pub mod stepper;
+pub mod storm;
+pub mod timer_storm;
 
 use crate::actor::Actor;
 use crate::id::NodeId;

@@ -6,7 +6,7 @@
 //! a *lane*. A client's *home* is the replica next to which it is located.
 
 mod degradations;
-pub(crate) mod inbound;
+pub mod inbound;
 mod order;
 mod overlay;
 mod queues;

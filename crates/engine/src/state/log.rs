@@ -11,7 +11,7 @@ const VALUES_MAX: usize = 1_000_000;
 /// The bytes of private fields and records that it may format.
 const PRIVATE_BYTES_MAX: usize = 8 << 20;
 /// A trace has the states of this many of its nodes.
-pub const NODES_MAX: usize = 300;
+pub const TRACED_NODES_MAX: usize = 300;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StateDetail {

@@ -10,8 +10,8 @@
 //! assert_eq!(state.get("log").items().unwrap()[2].integer::<u64>(), Ok(2));
 //! ```
 
-pub(crate) mod initial;
-pub(crate) mod log;
+pub mod initial;
+pub mod log;
 mod values;
 
 pub use crate::event_log::Datum;

@@ -4,7 +4,7 @@
 
 mod added_causes;
 mod causes;
-pub(crate) mod programs;
+pub mod programs;
 mod recorder;
 mod text;
 mod twins;

@@ -4,7 +4,7 @@
 mod population;
 mod request_generator;
 mod request_trace;
-pub(crate) mod writes;
+pub mod writes;
 mod zipf;
 
 use crate::id::{NodeId, NodeSet};

@@ -8,7 +8,7 @@ use crate::id::NodeId;
 use crate::ledger::Observer;
 use crate::schedule::Schedule;
 use crate::state::State;
-use crate::state::log::{NODES_MAX, PrivateState, Snapshot, StateChange};
+use crate::state::log::{PrivateState, Snapshot, StateChange, TRACED_NODES_MAX};
 use crate::time::Time;
 use crate::timers::Slots;
 use crate::trace::truncated_debug_text;
@@ -68,7 +68,8 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         let Some((at, probe)) = self.timeline.pop_probe(has_ended) else { return false };
         let selected = self.recorder.states().and_then(|(_, selection)| selection.nodes.clone());
         let all = (0..self.run.nodes).map(NodeId);
-        let traced = all.clone().filter(|node| selected.as_ref().is_none_or(|nodes| nodes.contains(*node))).take(NODES_MAX);
+        let traced =
+            all.clone().filter(|node| selected.as_ref().is_none_or(|nodes| nodes.contains(*node))).take(TRACED_NODES_MAX);
         match probe {
             Probe::TraceStart if self.recorder.states().is_some_and(|(states, _)| states.log.stopped_at.is_some()) => {}
             Probe::TraceStart => traced.for_each(|node| self.log_state(at, node, None)),

@@ -1,11 +1,11 @@
 //! Options, quorum sizes and planted mistakes of PBFT and HotStuff.
 
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
-use quorate::internal::RECLAIM_SPACE;
 use quorate::judge::LINEARIZABLE;
 use quorate::machine::Object;
 use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
 use quorate::prelude::*;
+use quorate::reclaim_space::RECLAIM_SPACE;
 use quorate::registry::{Job, Variant as PlantedVariant};
 
 #[derive(Clone, Debug, Options)]

@@ -54,7 +54,7 @@ pub use transaction::{
 };
 
 use quorate::history::{intern_key, intern_optional_value, intern_value};
-use quorate::internal::enable_in_schema_2;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{OptionError, OptionRules, Options};
 use quorate::prelude::*;
 use quorate::registry::Job;
@@ -129,9 +129,9 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<A::Options>();
-        quorate_harness::internal::declare_narrower_updates(rules, options::narrower_updates);
+        quorate_harness::options::reach::declare_narrower_updates(rules, options::narrower_updates);
         enable_in_schema_2(rules, &ADAPTIVE_RESEND);
-        quorate_harness::internal::mark_added(rules, no_votes::VOTE_NO.name);
+        quorate_harness::options::schemas::mark_added(rules, no_votes::VOTE_NO.name);
         rules.tunes("prepare-timeout", Tuning::Timeout);
         rules.tunes("lock-timeout", Tuning::Timeout);
         rules.tunes("commit-timeout", Tuning::ResendInterval);

@@ -1,7 +1,7 @@
 //! The option `vote-no`: participants that refuse a transaction for a reason of their own.
 
 use crate::{AbortReason, CommonOptions, TxId};
-use quorate::internal::{number_table, number_table_field};
+use quorate::compat::option_types::{number_table, number_table_field};
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;

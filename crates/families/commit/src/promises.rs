@@ -1,6 +1,6 @@
 //! What the guarantees of the commit protocols need.
 
-use quorate::internal::{CANDIDATE_BACKOFF, declare_candidate_backoff};
+use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE};
 use quorate::options::OptionRules;
 use quorate::options::conditions::is_on;

@@ -3,8 +3,10 @@
 use crate::{CommitActor, Fact, TxId};
 use quorate::prelude::*;
 use quorate_engine::Time;
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::convergence::arrivals::HeadlineWaits;
 use quorate_engine::fault::timeline::Period;
-use quorate_engine::internal::{HasAdditions, HeadlineWaits, Headlines};
+use quorate_engine::headlines::Headlines;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 
 /// A participant's time from its yes vote, or from a restart with that vote, until it applied the commit.

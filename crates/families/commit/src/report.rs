@@ -4,23 +4,26 @@
 use super::monitor::{AGREEMENT, IRREVOCABILITY, NON_TRIVIALITY, UNANIMITY};
 use crate::costs::Attempt;
 use crate::{Access, BuiltIn, CommitActor, CommitDeclaration, Fact, ObjectType, TxId};
+use quorate::endings::{counted, report_ending};
 use quorate::history;
-use quorate::internal::unless_measuring;
-use quorate::internal::{after_last_fault, without_repairs};
-use quorate::internal::{chain_length, omitting};
-use quorate::internal::{counted, join_with_and, report_ending};
+use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{LINEARIZABLE, STRICT_SERIALIZABLE, judge_history};
 use quorate::liveness::count_unanswered;
+use quorate::measurements::limits::{after_last_fault, chain_length};
+use quorate::measurements::measured::omitting;
+use quorate::measurements::units::without_repairs;
 use quorate::measurements::{mean_of, metrics_as_json, ratio};
 use quorate::options::Value as OptionValue;
 use quorate::prelude::*;
 use quorate::registry::Nature;
+use quorate_check::wording::join_with_and;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Period;
-use quorate_engine::internal::{Doubt, HasAdditions, is_long_wait};
 use quorate_engine::outcome::StopReason;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::format_duration;
+use quorate_engine::waiting::{Doubt, is_long_wait};
 use serde_json::{Value, json};
 
 pub(super) const MONEY_CONSERVED: CheckInfo =

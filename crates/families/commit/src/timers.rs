@@ -4,7 +4,7 @@ use crate::TxId;
 use quorate::deadlines::Deadlines;
 use quorate::prelude::*;
 use quorate::retransmission::Resends;
-use quorate_engine::internal::{name_timeout, start_timeout};
+use quorate_engine::waits::{name_timeout, start_timeout};
 
 /// The single engine timer that drives a node's [`TimerQueue`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Timer)]

@@ -1,9 +1,9 @@
 //! Tests the closed forms, the options that keep a run near them, and when checks of cost are judged.
 
 use crate::SUITE;
-use quorate_engine::internal::HasAdditions;
-use quorate_lab::expect::{RunResults, VerdictStatus};
-use quorate_lab::run::{Verify, run_seed};
+use quorate_engine::additions::HasAdditions;
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::{RunResults, VerdictStatus};
 use quorate_testkit::sample;
 use quorate_testkit::shared_parts::{by_schema, parse};
 

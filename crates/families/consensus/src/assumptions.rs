@@ -1,9 +1,9 @@
 //! The assumptions about networks, disks and clocks that the promises of several protocols share. Times are in ns.
 
-use quorate::internal::planned_drift_ppb_max;
+use quorate::assumptions::planned_drift_ppb_max;
 use quorate::options::conditions::{Condition, Scope, custom};
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::Bottlenecks;
 use quorate_engine::topology::Topology;
 
 /// A protocol that retries needs only most of its attempts to finish in time.

@@ -1,6 +1,6 @@
 //! The election timeouts of Raft and Multi-Paxos, with the options `candidate-backoff`, `keep-backoff` and `postpone-once`.
 
-use quorate::internal::CandidateBackoff;
+use quorate::candidate_backoff::CandidateBackoff;
 use quorate::options::{Default as DefaultValue, Field, FieldKind};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::SECOND;

@@ -31,8 +31,6 @@ mod election_timer;
 mod epaxos;
 mod family;
 mod first_election;
-#[doc(hidden)]
-pub mod internal;
 mod log_tail;
 pub mod paxos;
 pub mod raft;

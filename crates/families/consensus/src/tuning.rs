@@ -1,11 +1,12 @@
 //! The options that adapt a replicated log to its network and disks. Raft, Multi-Paxos and the hosts of an embedded Raft share them.
 
-use quorate::internal::{
-    CANDIDATE_BACKOFF, RECLAIM_SPACE, TOLERATE_REORDERING, declare_candidate_backoff, declare_reclaim_space, enable_in_schema_2,
-};
+use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionRules, join_fields};
 use quorate::prelude::Tuning;
+use quorate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};
 use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 
 pub(crate) const NETWORK: &[Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING, CANDIDATE_BACKOFF];
 pub(crate) const NETWORK_AND_DISKS: &[Field] = &join_fields::<4>(&[NETWORK, &[RECLAIM_SPACE]]);

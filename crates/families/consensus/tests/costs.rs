@@ -2,8 +2,9 @@
 //! its repeats.
 
 use quorate_harness::registry::Registry;
-use quorate_lab::run::{Verify, run_seed};
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Source};
 use quorate_testkit::effort;
 
 const SLOW_RAFT: &str = "first-leader = 0\nprotocol.raft = { election-min = '1s', election-max = '2s', heartbeat = '100ms' }";

@@ -23,8 +23,8 @@ use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants a
 use quorate::registry::{CheckInfo, ClientOperation, Job, Laws, MetricInfo, Protocol, Report, Variant};
 use quorate::run::CONVERGES;
 use quorate::run::RunView;
-use quorate_engine::internal::Initial;
 use quorate_engine::state::State;
+use quorate_engine::state::initial::Initial;
 use quorate_epidemic::gossip::options::Rounds;
 use quorate_harness::declaration::Declaration;
 

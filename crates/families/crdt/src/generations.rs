@@ -1,6 +1,6 @@
 //! Chooses the generation of a node that has lost its disk, and with it the memory of the earlier ones.
 
-use quorate_engine::internal::{claim_unused, exhaust};
+use quorate_engine::counters::{claim_unused, exhaust};
 use quorate_engine::{Actor, Context};
 
 const GENERATIONS: &str = "255 generations, of which each lost disk takes one";

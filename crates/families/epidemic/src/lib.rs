@@ -4,13 +4,11 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
-mod costs;
+pub mod costs;
 mod entry_log;
 mod family;
 pub mod flooding;
 pub mod gossip;
-#[doc(hidden)]
-pub mod internal;
 pub mod newest;
 pub mod plumtree;
 pub mod rumor;

@@ -2,9 +2,10 @@
 
 use crate::SUITE;
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::run::{Verify, run_seed};
-use quorate_lab::text::{Files, Source, parse_with};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Source};
 
 /// Runs a scenario, which must pass all its checks and meet the expectation.
 fn check(schema: u32, scenario: &str, expectation: &str) {

@@ -1,6 +1,6 @@
 //! Relates the durations in options to true time, for invariants and promises.
 
-pub(crate) use quorate::internal::round_trip;
+pub(crate) use quorate::assumptions::round_trip;
 use quorate::liveness::drift_ppb_max;
 use quorate::prelude::*;
 use quorate_engine::time::MICROSECOND;

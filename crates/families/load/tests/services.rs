@@ -1,11 +1,12 @@
 //! Tests each mechanism of `services` on a case whose result is known.
 
 use quorate_harness::registry::Registry;
-use quorate_lab::describe::plan_to_toml;
-use quorate_lab::expect::RunResults;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{Verify, check_with_protocol, run_seed};
-use quorate_lab::text::{Files, Override, Source, parse_with, risky_options, with_defaults};
+use quorate_run::describe::plan_to_toml;
+use quorate_run::run::{Verify, check_with_protocol, run_seed};
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::{parse_with, risky_options, with_defaults};
+use quorate_scenario::text::{Files, Override, Source};
 use quorate_testkit::{effort, sample};
 use std::ops::RangeInclusive;
 

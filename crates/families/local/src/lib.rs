@@ -7,7 +7,8 @@ extern crate quorate_harness as quorate;
 mod family;
 
 pub use family::FAMILY;
-use quorate::internal::{Fingerprint, GROUP_COMMIT, declare_group_commit, run_with_fingerprints, uses_group_commit};
+use quorate::fingerprint::{Fingerprint, run_with_fingerprints};
+use quorate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
 use quorate::journal::Journal;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::objects::register::{Register, Request, Response};

@@ -9,7 +9,7 @@ use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants, 
 use quorate::prelude::*;
 use quorate::registry::{self, Job};
 use quorate::settings::check_first_leader;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 
 /// The mistake's entry in the protocol registry.
 const fn variant_info(mistake: Mistake) -> registry::Variant {

@@ -10,7 +10,7 @@ use super::options::{Mistake, Options, Service};
 use super::renewal::RENEW;
 use quorate::machine::Response;
 use quorate::prelude::*;
-use quorate_engine::internal::{Delay, begin_wait, end_wait};
+use quorate_engine::waits::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 
 /// A client's update, which adds `amount` to the counter under `key`.

@@ -6,7 +6,7 @@ use super::clocks::{Clock, MILLION};
 use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::{embedded, options as raft};
 
 /// The options that all lock services share. Each service's declaration sets the fields marked `computed`.

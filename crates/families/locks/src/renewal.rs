@@ -13,7 +13,7 @@ use super::options::{Options, Service};
 use quorate::machine::{Request, Response};
 use quorate::options::{Default as DefaultValue, Field, FieldKind};
 use quorate::prelude::*;
-use quorate_consensus::internal::raft_retention;
+use quorate_consensus::raft::snapshots;
 use quorate_engine::disk::Retention;
 use quorate_engine::time::SECOND;
 use std::fmt;
@@ -183,7 +183,7 @@ impl Actor for RenewingNode {
     }
 
     fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
+        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
     }
 }
 

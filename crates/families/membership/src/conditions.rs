@@ -3,9 +3,9 @@
 use quorate::judge::{byzantine_node, overdue};
 use quorate::liveness::{baseline_loss, is_hindered_until_end, unless_delayed};
 use quorate::prelude::*;
+use quorate_engine::bottlenecks::Bottlenecks;
 pub(crate) use quorate_engine::fault::timeline::Period;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment, Periods};
-use quorate_engine::internal::Bottlenecks;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::format_duration;

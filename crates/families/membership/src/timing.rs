@@ -1,7 +1,7 @@
 //! Relates the durations in options to true time, for invariants and promises.
 
 use crate::detection::drift_max;
-pub(crate) use quorate::internal::round_trip;
+pub(crate) use quorate::assumptions::round_trip;
 use quorate::prelude::*;
 use quorate_engine::time::MICROSECOND;
 

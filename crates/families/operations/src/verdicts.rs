@@ -1,6 +1,6 @@
 //! What the checks of the three protocols share.
 
-use quorate::internal::planned_drift_ppb_max;
+use quorate::assumptions::planned_drift_ppb_max;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
 use std::fmt::Display;

@@ -9,10 +9,11 @@
 //! | validity, (uniform) agreement | `agreement`, which also repeats the other checks on the history |
 
 use crate::MessageId;
-use quorate::internal::{DenseMap, judge_orders};
+use quorate::dense_map::DenseMap;
+use quorate::orders::judge_orders;
 use quorate::prelude::*;
 use quorate_check::order::{Action, Event, Process, Property, Run, Scope};
-use quorate_engine::internal::DeliveryEvent;
+use quorate_engine::deliveries::DeliveryEvent;
 
 const NUMBERS_PER_ORIGIN: u64 = 10_000_000_000;
 

@@ -2,7 +2,8 @@
 
 use super::checks::{BroadcastActor, DeliveryMonitor, EventKind};
 use crate::MessageId;
-use quorate::internal::{DenseMap, chain_length};
+use quorate::dense_map::DenseMap;
+use quorate::measurements::limits::chain_length;
 use quorate::measurements::{mean_of, metrics_as_json};
 use quorate::prelude::*;
 use serde_json::{Map, Value, json};

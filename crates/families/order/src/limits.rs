@@ -7,11 +7,11 @@
 use crate::MessageId;
 use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Rate, Step, at_most};
 use quorate::costs::{SharedTimers, no_longer};
-use quorate::internal::Label;
+use quorate::label::Label;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
+pub(crate) use quorate_engine::actions::costs::starts_handler;
 use quorate_engine::fault::Fault;
-pub(crate) use quorate_engine::internal::starts_handler;
 use quorate_engine::time::{SECOND, format_duration};
 
 pub(crate) const BYTES: (Cost, &str) = (Cost::Bytes, "a message or record holds only the fields and entries that its step needs");

@@ -1,7 +1,7 @@
 //! The options with which the family's protocols repeat messages.
 
-use quorate::internal::enable_in_schema_2;
 use quorate::options::OptionRules;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 

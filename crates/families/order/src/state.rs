@@ -1,6 +1,6 @@
 //! The variables that the broadcasts declare, and what they say at the end of a run.
 
-use quorate::internal::{counted, describe_leftovers, final_values, group_nodes, nodes_with_verb, report_ending, with_exception};
+use quorate::endings::{counted, describe_leftovers, final_values, group_nodes, nodes_with_verb, report_ending, with_exception};
 use quorate::registry::Report;
 use quorate::run::RunView;
 use quorate_engine::state::{Datum, StateVariable};
@@ -45,7 +45,7 @@ fn describe_delivered(delivered: Vec<(NodeId, Vec<String>)>) -> Option<String> {
 fn describe_waiting(waiting: Vec<(NodeId, Vec<String>)>) -> Option<String> {
     let counts = Vec::from_iter(waiting.iter().map(|(node, ids)| (*node, ids.len())));
     match &group_nodes(waiting.into_iter().filter(|(_, ids)| !ids.is_empty()))[..] {
-        [(nodes, ids)] if ids.len() == 1 => Some(format!("{} still waits at {}", ids[0], quorate::internal::name_nodes(nodes))),
+        [(nodes, ids)] if ids.len() == 1 => Some(format!("{} still waits at {}", ids[0], quorate::endings::name_nodes(nodes))),
         _ => describe_leftovers(counts, ["holds", "hold"], ["that still waits", "that still wait"]),
     }
 }

@@ -2,7 +2,7 @@
 //! only a rare crash would turn a lapse into a wrong order.
 
 use crate::MessageId;
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate::invariants::{Input, Reply, Step, Support};
 use quorate::prelude::*;
 

@@ -2,12 +2,14 @@
 
 use quorate_effort::sample;
 use quorate_engine::MessagePurpose;
-use quorate_engine::internal::{HasAdditions, retries};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::retries::retries;
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::{RunResults, VerdictStatus};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{Verify, run_seed};
-use quorate_lab::text::{Files, Override, Source, parse_with};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::{RunResults, VerdictStatus};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Override, Source};
 
 const SCENARIO: &str = r#"
 schema = 2

@@ -3,7 +3,7 @@
 use crate::regions::find_regions;
 use quorate::options::conditions::{Condition, Scope, custom};
 use quorate::prelude::*;
-use quorate_engine::internal::Bottlenecks;
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::workload::OperationMix;
 
 pub(crate) fn several_nodes() -> Condition {

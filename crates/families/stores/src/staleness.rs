@@ -10,7 +10,7 @@
 //! `availability.majority` and `availability.minority` for the sides of a partition.
 
 use crate::regions::bytes_between_regions;
-use quorate::internal::traffic_per_answer;
+use quorate::measurements::limits::traffic_per_answer;
 use quorate::measurements::{mean, percentile, ratio};
 use quorate::prelude::{Job, MetricSet, Report, metrics};
 use quorate_check::history::{Act, Answer, Call, History, Operation, Outcome, ReadResult, Value};

@@ -3,10 +3,11 @@
 use quorate_check::Verdict;
 use quorate_harness::judge::unpromised_violation;
 use quorate_harness::registry::Registry;
-use quorate_lab::expect::RunResults;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunReport, Verify, run_seed};
-use quorate_lab::text::{Files, Override, Source, parse_with};
+use quorate_run::run::{RunReport, Verify, run_seed};
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::{Files, Override, Source};
 use quorate_testkit::effort;
 
 /// `changes` are separated by spaces, and each is as for `--set`. A leading dot stands for the protocol's options.

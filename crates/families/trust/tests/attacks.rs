@@ -159,7 +159,8 @@ fn impossible_options_are_refused() {
 
 #[test]
 fn a_node_refuses_a_handshake_with_itself() {
-    use quorate_lab::text::{Files, Source, parse_with};
+    use quorate_scenario::scenario::parse_with;
+    use quorate_scenario::text::{Files, Source};
     // With this seed, the liar changes a hello so that n1 is both ends, and reflects the signature of n1 back to it.
     let text = "schema = 1\nname = 'reflection'\nduration = '20ms'\nnodes = 3\nnetwork.latency = '3ms'\n\
                 protocol.secure-channel = { attack = 'impersonate', signature-bytes = 1 }\n\
@@ -167,5 +168,5 @@ fn a_node_refuses_a_handshake_with_itself() {
                 workload.clients = [{ sends = [{ at = '0s', to = 0, update = 0 }] }]\n";
     let registry = quorate_harness::registry::Registry::new().and_family(SUITE.family);
     let plan = parse_with(&registry, &Source { name: String::new(), bytes: text.as_bytes() }, &[], &Files::default()).unwrap();
-    assert_eq!(quorate_lab::run::simulate(&plan, 6).unwrap().violations, []);
+    assert_eq!(quorate_run::run::simulate(&plan, 6).unwrap().violations, []);
 }

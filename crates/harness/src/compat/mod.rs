@@ -1,10 +1,10 @@
 //! The tricks that released signatures force. Each file names the released item, and hides its trick behind typed functions.
 
-pub(crate) mod hosted;
-pub(crate) mod inquiry;
+pub mod hosted;
+pub mod inquiry;
 mod metric_nature;
-pub(crate) mod mistakes;
-pub(crate) mod option_types;
-pub(crate) mod validation;
-pub(crate) mod values;
-pub(crate) mod verdict_text;
+pub mod mistakes;
+pub mod option_types;
+pub mod validation;
+pub mod values;
+pub mod verdict_text;

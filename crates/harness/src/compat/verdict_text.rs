@@ -4,8 +4,8 @@
 use crate::judge::verdict::{IntoFinding, WORDING, Wording, states};
 use crate::registry::Check;
 use quorate_check::Verdict;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::finding::{Finding, Status};
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use std::borrow::Cow;
 

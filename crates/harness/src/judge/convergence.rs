@@ -2,10 +2,10 @@
 
 use super::IntoFinding;
 use quorate_check::eventual;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage, UpdateGuarantee};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::finding::{Finding, Status};
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::state::State;
 use quorate_engine::{NodeId, Time};

@@ -2,8 +2,8 @@
 
 use super::{IntoFinding, finding_of, verdict_of};
 use crate::registry::{Check, CheckInfo, Report};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::finding::{Finding, Status};
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_engine::{ClosedForm, PropertyViolation, Violation};

@@ -10,9 +10,9 @@ use super::{Cases, CasesOfChecks, FENCING_TOKENS, LINEARIZABLE, MUTUAL_EXCLUSION
 use super::{SESSION_GUARANTEES, STRICT_SERIALIZABLE};
 use crate::registry::{CheckInfo, Job, Report};
 use quorate_engine::actions::DURABLE_PROMISES;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment, Period};
 use quorate_engine::finding::{Finding, Status};
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{NodeId, Time};
 

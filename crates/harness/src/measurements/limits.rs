@@ -2,8 +2,10 @@
 
 use super::MetricValue;
 use super::measured::{Measured, omitting};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::internal::{Amount, HasAdditions, Limit, Omission, ShareKind};
+use quorate_engine::headlines::Amount;
+use quorate_engine::omissions::{Limit, Omission, ShareKind};
 use quorate_engine::outcome::{OperationStatus, Outcome};
 
 fn limited(value: impl MetricValue, limit: Limit, applies: impl FnOnce(f64) -> bool) -> Measured {

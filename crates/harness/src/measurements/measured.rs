@@ -2,7 +2,8 @@
 
 use super::{Measurements, MetricValue, add_measurement};
 use crate::registry::Report;
-use quorate_engine::internal::{HasAdditions, Omission};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 
 /// No rule of this module adds more to one value.

@@ -3,7 +3,7 @@
 use super::measured::{Measured, omitting};
 use super::{MetricValue, count_sent, ratio};
 use quorate_engine::MessagePurpose;
-use quorate_engine::internal::{Omission, ShareKind};
+use quorate_engine::omissions::{Omission, ShareKind};
 use quorate_engine::outcome::Outcome;
 
 /// The units of work of a run, such as its transactions. Work that was refused had no effect, and is no unit.

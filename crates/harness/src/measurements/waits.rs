@@ -2,7 +2,7 @@
 
 use super::measured::{Measured, omitting};
 use super::{MetricValue, Units, mean, percentile};
-use quorate_engine::internal::Omission;
+use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time, seconds};
 

@@ -9,7 +9,7 @@
 
 use super::{OptionValue, Value, Values};
 use crate::registry::Job;
-use quorate_check::internal::list_alternatives;
+use quorate_check::wording::list_alternatives;
 use std::fmt;
 
 /// A condition on the other options of the same table, or on the scenario.

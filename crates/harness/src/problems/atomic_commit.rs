@@ -6,7 +6,7 @@ use super::finished_run::{FinishedRun, FirstTimes, Judgement, judge_each};
 use super::kind::ensure;
 use crate::measurements::ratio;
 use crate::prelude::*;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 
 const AGREEMENT: CheckInfo =
     CheckInfo::new("atomic-agreement", "all nodes that decide a transaction reach the same decision (AC1)");

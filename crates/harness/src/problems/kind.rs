@@ -9,54 +9,54 @@ use std::hash::Hash;
 use std::ops::Range;
 
 pub trait Sealed: Clone + Eq + Hash + Default + Debug + 'static {
-    /// Into `Kind::ALL`, because an offered trait cannot name an internal type.
+    /// Into `ProblemKind::ALL`, because an offered trait cannot name an internal type.
     const INDEX: usize;
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Kind {
+pub enum ProblemKind {
     Consensus,
     AtomicCommit,
     TotalOrder,
 }
 
-impl Kind {
-    pub const ALL: [Kind; 3] = [Kind::Consensus, Kind::AtomicCommit, Kind::TotalOrder];
+impl ProblemKind {
+    pub const ALL: [ProblemKind; 3] = [ProblemKind::Consensus, ProblemKind::AtomicCommit, ProblemKind::TotalOrder];
 
-    pub(super) const fn of<P: Sealed>() -> Kind {
-        Kind::ALL[P::INDEX]
+    pub(super) const fn of<P: Sealed>() -> ProblemKind {
+        ProblemKind::ALL[P::INDEX]
     }
 
     pub const fn checks(self) -> &'static [CheckInfo] {
         match self {
-            Kind::Consensus => consensus::CHECKS,
-            Kind::AtomicCommit => atomic_commit::CHECKS,
-            Kind::TotalOrder => total_order::CHECKS,
+            ProblemKind::Consensus => consensus::CHECKS,
+            ProblemKind::AtomicCommit => atomic_commit::CHECKS,
+            ProblemKind::TotalOrder => total_order::CHECKS,
         }
     }
 
     /// The checks that a [`StepLog`] judges.
     pub const fn monitored(self) -> &'static [&'static str] {
         match self {
-            Kind::Consensus => consensus::MONITORED,
-            Kind::AtomicCommit => atomic_commit::MONITORED,
-            Kind::TotalOrder => total_order::MONITORED,
+            ProblemKind::Consensus => consensus::MONITORED,
+            ProblemKind::AtomicCommit => atomic_commit::MONITORED,
+            ProblemKind::TotalOrder => total_order::MONITORED,
         }
     }
 
     pub const fn metrics(self) -> &'static [MetricInfo] {
         match self {
-            Kind::Consensus => consensus::METRICS,
-            Kind::AtomicCommit => atomic_commit::METRICS,
-            Kind::TotalOrder => total_order::METRICS,
+            ProblemKind::Consensus => consensus::METRICS,
+            ProblemKind::AtomicCommit => atomic_commit::METRICS,
+            ProblemKind::TotalOrder => total_order::METRICS,
         }
     }
 
     fn step_range(self) -> Range<usize> {
         match self {
-            Kind::Consensus => 0..1,
-            Kind::AtomicCommit => 1..3,
-            Kind::TotalOrder => 3..4,
+            ProblemKind::Consensus => 0..1,
+            ProblemKind::AtomicCommit => 1..3,
+            ProblemKind::TotalOrder => 3..4,
         }
     }
 
@@ -64,15 +64,15 @@ impl Kind {
         &Step::KINDS[self.step_range()]
     }
 
-    /// An index into [`Kind::steps`]. `None` for a step of another problem.
+    /// An index into [`ProblemKind::steps`]. `None` for a step of another problem.
     pub fn index_of(self, step: Step) -> Option<usize> {
         self.step_range().position(|kind| step.kind() == Some(kind))
     }
 
     pub(super) fn request(self, number: u64, operation: &ClientOperation) -> Result<Request, String> {
         let key = match (self, operation) {
-            (Kind::Consensus, ClientOperation::Update { key, .. }) => *key,
-            (_, ClientOperation::Update { .. }) | (Kind::AtomicCommit, ClientOperation::Transaction(_)) => 0,
+            (ProblemKind::Consensus, ClientOperation::Update { key, .. }) => *key,
+            (_, ClientOperation::Update { .. }) | (ProblemKind::AtomicCommit, ClientOperation::Transaction(_)) => 0,
             _ => return Err("the protocol takes only updates; remove the others, or write mix = { updates = 1 }".to_string()),
         };
         Ok(Request { key, value: number + 1 })
@@ -88,9 +88,9 @@ impl Kind {
         let finished = FinishedRun::of(run, calls, &report.outcome);
         let step_count = finished.steps.len();
         let (findings, metrics) = match self {
-            Kind::Consensus => consensus::judge(&finished),
-            Kind::AtomicCommit => atomic_commit::judge(&finished),
-            Kind::TotalOrder => total_order::judge(&finished),
+            ProblemKind::Consensus => consensus::judge(&finished),
+            ProblemKind::AtomicCommit => atomic_commit::judge(&finished),
+            ProblemKind::TotalOrder => total_order::judge(&finished),
         };
         for property in self.monitored() {
             report.judge(*property, monitored(property, &report.outcome).with_cases(step_count));

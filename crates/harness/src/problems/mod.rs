@@ -9,12 +9,12 @@
 mod atomic_commit;
 mod consensus;
 mod finished_run;
-pub(crate) mod kind;
+pub mod kind;
 mod total_order;
 
 use crate::objects::ObjectWithoutHistory;
 use crate::prelude::*;
-use kind::{Kind, StepLog};
+use kind::{ProblemKind, StepLog};
 use std::marker::PhantomData;
 
 /// What a client asks for.
@@ -69,16 +69,16 @@ impl AsStep for Step {
 /// The checks and metrics of a problem.
 pub trait Problem: kind::Sealed {
     /// For [`Declaration::CHECKS`].
-    const CHECKS: &'static [CheckInfo] = Kind::of::<Self>().checks();
+    const CHECKS: &'static [CheckInfo] = ProblemKind::of::<Self>().checks();
     /// For [`Declaration::METRICS`].
-    const METRICS: &'static [MetricInfo] = Kind::of::<Self>().metrics();
+    const METRICS: &'static [MetricInfo] = ProblemKind::of::<Self>().metrics();
 
     /// For [`Declaration::report`].
     fn report<A: Actor<Request = Request, Response = Response, Fact: AsStep, Monitor = Judge<Self>>>(
         run: &RunView<'_, A>,
         report: &mut Report,
     ) {
-        Kind::of::<Self>().report(run, run.client_calls, report);
+        ProblemKind::of::<Self>().report(run, run.client_calls, report);
     }
 }
 
@@ -89,7 +89,7 @@ macro_rules! problems {
         pub struct $name;
 
         impl kind::Sealed for $name {
-            const INDEX: usize = Kind::$name as usize;
+            const INDEX: usize = ProblemKind::$name as usize;
         }
 
         impl Problem for $name {}
@@ -99,7 +99,7 @@ macro_rules! problems {
             type Response = Response;
 
             fn request(number: u64, operation: &ClientOperation) -> Result<Request, String> {
-                Kind::$name.request(number, operation)
+                ProblemKind::$name.request(number, operation)
             }
         }
     )*};
@@ -119,7 +119,7 @@ problems! {
 pub struct Judge<P>(StepLog, PhantomData<P>);
 
 impl<A: Actor<Fact: AsStep>, P: Problem> Monitor<A> for Judge<P> {
-    const PROPERTIES: &'static [&'static str] = Kind::of::<P>().monitored();
+    const PROPERTIES: &'static [&'static str] = ProblemKind::of::<P>().monitored();
 
     fn start(&mut self, run: &quorate_engine::RunDescription) {
         self.0 = StepLog::new(run.nodes);
@@ -127,7 +127,7 @@ impl<A: Actor<Fact: AsStep>, P: Problem> Monitor<A> for Judge<P> {
 
     fn fact(&mut self, _: &A::Options, node: NodeId, fact: &A::Fact) -> Result<(), PropertyViolation> {
         let Some(step) = fact.as_step() else { return Ok(()) };
-        assert!(Kind::of::<P>().index_of(step).is_some(), "{step:?} is no step of {:?}", Kind::of::<P>());
+        assert!(ProblemKind::of::<P>().index_of(step).is_some(), "{step:?} is no step of {:?}", ProblemKind::of::<P>());
         self.0.add(node, step)
     }
 

@@ -3,7 +3,7 @@
 use super::limits::GapLimit;
 use super::round_trip::initial_timeout;
 use crate::options::Field;
-use quorate_engine::internal::{judge_wait, judges_waits};
+use quorate_engine::actions::costs::{judge_wait, judges_waits};
 use quorate_engine::{Actor, Context, Nanos};
 use std::collections::VecDeque;
 

@@ -3,8 +3,9 @@
 use super::limits::ResendLimit;
 use super::round_trip::{OpenRequest, RoundTrip};
 use crate::options::Field;
+use quorate_engine::actions::costs::{judge_wait, judges_waits};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{judge_wait, judges_waits, note_stretched_wait};
+use quorate_engine::internal::note_stretched_wait;
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
 /// The option with which the built-in protocols switch their [`Resends`] on.

@@ -2,7 +2,7 @@
 
 use super::paired_test::pairs_to_decide;
 use super::{Finding, MetricComparison};
-use crate::statistics::Interval;
+use quorate_scenario::statistics::Interval;
 
 /// The interval of a change reaches beyond the margin, although the change is no regression.
 #[derive(Clone, Copy, Debug)]

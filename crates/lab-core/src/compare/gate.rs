@@ -2,14 +2,13 @@
 
 use super::looks::Looks;
 use super::relative::Terms;
-use crate::expect::{BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule};
-use crate::methods::*;
-use crate::metrics::headlines::*;
-use crate::metrics::{self, LOAD_OPERATIONS_MIN, Trait, Unit};
-use crate::numbers::{format_number, format_seconds};
-use crate::plan::Plan;
 use quorate_engine::time::{MILLISECOND, Nanos, seconds};
 use quorate_harness::hosted::PROBE_EVERY;
+use quorate_scenario::expect::{BASE, Comparator, DEFAULT_LEVEL, RelativeBound, Rule};
+use quorate_scenario::metrics::headlines::*;
+use quorate_scenario::metrics::{self, LOAD_OPERATIONS_MIN, Trait, Unit};
+use quorate_scenario::numbers::{format_number, format_seconds};
+use quorate_scenario::plan::Plan;
 
 /// The time that a program's system calls take is made up, and adds up to less than this.
 const RESOLUTION_OF_PROGRAMS: Nanos = MILLISECOND;
@@ -66,7 +65,7 @@ impl Gate<'_> {
     /// The advice for a program whose `convergence.time` is only the time of a late read.
     pub fn unmeasured_convergence(&self) -> Option<&'static str> {
         let is_blind = self.plan.entry().capabilities.is_opaque && !self.plan.has_repeated_reads();
-        self.before("convergence.time").filter(|_| is_blind).map(|_| crate::scenario::LATE_READS)
+        self.before("convergence.time").filter(|_| is_blind).map(|_| quorate_scenario::scenario::LATE_READS)
     }
 
     /// The advice for a program whose updates arrive within so few probes that a much longer time would hold.

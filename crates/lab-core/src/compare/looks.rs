@@ -1,8 +1,7 @@
 //! The numbers of seeds after which a check against a base looks at its comparisons, and the confidence that each look needs.
 
-use crate::expect::{DEFAULT_LEVEL, RelativeBound, Rule};
-use crate::methods::*;
-use crate::plan::Plan;
+use quorate_scenario::expect::{DEFAULT_LEVEL, RelativeBound, Rule};
+use quorate_scenario::plan::Plan;
 use std::ops::RangeInclusive;
 
 /// The gate passes a change that misses a margin at most this often, and as rarely fails one that keeps them all.

@@ -2,18 +2,17 @@
 
 use super::sides::Sides;
 use super::{Compared, ComparisonRules, MetricComparison};
-use crate::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
-use crate::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
-use crate::methods::*;
-use crate::metrics::headlines::FAILOVER_LEADER;
-use crate::metrics::{self, Direction, Unit};
-use crate::omissions::Omission;
-use crate::plan::Plan;
-use crate::reading::Reading;
-use crate::run::run_set::{NO_IO, RunSet};
-use crate::statistics::Interval;
 use crate::sweep::Evidence;
 use quorate_engine::time::seconds;
+use quorate_run::measure::{Measure, Released, RunNotes, RunRow, StoredNames};
+use quorate_run::run::run_set::{NO_IO, RunSet};
+use quorate_scenario::expect::{Aggregate, Formula, MetricRef, Rigour, Statistic};
+use quorate_scenario::metrics::headlines::FAILOVER_LEADER;
+use quorate_scenario::metrics::{self, Direction, Unit};
+use quorate_scenario::omissions::Omission;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::Interval;
 use std::sync::Arc;
 
 /// A measure, and the stored values that it needs of each run.

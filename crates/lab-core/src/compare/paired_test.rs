@@ -1,8 +1,8 @@
 //! Decides whether a statistic of some runs keeps a bound in terms of other runs of the same seeds.
 
-use crate::expect::{Comparator, Rule, Statistic, VerdictStatus};
-use crate::statistics::paired::{Contrast, Side, column};
-use crate::statistics::{Interval, Moments, Quantile, is_binary, runs_to_bound};
+use quorate_scenario::expect::{Comparator, Rule, Statistic, VerdictStatus};
+use quorate_scenario::statistics::paired::{Contrast, Side, column};
+use quorate_scenario::statistics::{Interval, Moments, Quantile, is_binary, runs_to_bound};
 
 /// Differences below this share of the values are rounding errors.
 const TOLERANCE: f64 = 1e-10;
@@ -35,44 +35,39 @@ pub(super) fn contrast_of(statistic: Statistic, pairs: &[[f64; 2]], level: f64) 
     }
 }
 
-#[easy_ext::ext(RuleTestExt)]
-impl Rule {
-    /// `is_exact` says that no pair shows any chance: the sides are equal in each pair, or all pairs are equal. `quantile` is the
-    /// quantile over runs that the contrast compares, if any.
-    pub(super) fn decide(&self, mut contrast: Contrast, count: u64, is_exact: bool, quantile: Option<Quantile>) -> Decision {
-        let values @ [before, after] = contrast.values();
-        // Fewer pairs cannot even show which side is larger in most seeds.
-        let pairs_min = runs_to_bound(0.5, self.level);
-        if count < pairs_min {
-            let sides = values.map(|value| Side { value, interval: Interval::UNBOUNDED });
-            contrast = Contrast::Estimates { sides, correlation: 0.0 };
-        } else if is_exact {
-            contrast = Contrast::Estimates { sides: values.map(Side::exact), correlation: 0.0 };
-        }
-        let scale = values.into_iter().filter(|value| value.is_finite()).map(f64::abs).fold(0.0, f64::max);
-        let excess = |difference: f64| Some(difference - self.offset).filter(|it| it.abs() > TOLERANCE * scale).unwrap_or(0.0);
-        let interval = contrast.interval(self.factor);
-        let [low, estimate, high] = [interval.low, after - self.factor * before, interval.high].map(excess);
-        let verdict = match [low, high].map(|end| self.comparator.holds(end, 0.0)) {
-            [true, true] => VerdictStatus::Held,
-            [false, false] if self.comparator != Comparator::Equal || low > 0.0 || high < 0.0 => VerdictStatus::Failed,
-            _ => VerdictStatus::Undecided,
-        };
-        let for_tail = quantile
-            .filter(|_| !is_exact || count == 1)
-            .map(Quantile::to_f64)
-            .map(|it| runs_to_bound(it.max(1.0 - it), self.level));
-        let least = Some(pairs_min.max(for_tail.unwrap_or(0))).filter(|least| *least > count);
-        let needed = pairs_to_decide(count, estimate, Interval { low, high }).or(least);
-        Decision { verdict, contrast, pairs_needed: needed.filter(|_| verdict == VerdictStatus::Undecided) }
+/// `is_exact` says that no pair shows any chance: the sides are equal in each pair, or all pairs are equal. `quantile` is the
+/// quantile over runs that the contrast compares, if any.
+pub(super) fn decide(rule: &Rule, mut contrast: Contrast, count: u64, is_exact: bool, quantile: Option<Quantile>) -> Decision {
+    let values @ [before, after] = contrast.values();
+    // Fewer pairs cannot even show which side is larger in most seeds.
+    let pairs_min = runs_to_bound(0.5, rule.level);
+    if count < pairs_min {
+        let sides = values.map(|value| Side { value, interval: Interval::UNBOUNDED });
+        contrast = Contrast::Estimates { sides, correlation: 0.0 };
+    } else if is_exact {
+        contrast = Contrast::Estimates { sides: values.map(Side::exact), correlation: 0.0 };
     }
+    let scale = values.into_iter().filter(|value| value.is_finite()).map(f64::abs).fold(0.0, f64::max);
+    let excess = |difference: f64| Some(difference - rule.offset).filter(|it| it.abs() > TOLERANCE * scale).unwrap_or(0.0);
+    let interval = contrast.interval(rule.factor);
+    let [low, estimate, high] = [interval.low, after - rule.factor * before, interval.high].map(excess);
+    let verdict = match [low, high].map(|end| rule.comparator.holds(end, 0.0)) {
+        [true, true] => VerdictStatus::Held,
+        [false, false] if rule.comparator != Comparator::Equal || low > 0.0 || high < 0.0 => VerdictStatus::Failed,
+        _ => VerdictStatus::Undecided,
+    };
+    let for_tail =
+        quantile.filter(|_| !is_exact || count == 1).map(Quantile::to_f64).map(|it| runs_to_bound(it.max(1.0 - it), rule.level));
+    let least = Some(pairs_min.max(for_tail.unwrap_or(0))).filter(|least| *least > count);
+    let needed = pairs_to_decide(count, estimate, Interval { low, high }).or(least);
+    Decision { verdict, contrast, pairs_needed: needed.filter(|_| verdict == VerdictStatus::Undecided) }
+}
 
-    /// The pairs that decide a comparison of shares if all have these values. Such intervals shrink faster than with the root.
-    pub(super) fn pairs_to_bound_shares(&self, [before, after]: [f64; 2]) -> Option<u64> {
-        let slack = (after - self.factor * before - self.offset).abs();
-        let reach = if before == after { self.factor.max(1.0) } else { libm::hypot(self.factor, 1.0) };
-        (slack > 0.0 && slack < reach).then(|| runs_to_bound(1.0 - slack / reach, self.level).max(runs_to_bound(0.5, self.level)))
-    }
+/// The pairs that decide a comparison of shares if all have these values. Such intervals shrink faster than with the root.
+pub(super) fn pairs_to_bound_shares(rule: &Rule, [before, after]: [f64; 2]) -> Option<u64> {
+    let slack = (after - rule.factor * before - rule.offset).abs();
+    let reach = if before == after { rule.factor.max(1.0) } else { libm::hypot(rule.factor, 1.0) };
+    (slack > 0.0 && slack < reach).then(|| runs_to_bound(1.0 - slack / reach, rule.level).max(runs_to_bound(0.5, rule.level)))
 }
 
 /// The number of pairs with which an interval would exclude 0 in four of five attempts, if `estimate` were the truth. An interval

@@ -1,16 +1,15 @@
 //! Judges a [`RelativeBound`] on two sets of runs.
 
 use super::measured_runs::MeasuredRuns;
-use super::paired_test::{Decision, RuleTestExt, are_equal, contrast_of};
+use super::paired_test::{Decision, are_equal, contrast_of, decide, pairs_to_bound_shares};
 use super::sides::Sides;
 use super::verdict::{Change, ComparisonVerdict, WorstPair};
-use crate::expect::{Aggregate, Comparator, RelativeBound, Rule, Statistic, VerdictStatus};
-use crate::methods::*;
-use crate::metrics::{Direction, Unit};
-use crate::numbers::format_value;
-use crate::reading::Reading;
-use crate::statistics::paired::{Contrast, Side, column};
-use crate::statistics::{Interval, Moments, share_interval};
+use quorate_scenario::expect::{Aggregate, Comparator, RelativeBound, Rule, Statistic, VerdictStatus};
+use quorate_scenario::metrics::{Direction, Unit};
+use quorate_scenario::numbers::format_value;
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::paired::{Contrast, Side, column};
+use quorate_scenario::statistics::{Interval, Moments, share_interval};
 
 /// The runs of one seed: its number, and its indices among the runs before and after.
 pub type Pair = (u64, [usize; 2]);
@@ -34,91 +33,89 @@ pub struct Terms {
     pub is_against_base: bool,
 }
 
-#[easy_ext::ext(RelativeBoundExt)]
-impl RelativeBound {
-    /// The sides are the reference and the subject. `are_identical` says that each pair is the same run twice.
-    pub fn judge(&self, sides: [&MeasuredRuns; 2], pairs: &[Pair], are_identical: bool, terms: Terms) -> ComparisonVerdict {
-        let [before, after] = sides;
-        if before.measure.dimension != after.measure.dimension || before.measure.period() != after.measure.period() {
-            return self.undecided(format!("{} and {} have different units", self.measure, self.reference_measure));
-        }
-        // Cases may define a name differently on purpose, but a base does so by accident.
-        if self.reference_case.is_none() && self.measure == self.reference_measure && before.definition != after.definition {
-            return self.undecided(format!("the base measured {}, and not {}", before.definition, after.definition));
-        }
-        let per_hour = after.measure.aggregate == Aggregate::EventRate;
-        let rule = Rule { offset: self.rule.offset * if per_hour { 3_600.0 } else { 1.0 }, ..self.rule };
-        let is_gate = terms.level_of_failure.is_some();
-        let mut sample = if is_gate { Sample::of_finished(sides, pairs) } else { Sample::of(sides, pairs) };
-        if are_identical && terms.is_against_base {
-            sample.identical_count = pairs.len() as u64;
-        }
-        let mut result = ComparisonVerdict::new(self);
-        (result.unit, result.pairs) = (after.measure.unit, pairs.len() as u64);
-        result.period = after.measure.period().map_or("", |_| if per_hour { "/h" } else { "/s" });
-        if let Some(Decision { verdict, contrast, pairs_needed }) = sample.decide(&rule, are_identical) {
-            (result.verdict, result.values) = (verdict, Some(contrast.values()));
-            result.seeds_needed = pairs_needed.map(|needed| needed * result.pairs / sample.pairs.len() as u64);
-            let ratio = contrast.ratio_interval().filter(|_| rule.offset == 0.0 || rule.factor != 1.0);
-            result.change = Some(ratio.map_or_else(|| Change::Difference(contrast.interval(1.0)), Change::Ratio));
-        }
-        let of_runs = if is_gate { before.mean_resolution().max(sample.deviation_before() / DEVIATION_DIVISOR) } else { 0.0 };
-        let of_times = if result.unit == Unit::Seconds { terms.resolution_of_times } else { 0.0 };
-        let resolution = terms.resolution.max(of_times).max(of_runs);
-        let floor = rule.tolerating(resolution);
-        if let Some(decision) =
-            floor.filter(|_| result.verdict != VerdictStatus::Held).and_then(|floor| sample.decide(&floor, are_identical))
-        {
-            let within = format!("within the resolution of {}{}", format_value(resolution, result.unit), result.period);
-            match (result.verdict, decision.verdict) {
-                (_, VerdictStatus::Held) => result.excuse(within),
-                (VerdictStatus::Failed, VerdictStatus::Undecided) => {
-                    (result.verdict, result.seeds_needed) = (VerdictStatus::Undecided, decision.pairs_needed);
-                    result.remarks.push(format!("beyond the margin, but perhaps {within}"));
-                }
-                _ => result.seeds_needed = result.seeds_needed.into_iter().chain(decision.pairs_needed).min(),
-            }
-        }
-        let estimates = MeasuredRuns::sides(sides, pairs.iter().map(|(_, indices)| *indices));
-        if let Some(level) = terms.level_of_failure {
-            let is_clear = |rule: Rule| sample.clearly_misses(&Rule { level, ..rule });
-            if result.verdict == VerdictStatus::Failed && !(is_clear(rule) && floor.is_none_or(is_clear)) {
-                result.verdict = VerdictStatus::Undecided;
-                result
-                    .remarks
-                    .push("beyond the margin, but one of so many comparisons may be by chance; more seeds decide".to_string());
-            }
-            // So few values may never decide. Only a mean that seems worse is worth more seeds.
-            let is_rare = pairs.iter().filter(|(_, [index, _])| before.value(*index).is_some()).count() * RARITY < pairs.len();
-            let seems_worse =
-                result.values.is_some_and(|[before, after]| after > (before * rule.factor).max(before + resolution));
-            if is_rare && !seems_worse {
-                result.excuse("no worse on average, but under a tenth of the base's runs have it".to_string());
-            }
-            sample.weigh_unfinished(&rule, level, &mut result);
-        } else if !sample.weigh_missing_values(&rule, terms, &mut result) {
-            withhold_win(&rule, &estimates, &mut result);
-        }
-        result.estimates = Some(estimates);
-        result.worst = sample.worst_pair(&rule, pairs).filter(|_| result.verdict == VerdictStatus::Failed);
-        result
+/// The sides are the reference and the subject. `are_identical` says that each pair is the same run twice.
+pub fn judge(
+    bound: &RelativeBound,
+    sides: [&MeasuredRuns; 2],
+    pairs: &[Pair],
+    are_identical: bool,
+    terms: Terms,
+) -> ComparisonVerdict {
+    let [before, after] = sides;
+    if before.measure.dimension != after.measure.dimension || before.measure.period() != after.measure.period() {
+        return undecided(bound, format!("{} and {} have different units", bound.measure, bound.reference_measure));
     }
-
-    /// The verdict if the runs cannot be compared.
-    pub fn undecided(&self, reason: String) -> ComparisonVerdict {
-        ComparisonVerdict { remarks: vec![reason], ..ComparisonVerdict::new(self) }
+    // Cases may define a name differently on purpose, but a base does so by accident.
+    if bound.reference_case.is_none() && bound.measure == bound.reference_measure && before.definition != after.definition {
+        return undecided(bound, format!("the base measured {}, and not {}", before.definition, after.definition));
     }
+    let per_hour = after.measure.aggregate == Aggregate::EventRate;
+    let rule = Rule { offset: bound.rule.offset * if per_hour { 3_600.0 } else { 1.0 }, ..bound.rule };
+    let is_gate = terms.level_of_failure.is_some();
+    let mut sample = if is_gate { Sample::of_finished(sides, pairs) } else { Sample::of(sides, pairs) };
+    if are_identical && terms.is_against_base {
+        sample.identical_count = pairs.len() as u64;
+    }
+    let mut result = ComparisonVerdict::new(bound);
+    (result.unit, result.pairs) = (after.measure.unit, pairs.len() as u64);
+    result.period = after.measure.period().map_or("", |_| if per_hour { "/h" } else { "/s" });
+    if let Some(Decision { verdict, contrast, pairs_needed }) = sample.decide(&rule, are_identical) {
+        (result.verdict, result.values) = (verdict, Some(contrast.values()));
+        result.seeds_needed = pairs_needed.map(|needed| needed * result.pairs / sample.pairs.len() as u64);
+        let ratio = contrast.ratio_interval().filter(|_| rule.offset == 0.0 || rule.factor != 1.0);
+        result.change = Some(ratio.map_or_else(|| Change::Difference(contrast.interval(1.0)), Change::Ratio));
+    }
+    let of_runs = if is_gate { before.mean_resolution().max(sample.deviation_before() / DEVIATION_DIVISOR) } else { 0.0 };
+    let of_times = if result.unit == Unit::Seconds { terms.resolution_of_times } else { 0.0 };
+    let resolution = terms.resolution.max(of_times).max(of_runs);
+    let floor = tolerating(&rule, resolution);
+    if let Some(decision) =
+        floor.filter(|_| result.verdict != VerdictStatus::Held).and_then(|floor| sample.decide(&floor, are_identical))
+    {
+        let within = format!("within the resolution of {}{}", format_value(resolution, result.unit), result.period);
+        match (result.verdict, decision.verdict) {
+            (_, VerdictStatus::Held) => result.excuse(within),
+            (VerdictStatus::Failed, VerdictStatus::Undecided) => {
+                (result.verdict, result.seeds_needed) = (VerdictStatus::Undecided, decision.pairs_needed);
+                result.remarks.push(format!("beyond the margin, but perhaps {within}"));
+            }
+            _ => result.seeds_needed = result.seeds_needed.into_iter().chain(decision.pairs_needed).min(),
+        }
+    }
+    let estimates = MeasuredRuns::sides(sides, pairs.iter().map(|(_, indices)| *indices));
+    if let Some(level) = terms.level_of_failure {
+        let is_clear = |rule: Rule| sample.clearly_misses(&Rule { level, ..rule });
+        if result.verdict == VerdictStatus::Failed && !(is_clear(rule) && floor.is_none_or(is_clear)) {
+            result.verdict = VerdictStatus::Undecided;
+            result
+                .remarks
+                .push("beyond the margin, but one of so many comparisons may be by chance; more seeds decide".to_string());
+        }
+        // So few values may never decide. Only a mean that seems worse is worth more seeds.
+        let is_rare = pairs.iter().filter(|(_, [index, _])| before.value(*index).is_some()).count() * RARITY < pairs.len();
+        let seems_worse = result.values.is_some_and(|[before, after]| after > (before * rule.factor).max(before + resolution));
+        if is_rare && !seems_worse {
+            result.excuse("no worse on average, but under a tenth of the base's runs have it".to_string());
+        }
+        sample.weigh_unfinished(&rule, level, &mut result);
+    } else if !sample.weigh_missing_values(&rule, terms, &mut result) {
+        withhold_win(&rule, &estimates, &mut result);
+    }
+    result.estimates = Some(estimates);
+    result.worst = sample.worst_pair(&rule, pairs).filter(|_| result.verdict == VerdictStatus::Failed);
+    result
 }
 
-#[easy_ext::ext]
-impl Rule {
-    /// The rule that tolerates a rise by `resolution`. `None` unless this one is a plain margin for getting worse.
-    fn tolerating(&self, resolution: f64) -> Option<Rule> {
-        let allows_no_change = self.comparator.holds(1.0, self.factor);
-        let is_margin =
-            matches!(self.comparator, Comparator::AtMost | Comparator::Less) && allows_no_change && self.offset == 0.0;
-        (is_margin && resolution > 0.0).then_some(Rule { factor: 1.0, offset: resolution, ..*self })
-    }
+/// The verdict if the runs cannot be compared.
+pub fn undecided(bound: &RelativeBound, reason: String) -> ComparisonVerdict {
+    ComparisonVerdict { remarks: vec![reason], ..ComparisonVerdict::new(bound) }
+}
+
+/// The rule that tolerates a rise by `resolution`. `None` unless this one is a plain margin for getting worse.
+fn tolerating(rule: &Rule, resolution: f64) -> Option<Rule> {
+    let allows_no_change = rule.comparator.holds(1.0, rule.factor);
+    let is_margin = matches!(rule.comparator, Comparator::AtMost | Comparator::Less) && allows_no_change && rule.offset == 0.0;
+    (is_margin && resolution > 0.0).then_some(Rule { factor: 1.0, offset: resolution, ..*rule })
 }
 
 struct Sample<'r> {
@@ -234,9 +231,9 @@ impl<'r> Sample<'r> {
         if let Some(Aggregate::Statistic(_) | Aggregate::Share) = aggregate {
             let statistic = self.sides[1].measure.statistic();
             let quantile = if let Statistic::Quantile(quantile) = statistic { Some(quantile) } else { None };
-            let mut decision = rule.decide(contrast_of(statistic, &self.values, rule.level), count, is_exact, quantile);
+            let mut decision = decide(rule, contrast_of(statistic, &self.values, rule.level), count, is_exact, quantile);
             if !is_exact && self.values.iter().all(|values| values == first) {
-                decision.pairs_needed = decision.pairs_needed.and(rule.pairs_to_bound_shares(*first));
+                decision.pairs_needed = decision.pairs_needed.and(pairs_to_bound_shares(rule, *first));
             }
             return Some(decision);
         }
@@ -245,7 +242,7 @@ impl<'r> Sample<'r> {
             let is_extreme = matches!(self.sides[side].measure.statistic(), Statistic::Min | Statistic::Max);
             Some(if is_extreme { Side::exact(value) } else { Side { value, interval } })
         };
-        Some(rule.decide(Contrast::Estimates { sides: [estimate(0)?, estimate(1)?], correlation: 0.0 }, count, is_exact, None))
+        Some(decide(rule, Contrast::Estimates { sides: [estimate(0)?, estimate(1)?], correlation: 0.0 }, count, is_exact, None))
     }
 
     /// The pairs that were left out must not flatter a side. A sign test asks whether one side lacks its value more often.

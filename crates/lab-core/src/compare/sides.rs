@@ -1,8 +1,8 @@
 //! The estimates of a measure before and after a change. They cover all paired runs, also those that a test has to leave out.
 
 use super::{ComparisonRules, Finding, MetricComparison};
-use crate::measure::{Estimate, MARK};
-use crate::statistics::share_interval;
+use quorate_run::measure::{Estimate, MARK};
+use quorate_scenario::statistics::share_interval;
 use serde_json::Value;
 
 #[derive(Clone, Debug)]

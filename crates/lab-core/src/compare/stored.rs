@@ -1,12 +1,11 @@
 //! The comparisons between the cases of a sweep, as `sweep.json` stores them. Judging them needs no scenario and no program.
 
 use super::measured_runs::MeasuredRuns;
-use crate::expect::RelativeBound;
-use crate::measure::Measure;
-use crate::methods::*;
 use crate::sweep::{Manifest, Sweep};
-use crate::text::cases::CASE;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_run::measure::Measure;
+use quorate_scenario::expect::RelativeBound;
+use quorate_scenario::text::cases::CASE;
 use serde_json::{Map, Value, json};
 
 pub struct StoredComparisons {

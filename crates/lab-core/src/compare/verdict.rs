@@ -1,16 +1,16 @@
 //! The verdict on a comparison, with its values before and after.
 
 use super::sides::Sides;
-use crate::expect::{BASE, DEFAULT_LEVEL, RelativeBound, VerdictStatus};
-use crate::measure::Estimate;
-use crate::metrics::Unit;
-use crate::numbers::{format_count, format_number, format_value};
-use crate::report::cases::Case;
-use crate::report::grid::Grid;
-use crate::report::json::{interval_json, number_json};
-use crate::statistics::Interval;
 use crate::sweep::PointVerdict;
-use quorate_engine::internal::group_in_order;
+use quorate_engine::groups::group_in_order;
+use quorate_run::measure::Estimate;
+use quorate_run::report::cases::Case;
+use quorate_run::report::grid::Grid;
+use quorate_run::report::json::{interval_json, number_json};
+use quorate_scenario::expect::{BASE, DEFAULT_LEVEL, RelativeBound, VerdictStatus};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{format_count, format_number, format_value};
+use quorate_scenario::statistics::Interval;
 use serde_json::{Value, json};
 
 #[derive(Clone, Debug)]

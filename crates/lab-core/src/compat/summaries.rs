@@ -1,11 +1,10 @@
 //! [`MetricSummary`] and a table's [`Cell`] have only public fields, so their methods must work from those alone.
 
-use crate::methods::*;
-use crate::run::{Overloaded, Unanswered};
-use crate::statistics::{MeanMethod, Moments};
 use crate::sweep::MetricSummary;
 use crate::table::Cell;
-use quorate_scenario::internal::recognise_method;
+use quorate_run::run::{Overloaded, Unanswered};
+use quorate_scenario::compat::mean_method::recognise_method;
+use quorate_scenario::statistics::{MeanMethod, Moments};
 
 impl MetricSummary {
     /// The method of `interval`. A summary lacks the third moment, so the two extreme runs stand in for it.

@@ -3,16 +3,15 @@
 //! The run that continues the path delivers every message and fires every timer. Work that is still open after many times the
 //! longest timer counts as blocked.
 
-use crate::expect::{Claim, Comparator, Comparison, Expectation, MetricRef, RunResults, Subject};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, longest_timer, run_seed_with_detail};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeSet, Time};
 use quorate_harness::judge::Status;
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, longest_timer, run_seed_with_detail};
+use quorate_scenario::expect::{Claim, Comparator, Comparison, Expectation, MetricRef, RunResults, Subject};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::plan::Plan;
 
 /// The name of the expectation that a blocked run fails, unless it fails a check.
 pub(super) const LIVE_NODES_DECIDE: &str = "live-nodes-decide";

@@ -2,18 +2,17 @@
 
 use super::plans::{self, Continuation};
 use super::{Counterexample, Proceed, blocking};
-use crate::methods::*;
 use crate::outcomes::moments::OUTCOMES_MAX;
 use crate::outcomes::{OutcomeQuestion, has_retried};
-use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, simulate};
-use crate::schedule::rebuild;
 use quorate_check::Verdict;
 use quorate_engine::Violation;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::explore::{Coverage, Judgement, Supervisor, Timetable};
 use quorate_harness::judge::Status;
 use quorate_harness::run::CONVERGES;
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, simulate};
+use quorate_run::schedule::rebuild;
+use quorate_scenario::plan::Plan;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(super) struct Judge {

@@ -1,16 +1,16 @@
 //! Turns a moment of a run into a scenario with `[initial]`.
 
 use super::plans::to_operation_entry;
-use crate::methods::*;
 use crate::outcomes::start::states_at;
-use crate::plan::{OperationEntry, Plan, Schedule};
-use crate::run::RunFailure;
-use crate::schedule::rebuild;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
-use quorate_engine::internal::{Initial, NamedStep};
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::StopCondition;
+use quorate_engine::state::initial::Initial;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{NodeSet, Time};
+use quorate_run::run::RunFailure;
+use quorate_run::schedule::rebuild;
+use quorate_scenario::plan::{OperationEntry, Plan, Schedule};
 
 /// The scenario whose nodes start from their disks as of `at`, with the planned operations from then on.
 ///

@@ -1,13 +1,13 @@
 //! The values that a search has found, and whether they are all.
 
 use super::Explored;
-use crate::expect::VerdictStatus;
-use crate::numbers::count_with_noun;
 use crate::outcomes::moments::Occurrence;
 use crate::outcomes::{OutcomeQuestion, warn_of_retry};
-use crate::plan::Plan;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::time::format_duration;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::plan::Plan;
 
 /// A value, with a scenario whose run has it.
 #[derive(Clone, Debug)]

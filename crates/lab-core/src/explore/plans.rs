@@ -1,21 +1,21 @@
 //! Derives plans from a scenario: the one that is searched, the schedule of a path, and a plain run.
 
-use crate::methods::*;
-use crate::plan::{FaultAction, FaultEntry, OperationEntry, Plan, Schedule};
-use crate::run::RunFailure;
-use crate::schedule::{rebuild, with_listed_operations};
-use crate::text::explore::UNSET;
 use quorate_engine::explore::{Exploration, Timetable};
 use quorate_engine::fault::{Behaviour, Fault, ScheduledFault};
-use quorate_engine::internal::NamedStep;
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::workload::LoadModel;
 use quorate_engine::{NodeSet, Time};
-use quorate_harness::internal::{CANDIDATE_BACKOFF, TOLERATE_REORDERING};
+use quorate_harness::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate_harness::options::Value;
 use quorate_harness::registry::ScheduledOperation;
 use quorate_harness::retransmission::ADAPTIVE_RESEND;
+use quorate_harness::retransmission::reordering::TOLERATE_REORDERING;
+use quorate_run::run::RunFailure;
+use quorate_run::schedule::{rebuild, with_listed_operations};
+use quorate_scenario::plan::{FaultAction, FaultEntry, OperationEntry, Plan, Schedule};
+use quorate_scenario::text::explore::UNSET;
 use std::sync::Arc;
 
 /// The operations that populations generate on a path, unless the scenario sets a bound.

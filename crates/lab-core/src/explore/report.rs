@@ -2,13 +2,12 @@
 
 use super::plans::Operations;
 use super::{Counterexample, Explored};
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count};
-use crate::text::explore::UNSET;
-use crate::text::schema::scenario::EXPLORE;
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
 use quorate_engine::time::{format_duration, seconds};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::numbers::{count_with_noun, format_count};
+use quorate_scenario::text::explore::UNSET;
+use quorate_scenario::text::schema::scenario::EXPLORE;
 use serde_json::{Value, json};
 
 impl Counterexample {

@@ -1,10 +1,9 @@
 //! Finds the checks and expectations of a scenario on which a search has no verdict.
 
 use super::Explored;
-use crate::expect::checks::SHARED;
-use crate::expect::{Claim, Expectation};
-use crate::methods::*;
-use quorate_engine::internal::group_in_order;
+use quorate_engine::groups::group_in_order;
+use quorate_scenario::expect::checks::SHARED;
+use quorate_scenario::expect::{Claim, Expectation};
 
 impl Explored {
     /// The checks that depend on time. The search has judged them only at the times that its paths happen to have.

@@ -3,13 +3,14 @@
 use super::outcomes::FoundValue;
 use super::plans::{self, Continuation};
 use crate::outcomes::moments::{MomentQuestion, OUTCOMES_MAX, Occurrence};
-use crate::plan::Plan;
-use crate::run::RunFailure;
-use crate::schedule::rebuild;
 use quorate_engine::Time;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::explore::Timetable;
-use quorate_engine::internal::{MomentWatcher, Snapshot};
+use quorate_engine::explore::moments::MomentWatcher;
+use quorate_engine::state::log::Snapshot;
+use quorate_run::run::RunFailure;
+use quorate_run::schedule::rebuild;
+use quorate_scenario::plan::Plan;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The number of schedules that are run for one value.

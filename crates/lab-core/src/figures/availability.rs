@@ -4,12 +4,12 @@
 
 use super::run_data::{RunData, RunGroup};
 use super::{Figure, band_of_runs, fault_lane, figure, format_seed_count, line_name};
-use crate::numbers::format_nanos;
-use crate::plan::Plan;
-use crate::statistics::sorted;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
+use quorate_scenario::numbers::format_nanos;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::sorted;
 
 /// Draws a line for each group of runs, with the fault periods below if they are the same in all runs.
 pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
@@ -144,9 +144,9 @@ fn availability_points(runs: &[RunData], slice_length: Nanos) -> Vec<Point> {
 mod tests {
     use super::*;
     use crate::figures::RunData;
-    use crate::run::{Verify, run_seed};
-    use crate::scenario::parse_with;
-    use crate::text::{Files, Source};
+    use quorate_run::run::{Verify, run_seed};
+    use quorate_scenario::scenario::parse_with;
+    use quorate_scenario::text::{Files, Source};
 
     /// The leader is down for 3 of 10 seconds, and clients send an operation every 20 ms.
     #[test]

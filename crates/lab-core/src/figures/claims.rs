@@ -1,10 +1,10 @@
 //! Plots a table's claimed values next to the measured ones, with one panel per unit.
 
 use super::{Figure, figure, labels, latency, legend_entry, scale_for};
-use crate::metrics::Unit;
-use crate::numbers::format_count;
 use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::format_count;
 
 const ROWS_MAX: usize = 60;
 

@@ -2,9 +2,9 @@
 //! the table has `beaten-by` and `guarantee` columns, each panel plots a cost by guarantee and marks the Pareto front.
 
 use super::{Figure, figure, labels};
-use crate::metrics::Unit;
 use crate::table::{ComparisonReport, NOT_DOMINATED, QuantityKind, RowReport, TableReport};
 use quorate_figure::{Axis, Mark, NEUTRAL, Panel, Point, Scale, Series};
+use quorate_scenario::metrics::Unit;
 
 const LOG_SUFFIX: &str = ", log scale";
 

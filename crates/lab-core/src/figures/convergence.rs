@@ -2,11 +2,11 @@
 
 use super::run_data::{RunData, RunGroup};
 use super::{Figure, band_of_runs, figure, format_seed_count};
-use crate::numbers::format_count;
-use crate::plan::Plan;
-use crate::statistics::{Quantile, sorted};
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
+use quorate_scenario::numbers::format_count;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Quantile, sorted};
 
 const POINTS_MAX: u64 = 200;
 

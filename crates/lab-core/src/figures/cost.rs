@@ -2,9 +2,9 @@
 
 use super::scaling_law::ScalingLaw;
 use super::{Figure, figure, labels, legend_entry};
-use crate::metrics::Unit;
 use crate::table::{GrowthFit, RowReport, TablePlan, TableReport};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, format_value};
+use quorate_scenario::metrics::Unit;
 
 const ROWS_MAX: usize = 8;
 

@@ -2,15 +2,14 @@
 
 use super::labels::{capitalise, expression_label, metric_label};
 use super::{Figure, figure, format_seed_count, scale_for};
-use crate::expect::{ClaimBuilder, Place};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::monitoring::check_inputs;
-use crate::numbers::count_with_noun;
-use crate::plan::{Plan, PlanScope};
-use crate::statistics::sorted;
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
 use quorate_harness::hosted::intern;
+use quorate_scenario::expect::{ClaimBuilder, Place};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::monitoring::check_inputs;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::plan::{Plan, PlanScope};
+use quorate_scenario::statistics::sorted;
 
 /// The maximum number of steps of a curve. More would not be visible.
 const STEPS_MAX: usize = 400;

@@ -1,11 +1,11 @@
 //! Plots the share of a failing run's branches that still fail, by the moment of branching, with the run's faults.
 
 use super::{Figure, Width, figure};
-use crate::monitoring::fault_periods::fault_periods;
-use crate::statistics::share_interval;
 use crate::why::Inevitability;
 use quorate_engine::time::Time;
 use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
+use quorate_scenario::monitoring::fault_periods::fault_periods;
+use quorate_scenario::statistics::share_interval;
 
 impl Inevitability {
     /// Draws the run up to its failure. A second panel magnifies the largest rise if that is too steep to read.

@@ -147,7 +147,8 @@ fn ordinal_suffix(digits: &str) -> &'static str {
 
 /// If a metric is a rate, returns what it counts, which is empty unless these are operations.
 pub(super) fn counted_per_second(metric: &str) -> Option<&'static str> {
-    crate::metrics::is_per_second(metric).then(|| if crate::metrics::Trait::OfOperations.is_of(metric) { "ops" } else { "" })
+    quorate_scenario::metrics::is_per_second(metric)
+        .then(|| if quorate_scenario::metrics::Trait::OfOperations.is_of(metric) { "ops" } else { "" })
 }
 
 /// Returns the axis label for a scenario key. This is usually its last segment, such as `election min` for

@@ -3,12 +3,11 @@
 
 use super::run_data::{RunData, RunGroup};
 use super::{Figure, figure, format_seed_count, is_overloaded, line_name, scale_for};
-use crate::methods::*;
-use crate::numbers::count_with_noun;
-use crate::plan::Plan;
-use crate::run::Unanswered;
-use crate::statistics::{PooledLatencies, Quantile, Support, error_bar};
 use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
+use quorate_run::run::Unanswered;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{PooledLatencies, Quantile, Support, error_bar};
 
 /// The maximum number of points in a cumulative distribution. Additional points would not be visible.
 const POINTS_MAX: usize = 400;

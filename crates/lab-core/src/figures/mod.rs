@@ -24,9 +24,9 @@ mod labels;
 mod latency;
 mod operations;
 mod over_time;
-pub(crate) mod run_data;
+pub mod run_data;
 mod scaling_law;
-pub(crate) mod sweep;
+pub mod sweep;
 
 pub use appearance::{Appearance, AxisAppearance, AxisRange, BoundRequest};
 #[doc(hidden)]
@@ -40,13 +40,12 @@ pub use quorate_figure::{Chart, Figure, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
 pub use sweep::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable, describe_point, expected_measure};
 
-use crate::methods::*;
-use crate::numbers::count_with_noun;
-use crate::run::Overloaded;
-use crate::statistics::Quantile;
 use quorate_engine::Time;
 use quorate_engine::outcome::Digest;
 use quorate_figure::{Lane, Mark, NEUTRAL, Panel, Point, Scale, Series};
+use quorate_run::run::Overloaded;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::statistics::Quantile;
 
 /// The metric that is 1 in a run whose backlog grows.
 const OVERLOADED_METRIC: &str = Overloaded::METRIC;
@@ -73,7 +72,7 @@ fn is_overloaded(overloaded_runs: u64, runs: u64) -> bool {
 
 /// Combines the digests of several runs, in their order, like the digest that `quorate run --seeds` prints.
 pub fn combined_digest(digests: &[Digest]) -> Digest {
-    crate::run::combined_digest(digests.iter().copied())
+    quorate_run::run::combined_digest(digests.iter().copied())
 }
 
 /// Returns the 5th and 95th percentiles of the sorted values, which enclose 90 % of the runs.

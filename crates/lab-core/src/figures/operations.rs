@@ -3,10 +3,10 @@
 
 use super::fault_lane;
 use super::run_data::RunData;
-use crate::plan::Plan;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::seconds;
 use quorate_figure::{Axis, Chart, Curve, Mark, NEUTRAL, Plot, Point, Sample, Scale, Unit};
+use quorate_scenario::plan::Plan;
 
 /// With this many operations, each time slice of the figure of availability has enough.
 const OPERATIONS_MAX: usize = 300;

@@ -2,15 +2,14 @@
 
 use super::labels::signal_label;
 use super::{band_of_runs, fault_lane, format_seed_count};
-use crate::methods::*;
-use crate::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser};
-use crate::plan::{Plan, PlanScope};
-use crate::run::RunReport;
-use crate::statistics::{Quantile, sorted};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time, format_duration};
 use quorate_figure::{Axis, Bound, Chart, Curve, Lane, Mark, Plot, PlotAxis, Point, Scale, Unit};
+use quorate_run::run::RunReport;
+use quorate_scenario::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser};
+use quorate_scenario::plan::{Plan, PlanScope};
+use quorate_scenario::statistics::{Quantile, sorted};
 
 /// The panels for a scenario that names no metric and has no alert.
 const DEFAULT_METRICS: [&str; 4] = ["ops.goodput", "op.latency_p99", "rate(messages.total)", "replication.lag"];

@@ -3,17 +3,16 @@
 use super::availability::Availability;
 use super::operations::{self, Operation, few_operations};
 use super::{Chart, Figure, availability, convergence, latency};
-use crate::expect::RunResults;
-use crate::methods::*;
-use crate::metrics::Trait;
-use crate::monitoring::fault_periods::{FaultPeriods, fault_periods};
-use crate::plan::Plan;
-use crate::report::access::OperationCounts;
-use crate::report::text::curve;
-use crate::run::{RunReport, latencies};
-use crate::statistics::Latencies;
 use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time};
+use quorate_run::report::access::OperationCounts;
+use quorate_run::report::text::curve;
+use quorate_run::run::{RunReport, latencies};
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::Trait;
+use quorate_scenario::monitoring::fault_periods::{FaultPeriods, fault_periods};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::Latencies;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunData {

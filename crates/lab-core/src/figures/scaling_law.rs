@@ -52,7 +52,11 @@ impl ScalingLaw {
     /// Fits only the constant factor of a given order. The points must have positive values.
     pub(super) fn of_order(order: GrowthOrder, points: &[Point]) -> ScalingLaw {
         let log_ratios: Vec<f64> = points.iter().map(|point| libm::log(point.y / order.value_at(point.x))).collect();
-        ScalingLaw { factor: libm::exp(crate::statistics::mean(&log_ratios)), formula: Formula::Order(order), constant: 0.0 }
+        ScalingLaw {
+            factor: libm::exp(quorate_scenario::statistics::mean(&log_ratios)),
+            formula: Formula::Order(order),
+            constant: 0.0,
+        }
     }
 
     /// Fits the best typical formula, or a power of n if none fits well. Returns `None` for fewer than three points, or if a

@@ -2,29 +2,28 @@
 //! measure, with a line for each combination of the other keys, or as a table.
 
 mod chart;
-pub(crate) mod distribution;
+pub mod distribution;
 mod expression;
 pub(super) mod keys;
 mod latex;
 mod layout;
 mod measure;
 mod plots;
-pub(crate) mod point_table;
+pub mod point_table;
 mod shown;
-pub(crate) mod source;
+pub mod source;
 mod table;
 mod unlike;
 mod values;
 mod verdicts;
 
 use super::Figure;
-use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
-use crate::methods::*;
 use crate::sweep::{Manifest, PointSummariser, PointSummary};
 pub use chart::SweepChart;
 pub use keys::describe_point;
 use layout::Layout;
 pub use measure::SweepMeasure;
+use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
 use shown::Shown;
 use std::convert::Infallible;
 pub use table::SweepTable;

@@ -7,15 +7,14 @@
 mod features;
 mod report;
 
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::plan::{Plan, branch_off};
-use crate::run::{MarkTally, ReportDetail, RunFailure, Verify, run_seed_with_detail};
 use features::FeatureTable;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey, lane};
 use quorate_engine::setup::Branch;
 use quorate_engine::time::Time;
+use quorate_run::run::{MarkTally, ReportDetail, RunFailure, Verify, run_seed_with_detail};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::{Plan, branch_off};
 use std::sync::Arc;
 
 /// A batch has an eighth as many runs as all earlier ones, within these bounds.
@@ -75,7 +74,7 @@ impl Trial {
     /// Runs the trial, and records its features.
     ///
     /// # Errors
-    /// Like [`crate::run::run_seed`].
+    /// Like [`quorate_run::run::run_seed`].
     pub fn run(&self, scenario: &Plan, verify: Verify) -> Result<TrialResult, RunFailure> {
         let mut plan = scenario.for_seed(self.seed).into_owned();
         plan.set_branches(self.branches.clone());

@@ -1,12 +1,11 @@
 //! Reports on a guided search, as text and as JSON.
 
 use super::Guide;
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count};
-use crate::report::json::SCHEMA;
-use crate::report::text::{Style, describe_protocol, headline, paragraph_with_label};
-use crate::text::{RIGHT_VARIANT, format_branches};
+use quorate_run::report::json::SCHEMA;
+use quorate_run::report::text::{Style, describe_protocol, headline, paragraph_with_label};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::numbers::{count_with_noun, format_count};
+use quorate_scenario::text::{RIGHT_VARIANT, format_branches};
 use serde_json::{Value, json};
 
 impl Guide<'_> {

@@ -1,32 +1,12 @@
 //! What the command needs for experiments and comparisons.
 
-pub use crate::compare::doubt::Doubt;
-pub use crate::compare::gate::{Gate, LEADER_RECOVERY};
-pub use crate::compare::looks::{GATE_ERROR_RATE, Looks, share_that_may_be_missed};
-pub use crate::compare::relative::{Pair, RelativeBoundExt, Terms};
-pub use crate::compare::sides::Sides;
-pub use crate::compare::stored::StoredComparisons;
-pub use crate::compare::verdict::ComparisonVerdict;
-pub use crate::expect::relative::RelativeBound;
-pub use crate::figures::sweep::point_table::PointTable;
-pub use crate::report::grid::Grid;
-pub use crate::search::boundary::find_boundary;
-pub use crate::search::runner::Runner;
-pub use crate::search::tuning::tune;
-pub use crate::sweep::columns::CAVEATS_COLUMN;
-pub use crate::sweep::point_measures::{PointEstimator, PointMeasures};
-pub use crate::sweep::print::{metrics_html, to_csv_with_verdicts};
-pub use crate::sweep::stored_rows::StoredBlock;
-pub use crate::sweep::verdicts::{ListedVerdict, verdicts_from_csv};
-pub use crate::text::cases::CASE;
-pub use crate::text::experiment::Design;
-pub use quorate_run::internal::run::has_only_rate_expectations;
-
+use crate::figures::sweep::point_table::PointTable;
 use crate::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
-use crate::measure::{Estimate, RunNotes, RunRow};
-use crate::methods::*;
-use crate::plan::Plan;
+use crate::sweep::stored_rows::StoredBlock;
 use crate::sweep::{Evidence, PointJudge, PointVerdict, Rows, Sweep};
+use quorate_run::measure::{Estimate, RunNotes, RunRow};
+use quorate_scenario::expect::relative::RelativeBound;
+use quorate_scenario::plan::Plan;
 use std::io;
 
 /// The comparisons that bound the runs of a plan.

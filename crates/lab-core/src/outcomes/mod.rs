@@ -1,19 +1,23 @@
 //! The question of `--outcomes`: the first leader, a declared variable, or any measure of one run, or a list of these.
 
-pub(crate) mod moments;
-pub(crate) mod start;
+pub mod moments;
+pub mod start;
 
-use crate::arithmetic::list::split_list;
-use crate::events::StateReading;
-use crate::expect::MetricRef;
-use crate::measure::{Measure, Released, RunRow};
-use crate::methods::*;
-use crate::numbers::format_value;
-use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_engine::Time;
-use quorate_engine::internal::{Fixation, HasAdditions, Query, Snapshot, group_in_order, stalls};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::events::Query;
+use quorate_engine::explore::outcomes::Fixation;
+use quorate_engine::groups::group_in_order;
+use quorate_engine::internal::stalls;
+use quorate_engine::state::log::Snapshot;
 use quorate_engine::state::{Datum, StateVariable};
+use quorate_run::measure::{Measure, Released, RunRow};
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
+use quorate_scenario::arithmetic::list::split_list;
+use quorate_scenario::events::StateReading;
+use quorate_scenario::expect::MetricRef;
+use quorate_scenario::numbers::format_value;
+use quorate_scenario::plan::Plan;
 
 const NONE: &str = "none";
 /// Stands between the values of a list of subjects.
@@ -39,7 +43,7 @@ impl OutcomeQuestion {
     /// The value of one run, whether the protocol retried an operation after a backoff, and the result.
     ///
     /// # Errors
-    /// Like [`crate::run::run_seed`].
+    /// Like [`quorate_run::run::run_seed`].
     pub fn run(&self, plan: &Plan, seed: u64) -> Result<(String, bool, RunRow), RunFailure> {
         let mut plan = plan.for_seed(seed).into_owned();
         self.add_to(&mut plan);
@@ -256,7 +260,7 @@ impl Subject {
 fn describe_number(measure: &Measure, value: f64) -> String {
     match measure.formula.is_condition {
         true => (value != 0.0).to_string(),
-        false if value.fract() == 0.0 && measure.unit == crate::metrics::Unit::Count => value.to_string(),
+        false if value.fract() == 0.0 && measure.unit == quorate_scenario::metrics::Unit::Count => value.to_string(),
         false => format_value(value, measure.unit),
     }
 }

@@ -1,16 +1,17 @@
 //! A question about any moment: its value in one state, and all its values in a run.
 
 use super::{NONE, SEPARATOR, Subject, describe_number, describe_values};
-use crate::events::StateReading;
-use crate::expect::{Formula, Infinite};
-use crate::measure::{Measure, RunRow};
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::{RunFailure, trace_adjusted_seed};
 use quorate_engine::Time;
-use quorate_engine::internal::{Query, Snapshot, StateDetail, StateLog, TRACED_NODES_MAX, request_states, state_log};
+use quorate_engine::events::Query;
+use quorate_engine::internal::state_log;
 use quorate_engine::setup::StopCondition;
+use quorate_engine::state::log::{Snapshot, StateDetail, StateLog, TRACED_NODES_MAX, request_states};
 use quorate_engine::trace::TraceSelection;
+use quorate_run::measure::{Measure, RunRow};
+use quorate_run::run::{RunFailure, trace_adjusted_seed};
+use quorate_scenario::events::StateReading;
+use quorate_scenario::expect::{Formula, Infinite};
+use quorate_scenario::plan::Plan;
 
 pub(crate) const OUTCOMES_MAX: usize = 100;
 
@@ -158,7 +159,7 @@ impl MomentQuestion {
     /// The values of one run before `until`, and the result of the whole run.
     ///
     /// # Errors
-    /// Like [`crate::run::run_seed`], and if the run has more nodes than a trace follows.
+    /// Like [`quorate_run::run::run_seed`], and if the run has more nodes than a trace follows.
     pub fn run(&self, plan: &Plan, seed: u64, until: Time) -> Result<(RunValues, RunRow), RunFailure> {
         let plan = plan.for_seed(seed);
         check_size(&plan).map_err(|message| RunFailure::new("nodes", message))?;

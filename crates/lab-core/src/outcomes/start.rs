@@ -1,12 +1,12 @@
 //! What `[initial]` assumes beyond the values that it gives.
 
-use crate::measure::Measure;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail};
-use quorate_engine::internal::{Initial, Query};
+use quorate_engine::events::Query;
+use quorate_engine::state::initial::Initial;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::{NodeId, NodeSet, Time};
+use quorate_run::measure::Measure;
+use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail};
+use quorate_scenario::plan::Plan;
 
 const GROUPS_MAX: usize = 6;
 

@@ -6,8 +6,8 @@ use super::runner::Runner;
 use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::{Budget, SearchError};
-use crate::expect::{Claim, VerdictStatus};
-use crate::plan::Plan;
+use quorate_scenario::expect::{Claim, VerdictStatus};
+use quorate_scenario::plan::Plan;
 
 /// The end of the range towards which a search goes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,28 +4,28 @@
 //! A search asks a `Runner` for batches of runs, and decides only between batches. Its result therefore does not depend on
 //! how the simulator distributes the runs over threads.
 
-pub(crate) mod boundary;
+pub mod boundary;
 mod bracket;
 mod methods;
 mod observe;
 mod print;
 mod random;
 mod range;
-pub(crate) mod runner;
+pub mod runner;
 mod sample;
 mod space;
 mod trial;
 mod tuner;
-pub(crate) mod tuning;
+pub mod tuning;
 
 pub use boundary::{Boundary, BoundaryQuestion, Extreme};
 pub use methods::Method;
 pub use print::Replay;
 pub use tuning::{Goal, Tuning, TuningQuestion};
 
-use crate::plan::Plan;
-use crate::run::RunFailure;
-use crate::text::Override;
+use quorate_run::run::RunFailure;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Override;
 use std::ops::RangeInclusive;
 
 /// The budgets that a search accepts, in runs. A search keeps a summary of each run in memory.

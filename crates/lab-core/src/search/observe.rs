@@ -3,11 +3,12 @@
 use super::bracket::Batch;
 use super::sample::Sample;
 use super::trial::judge;
-use crate::expect::{Claim, Comparator, Comparison, EventCounts, Expectation, RunResults, Statistic, Subject, VerdictStatus};
-use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::statistics::{Latencies, LatencyScope, Quantile, Support};
+use quorate_run::measure::RunRow;
+use quorate_scenario::expect::{
+    Claim, Comparator, Comparison, EventCounts, Expectation, RunResults, Statistic, Subject, VerdictStatus,
+};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Latencies, LatencyScope, Quantile, Support};
 use std::borrow::Cow;
 
 enum Demand<'e> {

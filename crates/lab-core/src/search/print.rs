@@ -5,16 +5,16 @@ use super::observe::binds_every_run;
 use super::range::number_of;
 use super::trial::TrialReport;
 use super::tuning::{Goal, Tuning};
-use crate::expect::{Expectation, ExpectationVerdict, VerdictStatus};
-use crate::measure::{Estimate, MARK};
-use crate::metrics::unit_name;
-use crate::numbers::{count_with_noun, format_count, format_interval, format_number};
-use crate::plan::SCHEMA;
-use crate::report::json::{interval_json, number_json};
-use crate::report::text::layout::paragraph;
-use crate::report::text::{Style, expectation_line, headline};
-use crate::statistics::share_interval;
-use crate::text::Override;
+use quorate_run::measure::{Estimate, MARK};
+use quorate_run::report::json::{interval_json, number_json};
+use quorate_run::report::text::layout::paragraph;
+use quorate_run::report::text::{Style, expectation_line, headline};
+use quorate_scenario::expect::{Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_scenario::metrics::unit_name;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_interval, format_number};
+use quorate_scenario::plan::SCHEMA;
+use quorate_scenario::statistics::share_interval;
+use quorate_scenario::text::Override;
 use serde_json::{Map, Value, json};
 
 /// Builds the command that runs a setting with a first seed and a number of seeds. If the last argument is given, the command

@@ -1,14 +1,13 @@
 //! Parses the values that a search may give a key, `KEY=LOW..HIGH`, `KEY=LOW..HIGH log` or `KEY=A,B,C`, and maps positions between
 //! 0 and 1 to them. Numbers are rounded, so that a result is short and a command with it reproduces the runs.
 
-use crate::arithmetic::{Dimension, Quantity, Rational};
-use crate::methods::*;
 use crate::sweep::Axis;
-use crate::text::Override;
-use crate::text::schema::needs_percent_sign;
-use crate::units::{float_to_rational, parse_any_quantity, quoted};
 use libm::{exp, floor, log, log10, pow, round};
 use quorate_engine::collections::CompactSort;
+use quorate_scenario::arithmetic::{Dimension, Quantity, Rational};
+use quorate_scenario::text::Override;
+use quorate_scenario::text::schema::needs_percent_sign;
+use quorate_scenario::units::{float_to_rational, parse_any_quantity, quoted};
 
 #[derive(Clone, Debug)]
 pub(super) struct Range {

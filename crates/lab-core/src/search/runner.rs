@@ -1,9 +1,9 @@
 //! The source of a search's runs.
 
-use crate::measure::RunRow;
-use crate::plan::Plan;
-use crate::run::RunFailure;
-use crate::text::Override;
+use quorate_run::measure::RunRow;
+use quorate_run::run::RunFailure;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Override;
 
 /// Loads and runs the scenario of a search.
 pub trait Runner {
@@ -13,6 +13,6 @@ pub trait Runner {
     /// The reason why the scenario is invalid with these values.
     fn load(&self, setting: &[Override]) -> Result<Plan, String>;
 
-    /// Returns the result of [`crate::run::run_seed_row`] for each plan and seed, in order.
+    /// Returns the result of [`quorate_run::run::run_seed_row`] for each plan and seed, in order.
     fn run(&self, jobs: &[(&Plan, u64)]) -> Vec<Result<RunRow, RunFailure>>;
 }

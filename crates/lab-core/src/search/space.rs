@@ -4,9 +4,8 @@ use super::SearchError;
 use super::random::Random;
 use super::range::Range;
 use super::runner::Runner;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::text::Override;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Override;
 
 pub(super) struct Space {
     pub(super) ranges: Vec<Range>,

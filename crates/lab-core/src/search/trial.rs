@@ -2,13 +2,12 @@
 
 use super::SearchError;
 use super::runner::Runner;
-use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, StoppingRule, VerdictStatus};
-use crate::measure::{Caveats, Estimate, Measure, RunRow};
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::{Judgement, NO_IO, RunSet, Unanswered, has_only_rate_expectations};
-use crate::statistics::{Latencies, LatencyScope};
-use crate::text::Override;
+use quorate_run::measure::{Caveats, Estimate, Measure, RunRow};
+use quorate_run::run::{Judgement, NO_IO, RunSet, Unanswered, has_only_rate_expectations};
+use quorate_scenario::expect::{Claim, Comparison, Expectation, ExpectationVerdict, MetricSource, StoppingRule, VerdictStatus};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Latencies, LatencyScope};
+use quorate_scenario::text::Override;
 
 pub(super) struct Trial {
     pub(super) setting: Vec<Override>,

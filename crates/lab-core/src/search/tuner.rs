@@ -10,9 +10,9 @@ use super::runner::Runner;
 use super::space::Space;
 use super::trial::{Trial, extend, judge};
 use super::tuning::TuningQuestion;
-use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
-use crate::text::Override;
 use quorate_engine::collections::{ChunkMap, CompactSort};
+use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_scenario::text::Override;
 
 /// The violation of a setting whose expectations hold, but so narrowly that they may fail on other seeds.
 const NARROW: f64 = 0.5;

@@ -7,16 +7,13 @@ use super::space::Space;
 use super::trial::{Trial, TrialReport, extend};
 use super::tuner::{Allocation, Tuner};
 use super::{Budget, SearchError};
-use crate::expect::Rigour;
-use crate::expect::VerdictStatus;
-use crate::measure::CaveatKind;
-use crate::measure::{Estimate, MARK, Measure, Released, RunRow};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::run::{NO_IO, RunSet};
-use crate::statistics::Interval;
+use quorate_run::measure::{CaveatKind, Estimate, MARK, Measure, Released, RunRow};
+use quorate_run::run::{NO_IO, RunSet};
+use quorate_scenario::expect::{Rigour, VerdictStatus};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::statistics::Interval;
 
-use crate::text::Override;
+use quorate_scenario::text::Override;
 
 /// Whether the measure should be small or large.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

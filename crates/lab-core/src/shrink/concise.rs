@@ -1,9 +1,9 @@
 //! Writes a scenario as minimal TOML, omitting every key whose removal leaves its meaning unchanged.
 
-use crate::document::{self, Step};
-use crate::plan::Plan;
-use crate::resolved::layout::format_scenario;
-use crate::schedule::parse_json_scenario;
+use quorate_run::schedule::parse_json_scenario;
+use quorate_scenario::document::{self, Step};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::resolved::layout::format_scenario;
 use serde_json::Value;
 
 /// In a longer scenario, the entries of lists keep all their keys, because each attempt to remove one parses the whole scenario.

@@ -1,9 +1,8 @@
 //! Turns a bound on a statistic over seeds, which no single run can fail, into the condition that one run fails if it counts against
 //! the bound.
 
-use crate::expect::{Claim, Comparator, Comparison, Expectation, Subject};
-use crate::methods::*;
-use crate::metrics::Unit;
+use quorate_scenario::expect::{Claim, Comparator, Comparison, Expectation, Subject};
+use quorate_scenario::metrics::Unit;
 
 /// Returns the expectation that a single run fails if it counts against `expectation`. For `rate(convergence.time <= 3s) >= 99%`,
 /// that is `convergence.time <= 3s`. Expectations that one run can decide are returned as they are.

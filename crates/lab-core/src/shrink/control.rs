@@ -1,14 +1,13 @@
 //! A *control* is a change under which the original run holds, such as undoing a `--set`. A smaller run has the same
 //! cause only if it holds under the control too. Controls apply to the scenario as it will be written, just as `--set` would.
 
-use crate::document::{self, Step};
-use crate::methods::*;
-use crate::plan::{FaultAction, FaultEntry, Plan, ProtocolRef};
-use crate::report::fault_text::describe_fault;
-use crate::schedule::{parse_for_protocol, rebuild};
-use crate::text::{Override, RIGHT_VARIANT};
 use quorate_engine::fault::Trigger;
 use quorate_harness::hosted::FOLDER;
+use quorate_run::report::fault_text::describe_fault;
+use quorate_run::schedule::{parse_for_protocol, rebuild};
+use quorate_scenario::document::{self, Step};
+use quorate_scenario::plan::{FaultAction, FaultEntry, Plan, ProtocolRef};
+use quorate_scenario::text::{Override, RIGHT_VARIANT};
 use serde_json::Value;
 use std::mem::discriminant;
 

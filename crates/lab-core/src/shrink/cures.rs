@@ -4,13 +4,12 @@ use super::cause::Cause;
 use super::control::Control;
 use super::failure::{Symptom, run};
 use super::{FindFirst, Request, guess, has_closed_loop, is_listed};
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::metrics::Trait;
-use crate::plan::Plan;
-use crate::run::RunFailure;
-use crate::text::short_keys::with_full_keys;
-use crate::text::{Override, RIGHT_VARIANT, parse_tree, scenario_as_written};
+use quorate_run::run::RunFailure;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::Trait;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::short_keys::with_full_keys;
+use quorate_scenario::text::{Override, RIGHT_VARIANT, parse_tree, scenario_as_written};
 use serde_json::Value;
 
 /// Any change gives another run, and so may cure one seed by chance. A guess must also cure all further seeds up to the one
@@ -102,7 +101,7 @@ impl Cause {
                 None => control,
             }];
         }
-        let (of_cases, others) = crate::text::cases::split_overrides(&in_full(request.overrides));
+        let (of_cases, others) = quorate_scenario::text::cases::split_overrides(&in_full(request.overrides));
         let mut controls = Control::undoing(&others, &scenario_as_written(source, &of_cases).unwrap_or_default());
         // A few scripted messages explain a violation better than a lossy network does.
         controls.retain(|control| self.failure.depends_on_end || !control.changes_only("network"));

@@ -2,15 +2,14 @@
 
 use super::failure::{Recurrence, check_of, run};
 use super::{Shrinker, is_listed, remove_idle_clients};
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::trace_seed;
-use crate::schedule::rebuild;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
 use quorate_engine::workload::LoadModel;
 use quorate_harness::run::CONVERGES;
+use quorate_run::run::trace_seed;
+use quorate_run::schedule::rebuild;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
 
 /// Time kept before the first remaining fault or operation, so that the protocol can elect a leader.
 const WARM_UP: Nanos = SECOND;

@@ -1,9 +1,9 @@
 //! Puts the expressions of the original file back into a shrunk scenario, so that its parameters still take effect. A plan has
 //! only evaluated values. An expression replaces a value wherever the scenario then still parses to the same plan.
 
-use crate::document::{self, Step};
-use crate::plan::Plan;
-use crate::schedule::parse_json_scenario;
+use quorate_run::schedule::parse_json_scenario;
+use quorate_scenario::document::{self, Step};
+use quorate_scenario::plan::Plan;
 use serde_json::Value;
 
 /// Keys that hold free text, or whose expressions a plan keeps.

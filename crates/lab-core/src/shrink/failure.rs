@@ -3,17 +3,16 @@
 
 use super::condition::expectation_of_one_run;
 use super::{count_closed_clients, first_failure};
-use crate::events::Missing;
-use crate::expect::checks::check_name;
-use crate::expect::{Claim, Expectation, VerdictStatus};
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
 use quorate_check::Verdict;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{Nanos, SECOND};
 use quorate_harness::judge::Status;
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail, status_of_check};
+use quorate_scenario::events::Missing;
+use quorate_scenario::expect::checks::check_name;
+use quorate_scenario::expect::{Claim, Expectation, VerdictStatus};
+use quorate_scenario::plan::Plan;
 use std::mem::{Discriminant, discriminant};
 
 /// What became of a failure in another run.

@@ -1,12 +1,11 @@
 //! Lists the changes that might cure a failure of unknown cause, the most likely first.
 
 use super::control::Control;
-use crate::document;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::resolved::option_json;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::{self, Field, OptionType, OptionValue};
+use quorate_scenario::document;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::resolved::option_json;
 use serde_json::{Value, json};
 
 /// In a run with more faults, no single one is likely to be necessary.

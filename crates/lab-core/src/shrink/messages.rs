@@ -3,12 +3,11 @@
 
 use super::simplify::quiet_network;
 use super::{Shrinker, is_degradation};
-use crate::methods::*;
-use crate::plan::{Plan, Schedule};
-use crate::run::record_seed;
 use quorate_engine::latency::Distribution;
 use quorate_engine::script::{Fate, Script, Transit};
 use quorate_engine::time::Nanos;
+use quorate_run::run::record_seed;
+use quorate_scenario::plan::{Plan, Schedule};
 use std::sync::Arc;
 
 /// A message counts as late if it takes this many times the usual delay.

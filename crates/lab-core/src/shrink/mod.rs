@@ -1,12 +1,12 @@
 //! Shrinks a failing run to a small scenario in which the same property (a check or an expectation) fails.
 //!
-//! The run is first converted to a schedule ([`crate::schedule`]), in which every fault and operation is a separate entry. Passes
+//! The run is first converted to a schedule ([`quorate_run::schedule`]), in which every fault and operation is a separate entry. Passes
 //! then remove and simplify entries, keeping a change only if the property still fails for the same reason (`cause`). A small
 //! change early in a run can alter everything after it, so each candidate is tried with several seeds, which still randomise
 //! messages and timers. The passes repeat until they reach a fixed point or the budget of runs is spent.
 
 mod cause;
-pub(crate) mod concise;
+pub mod concise;
 mod condition;
 mod control;
 mod cures;
@@ -24,12 +24,6 @@ mod sample;
 mod simplify;
 mod trials;
 
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::plan::{FaultAction, Plan};
-use crate::run::{RunFailure, RunReport};
-use crate::text::short_keys::stands_for;
-use crate::text::{Override, Source};
 use cause::Cause;
 pub use condition::expectation_of_one_run;
 use control::Control;
@@ -38,6 +32,11 @@ pub use failure::Recurrence;
 use quorate_check::Verdict;
 use quorate_engine::fault::Fault;
 use quorate_engine::workload::LoadModel;
+use quorate_run::run::{RunFailure, RunReport};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::{FaultAction, Plan};
+use quorate_scenario::text::short_keys::stands_for;
+use quorate_scenario::text::{Override, Source};
 pub use reduction::Reduction;
 use sample::OriginalRun;
 use std::sync::atomic::AtomicBool;

@@ -1,13 +1,14 @@
 //! The shrinking pass that removes nodes from a failing scenario. Removing a node decrements all higher node IDs.
 
 use super::{Shrinker, remove_idle_clients};
-use crate::methods::*;
-use crate::plan::{FaultAction, Plan};
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::fault::{Fault, Partition};
 use quorate_engine::id::{NodeId, NodeSet};
-use quorate_engine::internal::{Bottlenecks, Initial, NamedStep};
+use quorate_engine::named_steps::NamedStep;
+use quorate_engine::state::initial::Initial;
 use quorate_engine::workload::{AdminCommand, ClientOperation, LoadModel};
 use quorate_harness::options::Value;
+use quorate_scenario::plan::{FaultAction, Plan};
 use std::ops::Range;
 
 /// A cluster with more nodes than this first loses them in blocks, of at least one part in this many.

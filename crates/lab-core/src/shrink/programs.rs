@@ -4,15 +4,14 @@
 use super::cut::round_up;
 use super::failure::run;
 use super::{Shrinker, Shrunk};
-use crate::expect::Claim;
-use crate::methods::*;
-use crate::plan::{FaultAction, OperationEntry, Plan};
-use crate::schedule::parse_json_scenario;
-use crate::text::ending_fault;
 use quorate_engine::id::NodeSet;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND, Time};
 use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel};
 use quorate_harness::hosted::{CHECK, OPERATION, WORKLOAD};
+use quorate_run::schedule::parse_json_scenario;
+use quorate_scenario::expect::Claim;
+use quorate_scenario::plan::{FaultAction, OperationEntry, Plan};
+use quorate_scenario::text::ending_fault;
 use serde_json::Value;
 
 /// How many seeds to try for a candidate, once its own seed removes nothing more.

@@ -4,12 +4,12 @@ use super::cause::Cause;
 use super::failure::{Symptom, run};
 use super::simplify::{has_drawn_value, is_default};
 use super::{Shrunk, concise, count_closed_clients};
-use crate::draw::comparison;
-use crate::expect::VerdictStatus;
-use crate::plan::Plan;
-use crate::schedule::{ScheduleScope, parse_json_scenario, write_out};
 use quorate_engine::time::format_duration;
 use quorate_harness::hosted;
+use quorate_run::schedule::{ScheduleScope, parse_json_scenario, write_out};
+use quorate_scenario::draw::comparison;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
 use serde_json::Value;
 
 /// A run with more faults, operations or nodes than these is too large to follow.

@@ -3,12 +3,11 @@
 use super::nodes::remove_range;
 use super::sample::Rng;
 use super::{Shrinker, count_listed};
-use crate::methods::*;
-use crate::plan::{Plan, body_of};
-use crate::schedule::bodies::Bodies;
 use quorate_engine::workload::{ListedOperation, LoadModel};
 use quorate_harness::hosted::OPERATION;
 use quorate_harness::options::OptionValue;
+use quorate_run::schedule::bodies::Bodies;
+use quorate_scenario::plan::{Plan, body_of};
 use serde_json::Value;
 use std::ops::RangeInclusive;
 

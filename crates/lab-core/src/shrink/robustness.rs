@@ -3,8 +3,7 @@
 
 use super::FindFirst;
 use super::failure::{Failure, Recurrence};
-use crate::methods::*;
-use crate::plan::Plan;
+use quorate_scenario::plan::Plan;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 const TRIED_SEEDS: u64 = 20;

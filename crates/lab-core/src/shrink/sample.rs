@@ -6,11 +6,10 @@ use super::Shrinker;
 use super::cut::{truncate_after, truncate_before};
 use super::nodes::remove_range;
 use super::simplify::quiet_network;
-use crate::methods::*;
-use crate::plan::Plan;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::{Draw, Purpose, RandomStreams, StreamKey};
 use quorate_engine::time::{SECOND, Time};
+use quorate_scenario::plan::Plan;
 
 /// How many excerpts without faults to try. The number of excerpts doubles with each additional fault.
 const RUNS_WITHOUT_FAULTS: u64 = 250;

@@ -2,15 +2,6 @@
 
 use super::expressions::has_word;
 use super::{Failure, Shrinker, is_degradation};
-use crate::arithmetic::NameResolver;
-use crate::document;
-use crate::draw::DrawnValue;
-use crate::expect::{Claim, DURATION, Expectation, MetricRef};
-use crate::methods::*;
-use crate::plan::{Ci, NetworkPlan, Plan, PlanScope, PopulationEntry};
-use crate::resolved::option_json;
-use crate::schedule::parse_json_scenario;
-use crate::text::NO_BACKOFF;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::id::NodeSet;
 use quorate_engine::latency::{Distribution, RandomDuration};
@@ -21,6 +12,14 @@ use quorate_engine::time::{MILLISECOND, Nanos, Time};
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{ClientOperation, ListedOperation, LoadModel, Population};
 use quorate_harness::options::Field;
+use quorate_run::schedule::parse_json_scenario;
+use quorate_scenario::arithmetic::NameResolver;
+use quorate_scenario::document;
+use quorate_scenario::draw::DrawnValue;
+use quorate_scenario::expect::{Claim, DURATION, Expectation, MetricRef};
+use quorate_scenario::plan::{Ci, NetworkPlan, Plan, PlanScope, PopulationEntry};
+use quorate_scenario::resolved::option_json;
+use quorate_scenario::text::NO_BACKOFF;
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -47,7 +46,10 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     additions.provisos.iter_mut().for_each(|(_, proviso)| proviso.unchanged = None);
     keep_only_expected_measures(plan);
     if plan.monitoring().is_some()
-        && plan.slices.iter().all(|slice| crate::metrics::split_alert_metric(&slice.name).is_none() && !plan.is_sampled(slice))
+        && plan
+            .slices
+            .iter()
+            .all(|slice| quorate_scenario::metrics::split_alert_metric(&slice.name).is_none() && !plan.is_sampled(slice))
     {
         plan.settings_mut().monitoring = None;
     }

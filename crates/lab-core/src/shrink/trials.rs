@@ -2,10 +2,10 @@
 
 use super::Shrunk;
 use super::cause::Cause;
-use crate::plan::Plan;
-use crate::schedule::rebuild;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::wire::Wire;
+use quorate_run::schedule::rebuild;
+use quorate_scenario::plan::Plan;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 

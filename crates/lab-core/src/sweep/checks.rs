@@ -1,10 +1,10 @@
 //! The checks of one run as a sweep keeps, compares and stores them.
 
-use crate::expect::Intern;
 use quorate_check::Verdict;
-use quorate_engine::internal::HasAdditions;
-use quorate_harness::internal::finding_behind;
+use quorate_engine::additions::HasAdditions;
+use quorate_harness::compat::verdict_text::finding_behind;
 use quorate_harness::judge::{Finding, Status, verdict_of};
+use quorate_scenario::expect::Intern;
 use serde_json::{Value, json};
 
 /// Both lists have one entry for each check.
@@ -90,7 +90,7 @@ fn parse_verdict(check: &Value) -> Option<Verdict> {
 mod tests {
     use super::*;
     use quorate_harness::hosted::intern;
-    use quorate_harness::internal::WORDING;
+    use quorate_harness::judge::verdict::WORDING;
 
     #[test]
     fn stored_findings_do_not_depend_on_words() {

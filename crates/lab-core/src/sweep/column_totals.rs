@@ -3,10 +3,10 @@
 
 use super::summary::{LEVEL, MetricSummary};
 use super::{Cell, Cells, Column, Dictionary};
-use crate::metrics;
-use crate::statistics::select::{RankSelection, from_sort_key, sort_key};
-use crate::statistics::{Interval, Moments, Quantile, Support, is_binary, quantile_ranks};
 use quorate_engine::collections::ChunkMap;
+use quorate_scenario::metrics;
+use quorate_scenario::statistics::select::{RankSelection, from_sort_key, sort_key};
+use quorate_scenario::statistics::{Interval, Moments, Quantile, Support, is_binary, quantile_ranks};
 use std::iter::repeat_n;
 
 /// The rank of a quantile and of the ends of its confidence interval. An end is `None` if it is unbounded.

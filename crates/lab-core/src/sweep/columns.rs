@@ -1,10 +1,10 @@
 //! Defines the metric columns of a sweep as the union of the metrics of all points (combinations of parameter values). A cell
 //! is empty if the point's protocol lacks the metric.
 
-use crate::metrics::headlines::is_headline;
-use crate::metrics::{self, Unit};
-use crate::plan::Plan;
 use quorate_engine::collections::CompactSort;
+use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::plan::Plan;
 
 /// The columns that every row has in addition to the varied keys and the metrics.
 pub(super) const FIXED_COLUMNS: [&str; 3] = ["seed", "digest", "verdict"];

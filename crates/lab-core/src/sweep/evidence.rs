@@ -4,13 +4,12 @@
 
 use super::checks::{Checks, Kind};
 use super::stored_notes::StoredNotes;
-use crate::expect::{Expectation, Intern, NotApplied};
-use crate::measure::{RunNotes, RunRow};
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::statistics::{Latencies, LatencyScope, Unserved};
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::options::OptionValue;
+use quorate_run::measure::{RunNotes, RunRow};
+use quorate_scenario::expect::{Expectation, Intern, NotApplied};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Latencies, LatencyScope, Unserved};
 use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::fmt::Write;

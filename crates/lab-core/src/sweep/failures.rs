@@ -3,13 +3,12 @@
 use super::checks::{Checks, Kind, Pattern, kind_of};
 use super::evidence::PointEvidence;
 use super::{Evidence, Manifest, Rows};
-use crate::expect::{Censoring, Claim, Expectation, RunResults, VerdictStatus};
-use crate::measure::RunNotes;
-use crate::methods::*;
-use crate::run::{has_only_rate_expectations, status_of_check};
 use quorate_check::Verdict;
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_harness::judge::{Finding, Status};
+use quorate_run::measure::RunNotes;
+use quorate_run::run::{has_only_rate_expectations, status_of_check};
+use quorate_scenario::expect::{Censoring, Claim, Expectation, RunResults, VerdictStatus};
 use std::cmp::Reverse;
 
 /// Bounds the memory. Further kinds of message share one group for each check.

@@ -3,8 +3,8 @@
 
 use super::quantities::parse_quantity;
 use super::range;
-use crate::text::Override;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_scenario::text::Override;
 
 /// One dimension of the grid: a scenario key and the values that it takes.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,16 +2,17 @@
 
 use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Evidence, Manifest, PointSummary, Rows};
-use crate::expect::{Claim, Comparator, Comparison, Expectation, ExpectationVerdict, MetricRef, NotApplied, Statistic};
-use crate::expect::{StoppingRule, Subject, VerdictStatus};
-use crate::measure::{Caveats, Distribution, Estimate, MARK, RunNotes, RunRow};
-use crate::methods::*;
-use crate::metrics::{self, Unit};
-use crate::run::run_set::RunSet;
-use crate::run::{CheckSummary, OperationLatencies, Overloaded, SpillFile, Unanswered, has_only_rate_expectations};
-use crate::statistics::LatencyScope;
 use quorate_check::Verdict;
 use quorate_engine::collections::ChunkSet;
+use quorate_run::measure::{Caveats, Distribution, Estimate, MARK, RunNotes, RunRow};
+use quorate_run::run::run_set::RunSet;
+use quorate_run::run::{CheckSummary, OperationLatencies, Overloaded, SpillFile, Unanswered, has_only_rate_expectations};
+use quorate_scenario::expect::{
+    Claim, Comparator, Comparison, Expectation, ExpectationVerdict, MetricRef, NotApplied, Statistic, StoppingRule, Subject,
+    VerdictStatus,
+};
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::statistics::LatencyScope;
 use std::io;
 use std::sync::Arc;
 
@@ -212,8 +213,8 @@ impl PointVerdict {
     /// Adds what only the summary of all metrics shows: overload and unanswered operations.
     #[must_use]
     pub fn with_unanswered(mut self, manifest: &Manifest, summary: &PointSummary) -> PointVerdict {
-        self.overloaded = Overloaded::of_point(manifest, summary);
-        self.window_unanswered = Unanswered::of_point_in(LatencyScope::Window, manifest, summary);
+        self.overloaded = summary.overloaded(manifest);
+        self.window_unanswered = summary.unanswered(LatencyScope::Window, manifest);
         // Without notes, only its name shows that a missing value is a wait that the run outlasted.
         for (column, metric) in manifest.columns.iter().zip(&summary.metrics).filter(|_| self.lacks_notes) {
             if metrics::is_censored(&column.name) && metric.as_ref().is_some_and(|metric| metric.values < summary.runs) {

@@ -3,11 +3,11 @@
 
 use super::grid::value_indices;
 use super::{Axis, Column, Partitioning, settings};
-#[cfg(test)]
-use crate::metrics::Unit;
-use crate::metrics::{parse_unit, unit_name};
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
+#[cfg(test)]
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::{parse_unit, unit_name};
 use serde_json::{Value, json};
 
 /// The format version of `sweep.json` and of the part files.

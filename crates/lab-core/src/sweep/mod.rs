@@ -8,7 +8,7 @@
 mod cells;
 pub(crate) mod checks;
 mod column_totals;
-pub(crate) mod columns;
+pub mod columns;
 mod dictionary;
 mod evidence;
 mod failures;
@@ -16,16 +16,16 @@ mod grid;
 mod judge;
 mod manifest;
 mod partitioning;
-pub(crate) mod point_measures;
-pub(crate) mod print;
+pub mod point_measures;
+pub mod print;
 mod quantities;
 mod range;
 mod rows;
 mod shared_runs;
 mod stored_notes;
-pub(crate) mod stored_rows;
+pub mod stored_rows;
 pub(crate) mod summary;
-pub(crate) mod verdicts;
+pub mod verdicts;
 
 pub use cells::{Cell, Cells};
 pub use columns::Column;
@@ -45,13 +45,12 @@ pub use summary::{MetricSummary, PointSummariser, PointSummary};
 pub(crate) use verdicts::not_applied_note;
 pub use verdicts::{count_verdicts, missing_evidence_note, verdicts_to_csv, verdicts_to_text};
 
-use crate::expect::Expectation;
-use crate::measure::{RunNotes, RunRow};
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::{RunFailure, SeedResult, run_seed_row, simulate};
 use quorate_engine::outcome::Digest;
 use quorate_engine::wire::Wire;
+use quorate_run::measure::{RunNotes, RunRow};
+use quorate_run::run::{RunFailure, SeedResult, run_seed_row, simulate};
+use quorate_scenario::expect::Expectation;
+use quorate_scenario::plan::Plan;
 use shared_runs::SharedRuns;
 use std::ops::Range;
 
@@ -207,7 +206,7 @@ impl Sweep {
     /// Runs the simulation for a row.
     ///
     /// # Errors
-    /// Fails in the same cases as [`crate::run::run_seed`].
+    /// Fails in the same cases as [`quorate_run::run::run_seed`].
     pub fn run(&self, row: u64) -> Result<SeedResult, RunFailure> {
         self.run_row(row).map(RunRow::into_released)
     }
@@ -235,7 +234,10 @@ impl Sweep {
             checks: checks.verdicts.clone(),
             findings: checks.findings.clone(),
             notes: evidence.notes(point, row).unwrap_or_else(|| RunNotes::of_earlier_release(Some(plan))),
-            metrics: crate::metrics::for_protocol(plan.protocol.0).map(|metric| metric.name).zip(&mut values).collect(),
+            metrics: quorate_scenario::metrics::for_protocol(plan.protocol.0)
+                .map(|metric| metric.name)
+                .zip(&mut values)
+                .collect(),
             slices: plan.slices.iter().map(|slice| slice.name.clone()).zip(values).collect(),
             latencies: evidence.latencies(point, row).filter(|_| plan.pools_latencies()).cloned().unwrap_or_default(),
         })
@@ -320,10 +322,10 @@ fn identity(plan: &Plan) -> serde_json::Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::expect::VerdictStatus;
-    use crate::run::{Verify, run_seed};
-    use crate::scenario::parse_with;
-    use crate::text::{Files, Override, Source};
+    use quorate_run::run::{Verify, run_seed};
+    use quorate_scenario::expect::VerdictStatus;
+    use quorate_scenario::scenario::parse_with;
+    use quorate_scenario::text::{Files, Override, Source};
 
     fn sweep(text: &str, vary: &str, set: &[(&str, &str)], seeds: u64, first: u64) -> Sweep {
         let source = Source { name: "x.toml".to_string(), bytes: text.as_bytes() };

@@ -2,11 +2,10 @@
 
 use super::stored_rows::{RowCursor, StoredBlock};
 use super::{Manifest, PointVerdict};
-use crate::expect::{MetricRef, Statistic, VerdictStatus};
-use crate::measure::{Estimate, Measure};
-use crate::methods::*;
-use crate::run::SpillFile;
-use crate::run::run_set::RunSet;
+use quorate_run::measure::{Estimate, Measure};
+use quorate_run::run::SpillFile;
+use quorate_run::run::run_set::RunSet;
+use quorate_scenario::expect::{MetricRef, Statistic, VerdictStatus};
 
 use std::io;
 

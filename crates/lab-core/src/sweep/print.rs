@@ -4,17 +4,16 @@
 use super::quantities::CsvQuantities;
 use super::summary::{MetricSummary, PointSummary};
 use super::{Finding, Manifest, PointVerdict, count_verdicts, missing_evidence_note, rows_agree};
-use crate::escape;
-use crate::expect::NotApplied;
-use crate::measure::{Distribution, Estimate, MARK, Statistics};
-use crate::methods::*;
-use crate::metrics::unit_name;
-use crate::numbers::{format_count, format_value};
-use crate::report::grid::{Footnotes, Grid, csv_line, finite_cell};
-use crate::report::html;
-use crate::report::text::window::{describe_pooled, omission};
-use crate::run::{Overloaded, Unanswered};
-use crate::statistics::{Interval, LatencyScope, MeanMethod};
+use quorate_run::measure::{Distribution, Estimate, MARK, Statistics};
+use quorate_run::report::grid::{Footnotes, Grid, csv_line, finite_cell};
+use quorate_run::report::html;
+use quorate_run::report::text::window::{describe_pooled, omission};
+use quorate_run::run::{Overloaded, Unanswered};
+use quorate_scenario::escape;
+use quorate_scenario::expect::NotApplied;
+use quorate_scenario::metrics::unit_name;
+use quorate_scenario::numbers::{format_count, format_value};
+use quorate_scenario::statistics::{Interval, LatencyScope, MeanMethod};
 
 /// Formats one CSV line per point and metric. Missing values and unbounded interval ends become empty cells.
 pub fn to_csv(manifest: &Manifest, points: &[PointSummary]) -> String {
@@ -29,7 +28,8 @@ const NOTED_FIELDS: [&str; 3] = ["unfinished", "exceeds", "caveats"];
 
 /// Like [`to_csv`], with what the runs have noted, unless `verdicts` is empty.
 pub fn to_csv_with_verdicts(manifest: &Manifest, points: &[PointSummary], verdicts: &[PointVerdict]) -> String {
-    let (quantities, has_overload) = (CsvQuantities::new(manifest), Overloaded::column(manifest).is_some());
+    let quantities = CsvQuantities::new(manifest);
+    let has_overload = manifest.columns.iter().any(|column| column.name == Overloaded::METRIC);
     let headings = manifest
         .axes
         .iter()
@@ -42,7 +42,7 @@ pub fn to_csv_with_verdicts(manifest: &Manifest, points: &[PointSummary], verdic
         let mut start = settings(manifest, point.point);
         start.extend([point.runs, point.failed, point.undecided].map(|count| count.to_string()));
         start.push(point.first_failed_seed.map_or(String::new(), |seed| seed.to_string()));
-        let mut end = Vec::from_iter(has_overload.then(|| Overloaded::of_point(manifest, point).is_some().to_string()));
+        let mut end = Vec::from_iter(has_overload.then(|| point.overloaded(manifest).is_some().to_string()));
         end.extend(quantities.cells(point.point));
         let caveats = verdicts.get(index).map(|verdict| verdict.caveats.short_lines().join("; "));
         for (column, summary) in manifest.columns.iter().zip(&point.metrics) {
@@ -109,7 +109,7 @@ fn grid_of_points(
     let keys = manifest.axes.iter().map(|axis| axis.key.as_str());
     let mut grid = Grid::new(keys.chain(headings.iter().copied()).chain(["overloaded"]));
     for point in points {
-        let overloaded = Overloaded::of_point(manifest, point).map(Overloaded::counts).unwrap_or_default();
+        let overloaded = point.overloaded(manifest).map(Overloaded::counts).unwrap_or_default();
         grid.add_row(settings(manifest, point.point).into_iter().chain(results(point)).chain([overloaded]));
     }
     grid.with_numbers_in(manifest.axes.len()..=manifest.axes.len() + headings.len()).without_empty_columns()
@@ -194,10 +194,7 @@ fn grid_of_metric(manifest: &Manifest, index: usize, points: &[PointSummary], ve
             }
             footnotes.add(&place_of(manifest, point.point), distribution.remark());
         }
-        row[8] = scope
-            .and_then(|scope| Unanswered::of_point_in(scope, manifest, point))
-            .map(Unanswered::percentage)
-            .unwrap_or_default();
+        row[8] = scope.and_then(|scope| point.unanswered(scope, manifest)).map(Unanswered::percentage).unwrap_or_default();
         row
     });
     grid.add_footnotes(footnotes.lines());

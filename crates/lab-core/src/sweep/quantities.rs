@@ -3,10 +3,9 @@
 
 use super::grid::parse_number;
 use super::{Axis, Manifest};
-use crate::arithmetic::{Dimension, Quantity, Rational};
-use crate::methods::*;
-use crate::report::grid::finite_cell;
-use crate::units::{float_to_rational, parse_any_quantity};
+use quorate_run::report::grid::finite_cell;
+use quorate_scenario::arithmetic::{Dimension, Quantity, Rational};
+use quorate_scenario::units::{float_to_rational, parse_any_quantity};
 use serde_json::{Value, json};
 
 /// The values of a varied key as numbers. The key's own column holds them as text.

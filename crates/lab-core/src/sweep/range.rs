@@ -3,11 +3,10 @@
 
 use super::grid::parse_number;
 use super::quantities::parse_quantity;
-use crate::arithmetic::{Dimension, Quantity, Rational};
-use crate::methods::*;
-use crate::text::schema::needs_percent_sign;
-use crate::units::quoted;
 use quorate_engine::collections::CompactSort;
+use quorate_scenario::arithmetic::{Dimension, Quantity, Rational};
+use quorate_scenario::text::schema::needs_percent_sign;
+use quorate_scenario::units::quoted;
 
 const VALUES_MAX: u32 = 10_000;
 const SYNTAX: &str = "write a range as in '0..0.4 step 0.1' or '1ms..1s log 7'";

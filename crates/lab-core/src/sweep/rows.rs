@@ -3,10 +3,10 @@
 //! are added, but changes if any row is altered, moved or missing.
 
 use super::{Cells, Manifest};
-use crate::expect::VerdictStatus;
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::{Hasher64, mix};
 use quorate_engine::wire::Wire;
+use quorate_scenario::expect::VerdictStatus;
 
 /// A block of consecutive rows. The row number determines a row's grid point and seed.
 #[derive(Clone, PartialEq, Debug)]
@@ -143,7 +143,7 @@ pub(super) fn combine_hashes(words: impl Iterator<Item = u64>) -> Digest {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::Unit;
+    use quorate_scenario::metrics::Unit;
 
     fn manifest() -> Manifest {
         Manifest::example(&["nodes=3,5", "network.loss=0,0.1,0.2"], 11, 100, &[Unit::Count, Unit::Count])

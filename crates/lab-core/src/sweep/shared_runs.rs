@@ -1,12 +1,11 @@
 //! Lets points with equal plans share their runs. A case has such points if a varied option belongs to another case's protocol.
 
 use super::Manifest;
-use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::RunFailure;
-use crate::text::cases::CASE;
 use quorate_engine::collections::ChunkMap;
+use quorate_run::measure::RunRow;
+use quorate_run::run::RunFailure;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::cases::CASE;
 use std::sync::{Arc, OnceLock};
 
 /// Bounds the memory. Further points run on their own.

@@ -2,8 +2,8 @@
 //! so a run has a *shape*, which is its notes with all numbers 0, and those numbers.
 
 use super::evidence::{format_repetitions, parse_list, parse_repetitions};
-use crate::measure::RunNotes;
 use quorate_engine::collections::ChunkMap;
+use quorate_run::measure::RunNotes;
 use serde_json::{Value, json};
 use std::mem::take;
 
@@ -103,7 +103,7 @@ fn count_numbers(shape: &mut RunNotes) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::omissions::{Omission, Share, ShareKind};
+    use quorate_scenario::omissions::{Omission, Share, ShareKind};
 
     fn notes(count: u64) -> RunNotes {
         let idle = |total| Omission::Share(Share { kind: ShareKind::IdleTraffic, count, total });

@@ -1,7 +1,7 @@
 //! Turns the stored rows of a sweep back into runs, for whatever judges or measures them.
 
 use super::{Cells, Evidence, Manifest, Rows};
-use crate::measure::{RunNotes, RunRow};
+use quorate_run::measure::{RunNotes, RunRow};
 use std::io;
 use std::sync::Arc;
 

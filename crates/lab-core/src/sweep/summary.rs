@@ -3,11 +3,10 @@
 
 use super::column_totals::{ColumnTotals, Ranks};
 use super::{Cells, Manifest, Rows};
-use crate::expect::VerdictStatus;
-use crate::methods::*;
-use crate::run::{Overloaded, Unanswered};
-use crate::statistics::{Interval, LatencyScope, Quantile};
 use quorate_engine::collections::ChunkMap;
+use quorate_run::run::{Overloaded, Unanswered};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::statistics::{Interval, LatencyScope, Quantile};
 
 const QUANTILES: [Quantile; 3] = [Quantile::P50, Quantile::P90, Quantile::P99];
 pub(super) const LEVEL: f64 = 0.95;
@@ -133,36 +132,31 @@ impl PointSummary {
     }
 }
 
-#[easy_ext::ext(UnansweredSweepExt)]
-impl Unanswered {
-    /// Pools the operations of one point of a sweep. Returns `None` if the share is small.
-    pub(crate) fn of_point_in(scope: LatencyScope, manifest: &Manifest, point: &PointSummary) -> Option<Unanswered> {
-        let summary = |name: &str| point.metrics[manifest.columns.iter().position(|column| column.name == name)?].as_ref();
-        Unanswered::in_scope(scope, |name| summary(name).map_or(0.0, |summary| summary.mean * summary.values as f64))
-    }
-}
-
-#[easy_ext::ext(OverloadedSweepExt)]
-impl Overloaded {
-    /// The index of [`Overloaded::METRIC`] among the columns of a sweep. The sweeps of earlier releases lack it.
-    pub(crate) fn column(manifest: &Manifest) -> Option<usize> {
-        manifest.columns.iter().position(|column| column.name == Overloaded::METRIC)
+impl PointSummary {
+    /// Pools the operations of the point. Returns `None` if the share is small.
+    pub(crate) fn unanswered(&self, scope: LatencyScope, manifest: &Manifest) -> Option<Unanswered> {
+        let total = |summary: &MetricSummary| summary.mean * summary.values as f64;
+        Unanswered::in_scope(scope, |name| self.metric_named(name, manifest).map_or(0.0, total))
     }
 
-    /// Returns `None` unless the point of the sweep is overloaded as a whole.
-    pub(crate) fn of_point(manifest: &Manifest, point: &PointSummary) -> Option<Overloaded> {
-        let summary = point.metrics[Overloaded::column(manifest)?].as_ref()?;
+    /// Returns `None` unless the point is overloaded as a whole. The sweeps of earlier releases lack that metric.
+    pub(crate) fn overloaded(&self, manifest: &Manifest) -> Option<Overloaded> {
+        let summary = self.metric_named(Overloaded::METRIC, manifest)?;
         Overloaded::from_mean(summary.mean, summary.values).filter(|overloaded| overloaded.is_typical())
+    }
+
+    fn metric_named(&self, name: &str, manifest: &Manifest) -> Option<&MetricSummary> {
+        self.metrics[manifest.columns.iter().position(|column| column.name == name)?].as_ref()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::Unit;
-    use crate::statistics::{Summary, Support, quantile_interval, sorted, standard_error};
     use quorate_engine::outcome::Digest;
     use quorate_engine::random::mix;
+    use quorate_scenario::metrics::Unit;
+    use quorate_scenario::statistics::{Summary, Support, quantile_interval, sorted, standard_error};
 
     /// Summarises the second of two points in blocks of 1,000 rows, and returns the number of passes.
     fn summarise(values: &[Option<f64>]) -> (PointSummary, u32) {

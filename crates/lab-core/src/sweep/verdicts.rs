@@ -2,14 +2,14 @@
 
 use super::quantities::{CsvQuantities, quantities_json};
 use super::{Finding, Manifest, PointVerdict};
-use crate::escape::one_line;
-use crate::expect::{NotApplied, VerdictStatus};
-use crate::measure::{Estimate, MARK};
-use crate::numbers::count_with_noun;
-use crate::report::grid::{Grid, csv_line, finite_cell};
-use crate::report::json::{interval_json, number_json, pooled_latencies_json};
-use crate::report::text::window::{describe_pooled, omission};
 use quorate_engine::collections::ChunkMap;
+use quorate_run::measure::{Estimate, MARK};
+use quorate_run::report::grid::{Grid, csv_line, finite_cell};
+use quorate_run::report::json::{interval_json, number_json, pooled_latencies_json};
+use quorate_run::report::text::window::{describe_pooled, omission};
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::{NotApplied, VerdictStatus};
+use quorate_scenario::numbers::count_with_noun;
 use serde_json::{Value, json};
 
 /// The text lists at most this many points. If there are more, it omits those that held without overload.

@@ -2,8 +2,8 @@
 //! measured value of that cell.
 
 use super::{Cell, TableReport};
-use crate::metrics::Unit;
-use crate::numbers::{format_number, format_value};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{format_number, format_value};
 
 /// A parsed answer: literal text and references to cells.
 #[derive(Clone, Debug)]

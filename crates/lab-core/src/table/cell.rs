@@ -5,9 +5,9 @@ use super::counted::{CountedMessages, MeasuredPart};
 use super::plan::PlannedCell;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Job, MUSEUM_COLUMNS, TablePlan};
-use crate::expect::VerdictStatus;
-use crate::run::RunFailure;
-use crate::units::quoted;
+use quorate_run::run::RunFailure;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::units::quoted;
 
 /// The runs of one cell.
 #[doc(hidden)]

@@ -3,9 +3,9 @@
 //! lazily, because a definition may use an option that the protocols of some cells lack.
 
 use super::Table;
-use crate::arithmetic::{self, ExpressionError, NameResolver, Quantity, Token};
-use crate::expect::Scope;
-use crate::suggest::did_you_mean;
+use quorate_scenario::arithmetic::{self, ExpressionError, NameResolver, Quantity, Token};
+use quorate_scenario::expect::Scope;
+use quorate_scenario::suggest::did_you_mean;
 
 /// Evaluates a closed form in the scope of one cell. Stops at the first error.
 pub(super) fn evaluate(text: &str, table: &Table, scope: &Scope<'_>) -> Result<Quantity, ExpressionError> {

@@ -1,14 +1,13 @@
 //! Tells a diagram which part of a run a cell has measured.
 
-use crate::expect::{MessageFilter, MetricRef, MetricSource};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::numbers::{count_with_noun, format_count, format_value};
-use crate::plan::Plan;
-use crate::run::{RunFailure, answered_operations, simulate};
 use crate::why::bill::BillSubject;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::{OpId, Time};
+use quorate_run::run::{RunFailure, answered_operations, simulate};
+use quorate_scenario::expect::{MessageFilter, MetricRef, MetricSource};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_value};
+use quorate_scenario::plan::Plan;
 
 pub enum MeasuredPart {
     Messages(CountedMessages),

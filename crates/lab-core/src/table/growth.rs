@@ -2,8 +2,8 @@
 //! order of growth, such as O(n log n).
 
 use super::{Cell, CellVerdict};
-use crate::metrics::Unit;
-use crate::statistics::{Interval, fit_exponent};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::statistics::{Interval, fit_exponent};
 
 /// The name of the extra column that holds a row's fitted exponent.
 pub(crate) const EXPONENT_COLUMN: &str = "exponent";

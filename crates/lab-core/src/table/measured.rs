@@ -2,8 +2,8 @@
 
 use super::print::CellText;
 use super::{Cell, CellVerdict, LabelledReport, RowReport, TablePlan, TableReport};
-use crate::measure::{Estimate, MARK};
-use crate::report::grid::Footnotes;
+use quorate_run::measure::{Estimate, MARK};
+use quorate_run::report::grid::Footnotes;
 use std::ops::Deref;
 
 #[derive(Clone, Debug)]

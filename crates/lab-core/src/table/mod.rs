@@ -13,11 +13,11 @@ mod basis;
 mod cell;
 mod closed_form;
 mod comparison;
-pub(crate) mod counted;
+pub mod counted;
 mod growth;
-pub(crate) mod measured;
+pub mod measured;
 mod museum;
-pub(crate) mod parse;
+pub mod parse;
 mod plan;
 mod print;
 mod quick;
@@ -45,11 +45,11 @@ pub use scenarios::{TableScenario, TableScenarios};
 pub use searches::TableSearch;
 pub(crate) use searches::{RANK_ROW, RowSearch};
 
-use crate::arithmetic::Quantity;
 use crate::search::Method;
 use crate::table::parse::UnparsedValue;
-use crate::text::{Errors, Override, Source};
 use quorate_engine::collections::ChunkSet;
+use quorate_scenario::arithmetic::Quantity;
+use quorate_scenario::text::{Errors, Override, Source};
 
 /// A parsed table file. Its expressions stay unparsed until the scenarios of the cells are known.
 #[derive(Clone, Debug)]

@@ -5,13 +5,13 @@ use super::plan::{Job, TablePlan};
 use super::report::{Cell, RowReport, TableReport, provenance_cell};
 use super::scenarios::{CellRuns, TableScenario};
 use super::{Bug, RunSettings, Table};
-use crate::expect::VerdictStatus;
 use crate::explore::{ExploreRequest, Explored, explore};
-use crate::measure::RunRow;
-use crate::metrics::Unit;
-use crate::run::{RunFailure, Verify, run_seed};
 use crate::shrink::shrink;
-use crate::text::Override;
+use quorate_run::measure::RunRow;
+use quorate_run::run::{RunFailure, Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::text::Override;
 
 /// The columns of a museum, as `(JSON name, heading)`.
 pub(crate) const COLUMNS: [(&str, &str); 5] = [

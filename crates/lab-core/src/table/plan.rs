@@ -4,18 +4,16 @@
 use super::museum::BugRuns;
 use super::scenarios::{CellRuns, SkipReason};
 use super::{Table, TableScenario, TableScenarios, Tolerance, closed_form};
-use crate::arithmetic::Quantity;
-use crate::expect::Statistic;
-use crate::expect::checks::SHARED;
-use crate::measure::Measure;
-use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::{Plan, PlanScope};
-use crate::run::{Overloaded, RunFailure, SeedResult, run_seed_row};
-use crate::scenario::{copy_for_cell, with_defaults};
-use crate::text::{Errors, Problem, Source};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::run::DIGESTS_MATCH_STATES;
+use quorate_run::measure::{Measure, RunRow};
+use quorate_run::run::{Overloaded, RunFailure, SeedResult, run_seed_row};
+use quorate_scenario::arithmetic::Quantity;
+use quorate_scenario::expect::Statistic;
+use quorate_scenario::expect::checks::SHARED;
+use quorate_scenario::plan::{Plan, PlanScope};
+use quorate_scenario::scenario::{copy_for_cell, with_defaults};
+use quorate_scenario::text::{Errors, Problem, Source};
 
 /// A table whose cells were all parsed successfully.
 #[derive(Debug)]
@@ -221,7 +219,7 @@ impl TablePlan {
     /// Runs one job and keeps only the metrics that the cells use.
     ///
     /// # Errors
-    /// Like [`crate::run::run_seed`].
+    /// Like [`quorate_run::run::run_seed`].
     pub fn run(&self, job: Job) -> Result<SeedResult, RunFailure> {
         self.run_row(job).map(RunRow::into_released)
     }

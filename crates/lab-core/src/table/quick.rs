@@ -1,7 +1,7 @@
 //! Reduces a table for `--quick`: fewer seeds, and without its most expensive columns and rows.
 
 use super::Table;
-use crate::numbers::count_with_noun;
+use quorate_scenario::numbers::count_with_noun;
 
 /// The seed limit under `--quick` if the table file sets none.
 pub(crate) const QUICK_SEEDS_DEFAULT: u32 = 20;

@@ -6,18 +6,16 @@ use super::museum;
 use super::plan::{Margin, MeasuredCell, PlannedCell, PlannedScenario, TablePlan};
 use super::scenarios::SkipReason;
 use super::{ClaimedValue, ComparisonReport, EXPONENT_COLUMN, GrowthFit, SourceKind};
-use crate::expect::{Rigour, VerdictStatus, in_unit, unit_of};
-use crate::measure::RunRow;
-use crate::measure::{Estimate, Released, Statistics};
-use crate::methods::*;
-use crate::metrics;
-use crate::metrics::Unit;
-use crate::numbers::format_count;
-use crate::reading::Reading;
-use crate::run::run_set::{NO_IO, RunSet};
-use crate::run::{CheckSummary, Overloaded, SeedResult, digest_of_runs, summarise_checks};
-use crate::statistics::{Interval, MeanMethod, Support, error_bar};
 use quorate_engine::outcome::Digest;
+use quorate_run::measure::{Estimate, Released, RunRow, Statistics};
+use quorate_run::run::run_set::{NO_IO, RunSet};
+use quorate_run::run::{CheckSummary, Overloaded, SeedResult, digest_of_runs, summarise_checks};
+use quorate_scenario::expect::{Rigour, VerdictStatus, in_unit, unit_of};
+use quorate_scenario::metrics;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::format_count;
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::{Interval, MeanMethod, Support, error_bar};
 
 /// With fewer seeds than the table asks for, a difference within the interval of this level may be chance.
 const NOISE_LEVEL: f64 = 0.999;

@@ -3,12 +3,11 @@
 
 use super::museum::BugRuns;
 use super::{RunSettings, ScenarioChange, Table};
-use crate::methods::*;
-use crate::suggest::did_you_mean;
 use crate::table::parse::UnparsedValue;
-use crate::text::short_keys::stands_for;
-use crate::text::{Errors, Origin, Override, Problem};
 use quorate_harness::registry::Registry;
+use quorate_scenario::suggest::did_you_mean;
+use quorate_scenario::text::short_keys::stands_for;
+use quorate_scenario::text::{Errors, Origin, Override, Problem};
 
 /// A table with the scenarios that its cells need.
 #[derive(Debug)]

@@ -4,11 +4,11 @@
 use super::TableScenario;
 use super::plan::{PlannedCell, TablePlan};
 use super::report::{Cell, RowReport, TableReport};
-use crate::expect::VerdictStatus;
-use crate::measure::Estimate;
-use crate::metrics::Unit;
 use crate::search::{Budget, Goal, Method, Tuning, TuningQuestion};
-use crate::statistics::{Interval, Moments, Support};
+use quorate_run::measure::Estimate;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::statistics::{Interval, Moments, Support};
 
 /// The name of the row that ranks the methods.
 pub(crate) const RANK_ROW: &str = "mean rank";

@@ -1,19 +1,19 @@
 //! Determines which faults cause a failure. Removes each fault in turn and reruns the scenario, both with the failing seed and
 //! with other seeds. [`Inevitability`] determines when the failure became certain.
 
-pub(crate) mod bill;
+pub mod bill;
 mod when;
 mod when_report;
 
 pub use when::Inevitability;
 
-use crate::plan::{FaultEntry, Plan};
-use crate::report::fault_text::describe_fault;
-use crate::run::RunFailure;
-use crate::schedule::{ScheduleScope, rebuild, write_out};
 use crate::shrink::{Failure, Recurrence};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::{Nanos, Time};
+use quorate_run::report::fault_text::describe_fault;
+use quorate_run::run::RunFailure;
+use quorate_run::schedule::{ScheduleScope, rebuild, write_out};
+use quorate_scenario::plan::{FaultEntry, Plan};
 use serde_json::{Value, json};
 
 /// A leave-one-out experiment: one scenario with all faults and one without each fault, each run with every seed.

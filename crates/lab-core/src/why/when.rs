@@ -1,14 +1,13 @@
 //! Finds out when a failure became inevitable. Branches the failing run at many moments, each time with several seeds, and counts
 //! the branches that still fail. After an even grid of moments, bisection locates the steepest rises of that share.
 
-use crate::methods::*;
-use crate::plan::{Plan, branch_off};
-use crate::run::{RunFailure, simulate};
 use crate::shrink::{Failure, Recurrence};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Branch;
 use quorate_engine::time::{Nanos, Time};
+use quorate_run::run::{RunFailure, simulate};
+use quorate_scenario::plan::{Plan, branch_off};
 
 const GRID_INTERVALS: u64 = 8;
 

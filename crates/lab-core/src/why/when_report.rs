@@ -1,14 +1,14 @@
 //! Reports the result of `quorate why --when`, as text and as JSON.
 
 use super::when::{Inevitability, Interval};
-use crate::numbers::{count_with_noun, format_count};
-use crate::report::fault_text::describe_planned;
-use crate::report::text::layout::paragraph;
-use crate::report::text::paragraph_with_label;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::time::Time;
+use quorate_run::report::fault_text::describe_planned;
+use quorate_run::report::text::layout::paragraph;
+use quorate_run::report::text::paragraph_with_label;
+use quorate_scenario::numbers::{count_with_noun, format_count};
 use serde_json::{Value, json};
 
 const BAR_CHARS: u64 = 40;

@@ -3,8 +3,9 @@
 use super::{FINAL_READS, NOTHING_LOST, Run, UNIQUE};
 use crate::envelope::excerpt;
 use quorate_check::checks::Judgement;
+use quorate_check::compat::evidence::rename_process;
 use quorate_check::history::Operation;
-use quorate_check::internal::{observes_unwritten_zero, rename_process};
+use quorate_check::linearizable::refute::observes_unwritten_zero;
 use quorate_engine::OpId;
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkMap, ChunkSet};

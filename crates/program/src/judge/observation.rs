@@ -2,8 +2,12 @@
 
 use super::Run;
 use crate::events::NodeFact;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::ConvergenceOutcome;
-use quorate_engine::internal::{EventValues, HasAdditions, HeadlineWaits, Omission, OutsideView};
+use quorate_engine::convergence::arrivals::HeadlineWaits;
+use quorate_engine::events::EventValues;
+use quorate_engine::headlines::OutsideView;
+use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{Nanos, NodeId, Time};
 

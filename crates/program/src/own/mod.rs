@@ -1,10 +1,10 @@
 //! What a scenario states itself instead of taking it from a built-in workload: operations, checks, and the state that must converge.
 
-pub(crate) mod checker;
-pub(crate) mod checks;
+pub mod checker;
+pub mod checks;
 mod convergence;
-pub(crate) mod expression;
-pub(crate) mod history;
+pub mod expression;
+pub mod history;
 mod operations;
 mod propagation;
 

@@ -5,8 +5,8 @@ use crate::options::{FIELDS, invalid};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::random::{Purpose, RandomStreams, StreamKey};
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
+use quorate_harness::body_template::{Source, Template};
 use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, PROBE, WORKLOAD};
-use quorate_harness::internal::{Source, Template};
 use quorate_harness::options::{OptionError, OptionValue};
 use quorate_harness::registry::Job;
 use serde_json::Value;
@@ -99,7 +99,7 @@ fn kind_of(body: &Value) -> &str {
 impl Operations {
     pub(crate) fn of_job(job: &Job<'_>) -> Result<Operations, OptionError> {
         let workload = job.options.choice(WORKLOAD);
-        let listed = quorate_harness::internal::request_bodies(job.options).to_vec();
+        let listed = quorate_harness::compat::values::request_bodies(job.options).to_vec();
         let listed_elements = listed.iter().filter_map(|body| body["message"].as_u64().or(body["element"].as_u64())).collect();
         let mut operations = Operations { workload, declared: Vec::new(), listed, listed_elements, probes: Vec::new() };
         if job.options.flag(PROBE) {

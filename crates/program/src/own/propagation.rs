@@ -3,7 +3,9 @@
 use super::Sample;
 use crate::events::NodeFact;
 use crate::judge::Run;
-use quorate_engine::internal::{EventValues, HasAdditions, Headlines};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::events::EventValues;
+use quorate_engine::headlines::Headlines;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::{NodeId, Time};
 

@@ -11,7 +11,7 @@ use quorate_engine::{NodeId, PropertyViolation, Time, Violation};
 use quorate_harness::hosted::intern;
 use quorate_harness::judge::Finding;
 use quorate_harness::registry::Report;
-use quorate_host::internal::SCENARIO_FOLDER;
+use quorate_host::hosting::SCENARIO_FOLDER;
 use serde_json::Value;
 use std::path::{Path, absolute};
 

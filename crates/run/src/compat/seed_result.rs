@@ -3,14 +3,13 @@
 use crate::measure::RunRow;
 use crate::run::SeedResult;
 
-#[easy_ext::ext(SeedResultCompatExt)]
-pub impl SeedResult {
-    fn into_row(self) -> RunRow {
+impl SeedResult {
+    pub fn into_row(self) -> RunRow {
         let SeedResult { seed, digest, verdict, checks, metrics, slices, latencies, notes } = self;
         RunRow { seed, digest, verdict, checks, findings: Vec::new(), metrics, slices, latencies, notes }
     }
 
-    fn to_rows(results: &[SeedResult]) -> Vec<RunRow> {
+    pub fn to_rows(results: &[SeedResult]) -> Vec<RunRow> {
         results.iter().cloned().map(SeedResult::into_row).collect()
     }
 }

@@ -1,12 +1,11 @@
 //! [`MultiRunReport`] and [`CheckSummary`] have only public fields, and no member with room for a private one.
 //! Their released methods must print them from those fields alone. No verdict depends on this file.
 
-use crate::methods::*;
 use crate::run::{CheckSummary, MultiRunReport, OperationLatencies};
-use crate::statistics::{Summary, Support};
 use quorate_check::Verdict;
-use quorate_harness::internal::finding_behind;
+use quorate_harness::compat::verdict_text::finding_behind;
 use quorate_harness::judge::{Finding, Status};
+use quorate_scenario::statistics::{Summary, Support};
 
 impl MultiRunReport<'_> {
     /// Like [`MultiRunReport::operations`], for the operations that were requested in the measurement window.

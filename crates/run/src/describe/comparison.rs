@@ -2,8 +2,8 @@
 
 use super::starter::{load, try_out};
 use super::template::{Base, Template};
-use crate::resolved::layout::{format_inline, format_text};
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
+use quorate_scenario::resolved::layout::{format_inline, format_text};
 use serde_json::Value;
 
 /// The copy is called `template.name`. `examples` are the original's scenarios. `None` if no trial run holds.

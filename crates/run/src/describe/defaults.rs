@@ -1,13 +1,14 @@
 //! Describes the defaults of keys and options in both schemas.
 
-use crate::resolved::layout::format_inline;
-use crate::resolved::option_json;
-use crate::text::schema::Key;
-use crate::text::schema::improved::improved_default;
-use quorate_engine::internal::group_in_order;
-use quorate_harness::internal::{Schema, find_entry};
+use quorate_engine::groups::group_in_order;
+use quorate_harness::entry::find_entry;
 use quorate_harness::options::OptionRules;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
+use quorate_scenario::resolved::layout::format_inline;
+use quorate_scenario::resolved::option_json;
+use quorate_scenario::text::schema::Key;
+use quorate_scenario::text::schema::improved::improved_default;
 
 /// A sentence that follows the key's help, with a leading space. Empty if the key has one default.
 pub fn key_schema_note(key: &Key) -> String {

@@ -2,13 +2,12 @@
 //! shown.
 
 use super::child_keys;
-use crate::methods::*;
-use crate::resolved::layout;
-use crate::scenario::parse_with;
-use crate::text::schema::types::{Type, ValueType};
-use crate::text::schema::{FAULT, Key, ValueShape};
-use crate::text::{Files, Source};
 use quorate_harness::registry::Registry;
+use quorate_scenario::resolved::layout;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::schema::types::{Type, ValueType};
+use quorate_scenario::text::schema::{FAULT, Key, ValueShape};
+use quorate_scenario::text::{Files, Source};
 
 /// The size of the cluster in the scenario that validates the examples.
 const NODE_COUNT: u32 = 20;
@@ -135,9 +134,9 @@ fn example_of_type(value_type: Type) -> Option<String> {
 mod tests {
     use super::*;
     use crate::describe::{Topic, TopicKind};
-    use crate::text::schema::LATENCY;
     use quorate_engine::fault::FAULTS;
     use quorate_protocols::registry::builtin;
+    use quorate_scenario::text::schema::LATENCY;
 
     #[test]
     fn every_fault_nemesis_distribution_and_topology_has_a_valid_example() {

@@ -1,6 +1,6 @@
 //! Explains the names of types that occur in help texts, such as `SET` in `{ from = SET, to = SET }`.
 
-use crate::text::schema::types::{self, Type};
+use quorate_scenario::text::schema::types::{self, Type};
 
 /// Returns `(name, explanation)` for each type mentioned in `takes`, omitting self-explanatory types.
 pub fn explain_types(takes: &str) -> Vec<(&'static str, &'static str)> {

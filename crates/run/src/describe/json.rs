@@ -5,13 +5,14 @@ use super::example::{fault_example, latency_example, nemesis_example, topology_e
 use super::keys;
 use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
-use crate::metrics::headlines::{is_headline, twin_of};
-use crate::text::schema::Key;
-use crate::text::schema::improved::improved_default;
 use quorate_check::checks::CHECKS;
-use quorate_harness::internal::{Entry, Schema, registered_entry};
+use quorate_harness::entry::{Entry, registered_entry};
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, FieldKind, OptionRules};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Registry, Variant};
+use quorate_scenario::metrics::headlines::{is_headline, twin_of};
+use quorate_scenario::text::schema::Key;
+use quorate_scenario::text::schema::improved::improved_default;
 use serde_json::{Value, json};
 
 /// Present only where it differs from `default`.

@@ -6,14 +6,13 @@ use super::keys::table_identity;
 use super::option::option_default;
 use super::shared_schemas::share_repeated;
 use super::{child_keys, meaning_and_default, option_takes};
-use crate::methods::*;
-use crate::text::CHOICE_KEY;
-use crate::text::schema::types::ValueType;
-use crate::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use quorate_engine::fault::FAULTS;
-use quorate_harness::internal::registered_entry;
+use quorate_harness::entry::registered_entry;
 use quorate_harness::options::{Field, OptionRules, OptionType, fields_of_table, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
+use quorate_scenario::text::CHOICE_KEY;
+use quorate_scenario::text::schema::types::ValueType;
+use quorate_scenario::text::schema::{COMPARISON, FAULT, Key, MUSEUM, SCENARIO, TABLE, ValueShape, WHEN};
 use serde_json::{Map, Value, json};
 
 /// Returns the JSON Schema of scenario files.
@@ -348,7 +347,7 @@ fn options_schema(fields: &[Field], rules: &OptionRules, description: &str) -> V
 /// Returns the schema of a protocol option: a single value, or an `any` list from which each seed draws a value.
 fn option_schema(field: &Field, rules: &OptionRules) -> Value {
     let note = option_schema_note(rules, field.name);
-    let default = crate::resolved::option_json(&field.default_value());
+    let default = quorate_scenario::resolved::option_json(&field.default_value());
     let mut schema = json!({
         "description": format!("{} Takes {}. Default: {}.{note}", field.doc, option_takes(field), option_default(field)),
         "default": default,
@@ -387,7 +386,7 @@ fn option_schema(field: &Field, rules: &OptionRules) -> Value {
 mod tests {
     use super::*;
     use crate::describe::{Topic, TopicKind};
-    use crate::units;
+    use quorate_scenario::units;
 
     #[test]
     fn every_key_has_a_schema_of_its_values() {

@@ -1,7 +1,7 @@
 //! Flattens the scenario schema into a list of dotted paths such as `faults.partition.groups`.
 
 use super::{child_keys, meaning_and_default};
-use crate::text::schema::{Key, SCENARIO};
+use quorate_scenario::text::schema::{Key, SCENARIO};
 
 /// A scenario key and its location in the schema.
 #[derive(Clone, Debug)]

@@ -3,18 +3,18 @@
 use super::defaults::group_by_default;
 use super::keys::keys;
 use super::topic::{CheckMeaning, Topic};
-use crate::expect::checks::SHARED;
-use crate::metrics::headlines::HEADLINES;
-use crate::metrics::{COMMON, leader_metrics};
-use crate::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
 use quorate_check::checks::CHECKS;
 use quorate_check::history::model::MODELS;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
-use quorate_harness::internal::registered_entry;
+use quorate_harness::entry::registered_entry;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{MetricInfo, Protocol, Registry};
+use quorate_scenario::expect::checks::SHARED;
+use quorate_scenario::metrics::headlines::HEADLINES;
+use quorate_scenario::metrics::{COMMON, leader_metrics};
+use quorate_scenario::text::schema::{FAULT, Key, LATENCY, NEMESIS, TOPOLOGY};
 
 /// A category of topics. The variants are in the order in which `quorate list` prints them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,8 +17,6 @@ pub mod starter;
 mod template;
 mod topic;
 
-pub use crate::resolved::layout::{option_text, plan_to_toml};
-pub use crate::text::schema::help::{child_keys, meaning_and_default, option_takes};
 pub use example::{fault_example, latency_example, nemesis_example, topology_example};
 #[doc(hidden)]
 pub use find::TopicIndex;
@@ -28,5 +26,7 @@ pub use json_schema::{json_schema, table_schema};
 pub use keys::{KeyEntry, keys};
 pub use kind::TopicKind;
 pub use option::{option_default, option_needs};
+pub use quorate_scenario::resolved::layout::{option_text, plan_to_toml};
+pub use quorate_scenario::text::schema::help::{child_keys, meaning_and_default, option_takes};
 pub use template::{Template, template, template_from};
 pub use topic::{CheckMeaning, Topic};

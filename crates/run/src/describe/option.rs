@@ -1,11 +1,11 @@
 //! Describes the accepted values and the default of a protocol option, in the same notation as for scenario keys.
 
-use crate::resolved::layout::format_inline;
-use crate::resolved::option_json;
-use quorate_engine::internal::group_in_order;
-use quorate_harness::internal::find_entry;
+use quorate_engine::groups::group_in_order;
+use quorate_harness::entry::find_entry;
 use quorate_harness::options::Field;
 use quorate_harness::registry::Registry;
+use quorate_scenario::resolved::layout::format_inline;
+use quorate_scenario::resolved::option_json;
 
 /// What an option of these protocols needs in order to have an effect, as a sentence. `None` if it always applies.
 pub fn option_needs(registry: &Registry, field: &Field, protocols: &[&str]) -> Option<String> {

@@ -2,22 +2,24 @@
 //! that have the same operations. Trial runs select its base and its bounds, so that it passes.
 
 use super::template::{Base, EVENTS_MAX, SEEDS_TRIED, Template, template_from, write_comment};
-use crate::expect::VerdictStatus;
-use crate::metrics::headlines::{
-    self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_MAX,
-};
-use crate::plan::Plan;
-use crate::resolved::layout::{format_inline, format_pair, format_tables, format_text};
-use crate::resolved::option_json;
 use crate::run::headlines::HeadlineRun;
 use crate::run::{ReportDetail, Verify, run_seed_with_detail};
-use crate::scenario::{parse_with, warnings};
-use crate::text::{Errors, Files, Source};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::NamedStep;
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::time::{SECOND, format_duration};
-use quorate_harness::internal::{Schema, registered_entry, tunings};
+use quorate_harness::entry::registered_entry;
+use quorate_harness::options::schemas::Schema;
+use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{Field, Tuning, table_keys};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::headlines::{
+    self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_MAX,
+};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::resolved::layout::{format_inline, format_pair, format_tables, format_text};
+use quorate_scenario::resolved::option_json;
+use quorate_scenario::scenario::{parse_with, warnings};
+use quorate_scenario::text::{Errors, Files, Source};
 use serde_json::Value;
 
 const LINES_MAX: usize = 40;

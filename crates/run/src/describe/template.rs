@@ -3,18 +3,19 @@
 //! that the generated scenario passes.
 
 use super::option_takes;
-use crate::expect::VerdictStatus;
-use crate::plan::Plan;
-use crate::resolved::layout::{format_inline, format_pair, format_scenario, format_tables, format_text};
-use crate::resolved::option_json;
 use crate::run::{Verify, run_seed};
-use crate::scenario::{parse_with, warnings};
-use crate::text::{Errors, Files, Source, scenario_as_written};
 use quorate_figure::wrap;
-use quorate_harness::internal::{Schema, registered_entry};
+use quorate_harness::entry::registered_entry;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, FieldKind, OptionRules, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_harness::run::CONVERGES;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::resolved::layout::{format_inline, format_pair, format_scenario, format_tables, format_text};
+use quorate_scenario::resolved::option_json;
+use quorate_scenario::scenario::{parse_with, warnings};
+use quorate_scenario::text::{Errors, Files, Source, scenario_as_written};
 use serde_json::{Map, Value};
 use std::fmt::Write as _;
 

@@ -4,13 +4,13 @@
 use super::keys::KeyEntry;
 use super::kind::TopicKind;
 use super::meaning_and_default;
-use crate::text::schema::Key;
 use quorate_check::checks;
 use quorate_check::history::model::ModelInfo;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{MetricInfo, Protocol, Variant};
+use quorate_scenario::text::schema::Key;
 
 #[derive(Clone)]
 pub enum Topic {

@@ -1,8 +1,8 @@
 //! The table `faults`.
 
 use super::table::{EventTable, table};
+use quorate_engine::event_log::{EventLog, LogEntry};
 use quorate_engine::fault::{Fault, Partition};
-use quorate_engine::internal::{EventLog, LogEntry};
 use quorate_engine::trace::TraceEventKind;
 use quorate_engine::{NodeId, NodeSet};
 use serde_json::Value;

@@ -1,9 +1,9 @@
 //! Spreads the contents of messages and facts over typed columns.
 
 use super::table::{Cell, Column, ColumnType, EventTable};
-use crate::escape;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::Datum;
+use quorate_engine::event_log::Datum;
+use quorate_scenario::escape;
 use serde_json::{Value, json};
 
 /// A message whose keys are data could otherwise make a column for each row.

@@ -3,9 +3,10 @@
 use super::fields::add_fields;
 use super::table::{EventTable, table};
 use quorate_engine::Time;
-use quorate_engine::internal::{Ancestry, Datum, EventLog, LogEntry, MessageBody, RetryCause, SentMessage, role_of};
+use quorate_engine::event_log::{Ancestry, Datum, EventLog, LogEntry, MessageBody, SentMessage};
 use quorate_engine::ledger::{CLIENT_KINDS, DropCause};
 use quorate_engine::outcome::Outcome;
+use quorate_engine::retries::{RetryCause, role_of};
 
 #[derive(Clone, Copy)]
 struct Row<'l> {

@@ -2,8 +2,8 @@
 
 use super::table::{EventTable, table};
 use crate::run::logged::LoggedRun;
+use quorate_engine::event_log::{EventLog, LogEntry};
 use quorate_engine::internal::delays_of;
-use quorate_engine::internal::{EventLog, LogEntry};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::workload::Access;
 

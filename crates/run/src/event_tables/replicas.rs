@@ -3,7 +3,7 @@
 use super::fields::add_fields;
 use super::table::{EventTable, table};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{EventLog, LogEntry};
+use quorate_engine::event_log::{EventLog, LogEntry};
 use quorate_engine::trace::TraceEventKind;
 use quorate_engine::{Leadership, NodeId};
 use std::collections::VecDeque;

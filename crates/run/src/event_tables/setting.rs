@@ -1,11 +1,11 @@
 //! The tables `run`, `nodes` and `window`, which describe the whole run.
 
 use super::table::{EventTable, table};
-use crate::plan::Plan;
 use crate::run::logged::LoggedRun;
 use quorate_engine::convergence::UpdateGuarantee;
-use quorate_engine::internal::EventLog;
+use quorate_engine::event_log::EventLog;
 use quorate_engine::{NodeId, Time};
+use quorate_scenario::plan::Plan;
 
 pub(super) fn run(log: &EventLog, run: &LoggedRun<'_>) -> EventTable {
     table! {

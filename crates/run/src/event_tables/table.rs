@@ -1,7 +1,7 @@
 //! A table with typed columns, and its CSV.
 
-use crate::escape;
 use quorate_engine::{NodeId, OpId, Time};
+use quorate_scenario::escape;
 use std::borrow::Cow;
 use std::fmt::{self, Display, Formatter, Write};
 

@@ -2,7 +2,7 @@
 
 use super::table::{EventTable, table};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::internal::{EventLog, LogEntry};
+use quorate_engine::event_log::{EventLog, LogEntry};
 use quorate_engine::trace::TraceEventKind;
 use quorate_engine::{NodeId, OpId, UpdateId};
 

@@ -1,8 +1,8 @@
 //! A *caveat* says that a run was not the experiment that its scenario describes, such as a crash that found no leader.
 
-use crate::metrics::Trait;
-use crate::metrics::headlines::{IDLE_BYTES, IDLE_MESSAGES};
-use crate::numbers::{count_with_noun, format_count};
+use quorate_scenario::metrics::Trait;
+use quorate_scenario::metrics::headlines::{IDLE_BYTES, IDLE_MESSAGES};
+use quorate_scenario::numbers::{count_with_noun, format_count};
 use serde_json::{Value, json};
 
 /// Follows a value that has a caveat, and begins the line that explains it.
@@ -96,7 +96,7 @@ impl CaveatKind {
     fn clause(self) -> &'static str {
         match self {
             CaveatKind::EndedEarly => "a violation ended the run early",
-            CaveatKind::CutShort => crate::expect::checks::CUT_SHORT,
+            CaveatKind::CutShort => quorate_scenario::expect::checks::CUT_SHORT,
             CaveatKind::SharedMemory => "handlers changed an object that all nodes share; give each node its own, in self",
             CaveatKind::FaultWithoutEffect => "a planned fault had no effect",
             CaveatKind::TriggerWithoutEffect => "a planned fault had no effect, because its trigger never fired",

@@ -4,9 +4,8 @@
 //! The file consists of blocks. Each starts with two words, the offset of the column's next block and the length of its own
 //! payload, so a column needs no index that would grow with its length.
 
-use crate::methods::*;
-use crate::statistics::{Latencies, Unserved};
 use quorate_engine::outcome::Digest;
+use quorate_scenario::statistics::{Latencies, Unserved};
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::io::{self, Read, Seek, SeekFrom, Write};

@@ -2,11 +2,10 @@
 
 use super::caveats::runs_among;
 use super::unanswered::{Unanswered, refused_percent};
-use crate::methods::*;
-use crate::omissions::{LIMITS, Limit, Omission, SHARES, Share, note_on};
-use crate::reading::Reading;
-use crate::statistics::LatencyScope;
 use quorate_engine::Nanos;
+use quorate_scenario::omissions::{LIMITS, Limit, Omission, SHARES, Share, note_on};
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::LatencyScope;
 
 /// A smaller share of unfinished waits is not reported. The end of a run usually cuts off a few.
 const UNFINISHED_SHARE_MIN: f64 = 0.05;

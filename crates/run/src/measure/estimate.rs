@@ -2,10 +2,10 @@
 
 use super::caveats::{Caveats, MARK};
 use super::coverage::Coverage;
-use crate::metrics::{Direction, Unit};
-use crate::numbers::{format_count, format_value, interval_json, number_json};
-use crate::reading::Reading;
-use crate::statistics::{Interval, MeanMethod, Support, error_bar};
+use quorate_scenario::metrics::{Direction, Unit};
+use quorate_scenario::numbers::{format_count, format_value, interval_json, number_json};
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::{Interval, MeanMethod, Support, error_bar};
 use serde_json::{Value, json};
 
 /// A statistic over some numbers.

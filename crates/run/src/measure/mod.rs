@@ -26,19 +26,18 @@ pub(crate) use sample::Shared;
 pub use stored::{Refusal, StoredNames};
 pub use unanswered::Unanswered;
 
-use crate::arithmetic::{Dimension, ExpressionError, Node, Quantity};
-use crate::expect::{
+use quorate_harness::registry::Protocol;
+use quorate_scenario::arithmetic::{Dimension, ExpressionError, Node, Quantity};
+use quorate_scenario::expect::{
     Aggregate, Claim, ClaimBuilder, Comparison, Expectation, Formula, MetricRef, MetricSource, NamedMeasure, Names, Place,
     RunResults, SIMULATED_TIME, Statistic, Subject, Term, VerdictStatus, dimension_of, in_unit, mentions_duration, unit_of,
 };
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::monitoring::check_inputs;
-use crate::omissions::Limit;
-use crate::plan::{Plan, PlanScope};
-use crate::reading::Reading;
-use crate::statistics::{LatencyScope, Support};
-use quorate_harness::registry::Protocol;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::monitoring::check_inputs;
+use quorate_scenario::omissions::Limit;
+use quorate_scenario::plan::{Plan, PlanScope};
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::{LatencyScope, Support};
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Measure {
@@ -302,13 +301,13 @@ impl Measure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::arithmetic::Parameters;
-    use crate::expect::{Rigour, Scope};
     use crate::run::run_set::RunSet;
-    use crate::statistics::Latencies;
     use quorate_check::Verdict;
     use quorate_harness::options::Values;
     use quorate_protocols::registry;
+    use quorate_scenario::arithmetic::Parameters;
+    use quorate_scenario::expect::{Rigour, Scope};
+    use quorate_scenario::statistics::Latencies;
 
     /// A fake run: `(messages sent, seconds to converge, verdict of the check "converges")`.
     struct Run(f64, Option<f64>, Verdict);

@@ -2,13 +2,13 @@
 
 use super::caveats::{CaveatKind, Concern, RunCaveat};
 use super::untested::Untested;
-use crate::expect::Censoring;
-use crate::metrics::headlines::{HEADLINES, is_headline};
-use crate::omissions::{self, Limit, Omission};
-use crate::plan::Plan;
-use crate::reading::Reading;
-use quorate_engine::internal::NamedStep;
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::StopCondition;
+use quorate_scenario::expect::Censoring;
+use quorate_scenario::metrics::headlines::{HEADLINES, is_headline};
+use quorate_scenario::omissions::{self, Limit, Omission};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::reading::Reading;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
@@ -159,13 +159,5 @@ impl RunNotes {
             notes.untested.push(Untested::from_json(stored)?);
         }
         Some(notes)
-    }
-}
-
-#[easy_ext::ext(PlanNotesExt)]
-pub impl Plan {
-    /// Whether every seed is meant to get random faults. A swarm draws some runs without any.
-    fn has_fixed_nemesis(&self) -> bool {
-        self.nemesis.as_ref().is_some_and(|nemesis| !nemesis.swarm)
     }
 }

@@ -2,8 +2,7 @@
 
 use super::columns::{ColumnStore, MetricColumn};
 use super::{Measure, RunRow, Sample, Shared, Statistics};
-use crate::expect::{Aggregate, Estimator, Infinite, Rigour, RunResults, Statistic, Term, VerdictStatus};
-use crate::methods::*;
+use quorate_scenario::expect::{Aggregate, Estimator, Infinite, Rigour, RunResults, Statistic, Term, VerdictStatus};
 use std::io;
 
 /// What becomes of a run without a value. An expectation has the rule of [`Released::Worst`], by the direction of its bound.

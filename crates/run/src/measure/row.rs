@@ -1,15 +1,13 @@
 //! The compact result of one run, from which every summary of many runs is made.
 
 use super::notes::RunNotes;
-use crate::expect::checks::{finding_in, is_assertion};
-use crate::expect::{Censoring, MetricRef, RunResults, VerdictStatus};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::reading::Reading;
-use crate::statistics::Latencies;
 use quorate_check::Verdict;
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::{Finding, Status};
+use quorate_scenario::expect::checks::{finding_in, is_assertion};
+use quorate_scenario::expect::{Censoring, MetricRef, RunResults, VerdictStatus};
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::Latencies;
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -72,14 +70,6 @@ impl RunRow {
 pub(crate) fn reading_of_open_check(run: &impl RunResults, check: &'static str) -> Reading {
     let saw_nothing = finding_in(run, check).is_some_and(|finding| finding.status == Status::NothingSeen);
     if saw_nothing && !is_assertion(check) { Reading::Undefined } else { Reading::Never(None) }
-}
-
-#[easy_ext::ext(MetricRefRowExt)]
-pub impl MetricRef {
-    /// The reading of a run that has no value of this metric, and does not say why.
-    fn reading_if_missing(&self) -> Reading {
-        if self.unit == Unit::Seconds && !self.is_derived() { Reading::NoTime } else { Reading::Undefined }
-    }
 }
 
 impl RunResults for RunRow {

@@ -4,10 +4,9 @@ use super::columns::{Column, ColumnStore, MetricColumn};
 use super::coverage::Coverage;
 use super::estimate::{Distribution, Estimate, Statistics};
 use super::{Caveats, Measure, RunRow, Unanswered};
-use crate::expect::{Aggregate, Estimator, EventCounts, Rigour, RunResults, Statistic, Term};
-use crate::methods::*;
-use crate::reading::Reading;
-use crate::statistics::{Interval, Latencies, MeanMethod, MergedLatencies, Quantile, Support};
+use quorate_scenario::expect::{Aggregate, Estimator, EventCounts, Rigour, RunResults, Statistic, Term};
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::{Interval, Latencies, MeanMethod, MergedLatencies, Quantile, Support};
 use std::io;
 use std::iter::repeat_n;
 

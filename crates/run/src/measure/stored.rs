@@ -1,11 +1,10 @@
 //! Parses a measure for a stored result, which has only the metrics that its runs measured, and stores it with that result.
 
 use super::Measure;
-use crate::arithmetic::{Dimension, Node};
-use crate::expect::{Aggregate, Formula, MetricRef, Names, Place, Term};
-use crate::methods::*;
-use crate::metrics::{self, Unit};
-use crate::plan::{Plan, PlanScope};
+use quorate_scenario::arithmetic::{Dimension, Node};
+use quorate_scenario::expect::{Aggregate, Formula, MetricRef, Names, Place, Term};
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::plan::{Plan, PlanScope};
 use serde_json::Value;
 
 pub struct StoredNames {
@@ -80,7 +79,7 @@ impl Measure {
 /// Whether a stored metric can be a named measure, an expected expression or a measure of events. Only those are worth loading the
 /// scenario for.
 pub fn may_be_derived(name: &str) -> bool {
-    let is_of_events = name.split_once('(').is_some_and(|(function, _)| crate::events::FUNCTIONS.contains(&function));
+    let is_of_events = name.split_once('(').is_some_and(|(function, _)| quorate_scenario::events::FUNCTIONS.contains(&function));
     name.starts_with('(')
         || (is_of_events || !name.contains(['.', '(']) && name != "failed") && metrics::unit_of([], name).is_none()
 }

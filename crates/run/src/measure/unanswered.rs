@@ -1,11 +1,11 @@
 //! Latencies cover only the answered operations, so a protocol that answers almost none can look fastest. Whatever shows a latency
 //! uses this module to show the unanswered operations with it.
 
-use crate::expect::RunResults;
-use crate::metrics;
-use crate::numbers::{count_with_noun, format_count, format_number};
-use crate::statistics::LatencyScope;
 use quorate_harness::registry::{Nature, Protocol};
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_number};
+use quorate_scenario::statistics::LatencyScope;
 use std::fmt;
 
 /// A smaller share is not reported. The end of a run usually cuts off a few operations.
@@ -49,7 +49,7 @@ impl Unanswered {
 
     /// Whether a metric times only the operations that were completed. Stored results keep only the names of metrics.
     pub fn affects(metric: &str) -> bool {
-        quorate_scenario::internal::is_named_latency(metric)
+        quorate_scenario::compat::metric_names::is_named_latency(metric)
     }
 
     /// The share of the requested operations, between 0 and 1.
@@ -61,14 +61,11 @@ impl Unanswered {
     pub fn percentage(self) -> String {
         format!("{} %", format_number((u128::from(self.count) * 1_000 / u128::from(self.requested)) as f64 / 10.0))
     }
-}
 
-#[easy_ext::ext(UnansweredExt)]
-pub impl Unanswered {
-    const PHRASE_END: &str = "), which got no answer";
+    pub const PHRASE_END: &str = "), which got no answer";
 
     /// The metrics that count the operations of a scope: first the unanswered ones, then the answered ones.
-    fn metrics_of(scope: LatencyScope) -> &'static [&'static str] {
+    pub fn metrics_of(scope: LatencyScope) -> &'static [&'static str] {
         match scope {
             LatencyScope::Run => &Unanswered::METRICS,
             LatencyScope::Window => &["window.unknown", "window.answered"],
@@ -76,19 +73,19 @@ pub impl Unanswered {
     }
 
     /// `total_of` sums a metric over the runs. Returns `None` if the share is small.
-    fn in_scope(scope: LatencyScope, total_of: impl Fn(&str) -> f64) -> Option<Unanswered> {
+    pub fn in_scope(scope: LatencyScope, total_of: impl Fn(&str) -> f64) -> Option<Unanswered> {
         let mut totals = Unanswered::metrics_of(scope).iter().map(|name| libm::round(total_of(name)) as u64);
         Unanswered::from_counts(totals.next()?, totals.sum()).map(|unanswered| Unanswered { scope, ..unanswered })
     }
 
-    fn from_counts(count: u64, answered: u64) -> Option<Unanswered> {
+    pub fn from_counts(count: u64, answered: u64) -> Option<Unanswered> {
         Some(Unanswered { count, requested: count + answered, scope: LatencyScope::Run })
             .filter(|unanswered| unanswered.share() >= LARGE_SHARE)
     }
 
     /// Like [`Unanswered::affects`], by the metric's declaration if the protocol is known. A protocol that was written against a
     /// release declares no latencies, so its names still count.
-    fn affects_in(protocol: Option<&Protocol>, metric: &str) -> bool {
+    pub fn affects_in(protocol: Option<&Protocol>, metric: &str) -> bool {
         protocol.and_then(|protocol| metrics::nature_of(protocol, metric)) == Some(Nature::Latency) || Unanswered::affects(metric)
     }
 }

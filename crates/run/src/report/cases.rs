@@ -1,12 +1,11 @@
 //! Converts the verdicts of many runs to test cases, one per expectation or check. `quorate check` writes the cases to the
 //! terminal, to JUnit files and to CI annotations.
 
-use crate::expect::checks::TESTED;
-use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_number, format_value};
 use crate::run::{CheckSummary, MultiRunReport, RunSummary};
-use crate::statistics::Interval;
+use quorate_scenario::expect::checks::TESTED;
+use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_scenario::numbers::{count_with_noun, format_number, format_value};
+use quorate_scenario::statistics::Interval;
 
 /// An expectation or a check, with its verdict.
 #[derive(Clone, PartialEq, Debug)]

@@ -2,12 +2,11 @@
 
 use super::json::number_json;
 use super::section::Section;
-use crate::escape::one_line;
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count, format_nanos, format_number};
-use crate::plan::{DataContent, DataFile, Direction, DurationRange, Plan, Reading};
-use crate::units::quoted;
 use quorate_engine::time::{Nanos, seconds};
+use quorate_scenario::escape::one_line;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_nanos, format_number};
+use quorate_scenario::plan::{DataContent, DataFile, Direction, DurationRange, Plan, Reading};
+use quorate_scenario::units::quoted;
 use serde_json::{Map, Value, json};
 
 /// A line lists at most this many ignored columns or names of nodes.

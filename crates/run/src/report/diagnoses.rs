@@ -1,10 +1,11 @@
 //! Presents the split of a run's messages and its diagnoses, as `(label, sentence)` pairs and as JSON.
 
 use crate::measure::Caveats;
-use crate::numbers::{format_count, format_number};
 use crate::run::{DiagnosedRuns, Diagnosis, DiagnosisTally, MessageAccount};
-use quorate_engine::internal::{Amount, HasAdditions, TrafficSplit};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::headlines::{Amount, TrafficSplit};
 use quorate_engine::outcome::Outcome;
+use quorate_scenario::numbers::{format_count, format_number};
 use serde_json::{Value, json};
 
 const PARTS: [(&str, &str); 4] = [

@@ -2,8 +2,8 @@
 
 use super::html::escape_markup;
 use super::text::layout::paragraph;
-use crate::escape::{csv, markdown, one_line};
 use crate::measure::MARK;
+use quorate_scenario::escape::{csv, markdown, one_line};
 
 #[derive(Clone, Debug)]
 pub struct Grid {

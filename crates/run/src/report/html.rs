@@ -3,9 +3,9 @@
 use super::cases::Case;
 use super::grid::{Grid, html_table};
 use super::section::{Part, Section};
-use crate::expect::VerdictStatus;
 use quorate_check::visible::escape_hidden;
 pub use quorate_check::visible::escape_markup;
+use quorate_scenario::expect::VerdictStatus;
 
 pub const STYLE: &str = include_str!("html.css");
 

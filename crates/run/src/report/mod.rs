@@ -19,8 +19,3 @@ pub mod text;
 pub mod workload;
 
 pub use crate::run::faults::{fault_text, fault_totals};
-
-/// Escapes user-supplied text for each output format.
-pub mod escape {
-    pub use crate::escape::*;
-}

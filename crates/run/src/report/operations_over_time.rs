@@ -1,9 +1,9 @@
 //! Divides a run into equal time slices and counts the operations that began in each slice.
 
 use super::access::OperationCounts;
-use crate::numbers::round_slice_length;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::Nanos;
+use quorate_scenario::numbers::round_slice_length;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OperationsOverTime {

@@ -4,15 +4,14 @@ use super::json::number_json;
 use super::section::{Part, Section};
 use super::text::KeyMetric;
 use super::text::layout::{WIDTH, table};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::numbers::{format_count, format_value};
-use crate::plan::Plan;
 use crate::run::parts::{PROGRAM_TABLE, REGION_TABLE, find_part_metric, metric_and_part};
 use crate::run::{MultiRunReport, RunReport};
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_harness::parts::PartTable;
 use quorate_harness::registry::MetricInfo;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{format_count, format_value};
+use quorate_scenario::plan::Plan;
 use serde_json::{Map, Value, json};
 
 /// The full report lists this many parts of each kind. The JSON report has all.

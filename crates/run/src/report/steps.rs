@@ -1,10 +1,11 @@
 //! Says what the entries of `[[steps]]` did in a run.
 
-use crate::plan::Plan;
 use crate::run::faults::describe_step;
 use crate::run::simulate;
-use quorate_engine::internal::{HasAdditions, NamedStep, StepEffect};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::named_steps::{NamedStep, StepEffect};
 use quorate_engine::outcome::Outcome;
+use quorate_scenario::plan::Plan;
 
 pub fn describe_steps(plan: &Plan, outcome: &Outcome) -> Option<String> {
     let steps = NamedStep::all(plan.settings()).iter().zip(&outcome.additions().step_effects);

@@ -1,7 +1,8 @@
 //! Splits the messages between replicas by why they were sent.
 
-use quorate_engine::internal::{HasAdditions, Retries};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::outcome::Outcome;
+use quorate_engine::retries::Retries;
 use quorate_engine::{ClosedForm, MessagePurpose};
 
 /// `own`, `idle` and the retries add up to `messages.total`.

@@ -1,8 +1,6 @@
 //! The check `answered`. No protocol promises it for every timeout and network, so it runs only if a scenario expects it.
 
 use super::reruns;
-use crate::numbers::{count_with_noun, format_count};
-use crate::plan::Plan;
 use quorate_engine::OpId;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome, StopReason};
@@ -10,6 +8,8 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::{SECOND, Time};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::registry::Job;
+use quorate_scenario::numbers::{count_with_noun, format_count};
+use quorate_scenario::plan::Plan;
 
 /// No protocol promises an answer from a node in such a state.
 const OTHER_EXCUSES: &[Impairment] = &[Impairment::Crashed, Impairment::Absent, Impairment::Byzantine, Impairment::Drifting];

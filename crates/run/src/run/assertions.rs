@@ -2,9 +2,9 @@
 //! does not reach an assertion has nothing to judge, but of several runs one must reach it.
 
 use super::CheckSummary;
-use crate::expect::VerdictStatus;
-use crate::expect::checks::{is_assertion, message_of};
-use crate::numbers::format_count;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::expect::checks::{is_assertion, message_of};
+use quorate_scenario::numbers::format_count;
 
 /// A sentence names at most this many assertions.
 const NAMED_MAX: usize = 3;

@@ -2,20 +2,20 @@
 //! compares the last quarter of the run with that of the same seed without faults.
 
 use super::{answered_operations, has_expectation_on, launcher, run_protocol};
-use crate::expect::checks::BACK_TO_NORMAL;
-use crate::methods::*;
-use crate::numbers::format_count;
-use crate::plan::Plan;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
+use quorate_engine::events::{EventSource, Query, Selection};
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::{EventSource, HasAdditions, Query, Selection};
 use quorate_engine::outcome::{OperationStatus, Outcome, StopReason};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Nanos, Time};
 use quorate_harness::judge::Finding;
 use quorate_harness::registry::{Job, ReportDetail};
+use quorate_scenario::expect::checks::BACK_TO_NORMAL;
+use quorate_scenario::numbers::format_count;
+use quorate_scenario::plan::Plan;
 
 /// The two runs may differ in their leaders, batches and random choices. A count may therefore exceed the normal one by this factor,
 /// and by some standard deviations of a Poisson count.

@@ -6,12 +6,6 @@ use super::measure::{accesses, fault_times};
 use super::ranking::{OperationTimes, are_all_answered};
 use super::service::ServiceTimeline;
 use super::window::WindowedRun;
-use crate::expect::{Censoring, RunResults, Statistic, Term};
-use crate::methods::*;
-use crate::metrics::headlines::FAILOVER_TIME;
-use crate::metrics::{EXTREME_LATENCIES, Trait, Unit, for_protocol};
-use crate::omissions::{Limit, Omission};
-use crate::statistics::LatencyScope;
 use quorate_engine::OpId;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::timeline::Impairment;
@@ -19,6 +13,11 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
 use quorate_harness::registry::Nature;
+use quorate_scenario::expect::{Censoring, RunResults, Statistic, Term};
+use quorate_scenario::metrics::headlines::FAILOVER_TIME;
+use quorate_scenario::metrics::{EXTREME_LATENCIES, Trait, Unit, for_protocol};
+use quorate_scenario::omissions::{Limit, Omission};
+use quorate_scenario::statistics::LatencyScope;
 use std::sync::Arc;
 
 /// No list of declared metrics has this one, because it comes from the samples of a monitored run.

@@ -1,11 +1,10 @@
 //! Counts how often each check failed, over runs that arrive one at a time.
 
-use crate::expect::checks::{TESTED, finding_in, is_assertion};
-use crate::expect::{Claim, Expectation, ExpectationVerdict, RunResults, VerdictStatus};
 use crate::measure::RunRow;
-use crate::methods::*;
 use quorate_check::Verdict;
 use quorate_harness::judge::{Finding, Status};
+use quorate_scenario::expect::checks::{TESTED, finding_in, is_assertion};
+use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, RunResults, VerdictStatus};
 
 /// The result of one check over many runs.
 #[derive(Clone, PartialEq, Debug)]
@@ -54,12 +53,9 @@ impl CheckSummary {
     pub(crate) fn caveat(&self) -> &'static str {
         if self.unpromised_violation().is_some() { "; violated in other runs, where it is not promised" } else { "" }
     }
-}
 
-#[easy_ext::ext(CheckSummaryExt)]
-pub impl CheckSummary {
     /// Presents a check that did not hold as an expectation. Unlike a real one, it ignores the runs that did not judge the check.
-    fn to_expectation(&self, first_seed: u64, runs: u64) -> (Expectation, ExpectationVerdict) {
+    pub fn to_expectation(&self, first_seed: u64, runs: u64) -> (Expectation, ExpectationVerdict) {
         let CheckSummary { name, standing, failed, undecided, .. } = *self;
         let observed = self.describe_reach(runs).unwrap_or_else(|| self.describe_with_example(runs));
         let first_failed = self.first_failed_seed.map(|seed| (seed - first_seed) as usize);
@@ -214,7 +210,7 @@ mod tests {
 
     #[test]
     fn a_finding_goes_before_the_words_of_its_verdict_until_a_caller_edits_them() {
-        let finding = Finding::not_judged(format!("{}a quote", quorate_harness::internal::WORDING.unpromised));
+        let finding = Finding::not_judged(format!("{}a quote", quorate_harness::judge::verdict::WORDING.unpromised));
         let mut result = run(1, &[("", Verdict::NotJudged(finding.reason.clone()))]);
         result.findings.push(finding);
         let mut tallies = CheckTallies::default();

@@ -1,12 +1,14 @@
 //! Judges a run that the simulator could not finish. It is undecided, unless a violation came first that no later event could undo.
 
 use super::reruns::is_final_violation;
-use crate::expect::checks::{CUT_SHORT, NO_OVERFLOW, NO_STORM};
-use crate::numbers::{format_count, format_seconds};
-use quorate_engine::internal::{CutShort, Exhaustion, HasAdditions, TimerStorm};
+use quorate_engine::additions::{CutShort, HasAdditions};
+use quorate_engine::counters::Exhaustion;
 use quorate_engine::time::format_duration;
+use quorate_engine::timer_storm::TimerStorm;
 use quorate_harness::judge::Finding;
 use quorate_harness::registry::Report;
+use quorate_scenario::expect::checks::{CUT_SHORT, NO_OVERFLOW, NO_STORM};
+use quorate_scenario::numbers::{format_count, format_seconds};
 
 pub(super) fn judge(report: &mut Report) {
     let Some(cause) = &report.outcome.additions().cut_short else { return };

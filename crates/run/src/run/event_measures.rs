@@ -3,18 +3,17 @@
 use super::parts::client_homes;
 use super::ranking::OperationTimes;
 use super::{RunReport, back_to_normal};
-use crate::events::{EventMeasure, EventStatistic, Missing};
-use crate::expect::{Censoring, Claim, ExpectationVerdict, MetricSource, Statistic, VerdictStatus};
 use crate::measure::RunNotes;
-use crate::methods::*;
-use crate::omissions::Omission;
-use crate::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
-use quorate_engine::internal::{
-    EventQueries, EventSource, EventValues, HasAdditions, Limit, Query, Selection, set_event_queries,
-};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::events::{EventQueries, EventSource, EventValues, Query, Selection, set_event_queries};
+use quorate_engine::omissions::Limit;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::hosted::intern;
+use quorate_scenario::events::{EventMeasure, EventStatistic, Missing};
+use quorate_scenario::expect::{Censoring, Claim, ExpectationVerdict, MetricSource, Statistic, VerdictStatus};
+use quorate_scenario::omissions::Omission;
+use quorate_scenario::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES};
 use std::sync::Arc;
 
 /// An open operation has hung if it has waited this many times as long as the slowest answer took.
@@ -131,16 +130,13 @@ impl RunReport<'_> {
             verdict.remarks.push(reason);
         }
     }
-}
 
-#[easy_ext::ext(RunReportEventMeasuresExt)]
-pub impl RunReport<'_> {
-    fn answer_to(&self, query: &Query) -> Option<&EventValues> {
+    pub fn answer_to(&self, query: &Query) -> Option<&EventValues> {
         self.outcome.additions().event_answers.get(EventMeasures::of(self.plan).queries.iter().position(|asked| asked == query)?)
     }
 
     /// The reason for each of the claim's measures of events that has no value.
-    fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
+    pub fn missing_reasons(&self, claim: &Claim) -> Vec<Missing> {
         let measures = EventMeasures::of(self.plan);
         let reasons = claim.inputs().into_iter().filter_map(|input| match input.of {
             MetricSource::Metric(name) => measures.value(name, &self.outcome)?.err(),

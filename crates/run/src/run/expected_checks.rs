@@ -4,18 +4,19 @@ use super::hangs::has_report_hung;
 use super::repairs::describe_outage;
 use super::{answered, back_to_normal};
 use super::{has_expectation_on, reruns, run_protocol};
-use crate::expect::checks::{ANSWERED, BACK_TO_NORMAL};
-use crate::expect::{Claim, Expectation};
-use crate::methods::*;
-use crate::plan::Plan;
 use quorate_check::checks::find_check;
-use quorate_engine::internal::{HasAdditions, set_expected_costs, set_expected_orders};
+use quorate_engine::actions::costs::set_expected_costs;
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::deliveries::set_expected_orders;
 use quorate_engine::outcome::Outcome;
-use quorate_harness::internal::NEEDS_PAST;
-use quorate_harness::internal::unless_measuring;
+use quorate_harness::initial::NEEDS_PAST;
+use quorate_harness::judge::measuring::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, check_published_convergence, judge_history};
 use quorate_harness::registry::{Job, Report, ReportDetail};
 use quorate_harness::run::CONVERGES;
+use quorate_scenario::expect::checks::{ANSWERED, BACK_TO_NORMAL};
+use quorate_scenario::expect::{Claim, Expectation};
+use quorate_scenario::plan::Plan;
 
 /// Adds the expected checks that the protocol lacks, and decides those that it left unjudged.
 pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {

@@ -1,9 +1,8 @@
 //! Puts the failures of a run into sentences, for stories and the titles of diagrams.
 
 use super::RunReport;
-use crate::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResults, Subject};
-use crate::methods::*;
-use crate::metrics::{self, Unit};
+use quorate_scenario::expect::{Claim, Comparison, Expectation, ExpectationVerdict, RunResults, Subject};
+use quorate_scenario::metrics::{self, Unit};
 
 impl RunReport<'_> {
     /// Like [`RunReport::failures`], but a missed bound has a sentence where that has only the measured value.

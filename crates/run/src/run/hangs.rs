@@ -2,11 +2,11 @@
 
 use super::MultiRunReport;
 use super::multi_run::has_only_rate_expectations;
-use crate::expect::RunResults;
-use crate::expect::checks::{HANG_CHECKS, has_hung};
-use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_harness::registry::Report;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::expect::checks::{HANG_CHECKS, has_hung};
+use quorate_scenario::plan::Plan;
 
 /// Whether the run has hung, and so has failed the plan. Only a bound on the rate of that check tolerates a hang.
 pub fn is_fatal_hang(plan: &Plan, run: &impl RunResults) -> bool {

@@ -1,15 +1,18 @@
 //! Computes the headline measures of a run from what the engine has collected. `docs/headlines.md` has the definitions.
 
 use super::RunReport;
-use crate::expect::RunResults;
-use crate::metrics::headlines::*;
-use crate::numbers::format_seconds;
-use crate::omissions::{Limit, Omission, note_on};
-use crate::reading::Reading;
-use crate::statistics::Quantile;
-use quorate_engine::internal::{Amount, EventValues, HasAdditions, HeadlineWaits, Headlines, Unobserved};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::convergence::arrivals::HeadlineWaits;
+use quorate_engine::events::EventValues;
+use quorate_engine::headlines::{Amount, Headlines, Unobserved};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, SECOND, Time, seconds};
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::headlines::*;
+use quorate_scenario::numbers::format_seconds;
+use quorate_scenario::omissions::{Limit, Omission, note_on};
+use quorate_scenario::reading::Reading;
+use quorate_scenario::statistics::Quantile;
 
 /// A run that is idle for less than one part in so many may not show a single idle round.
 const IDLE_SHARE_DIVISOR: u128 = 20;

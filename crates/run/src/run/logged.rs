@@ -4,13 +4,15 @@ use super::notes::Ending;
 use super::wanted::WantedMetrics;
 use super::{RunFailure, Verify, WindowedRun, measure_run};
 use crate::measure::Caveats;
-use crate::plan::Plan;
 use quorate_engine::Time;
-use quorate_engine::internal::{EventLog, Query, event_log, event_queries, request_event_log};
+use quorate_engine::event_log::{EventLog, request_event_log};
+use quorate_engine::events::{Query, event_queries};
+use quorate_engine::internal::event_log;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Settings;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_harness::registry::{Job, ReportDetail};
+use quorate_scenario::plan::Plan;
 
 /// A finished run with its event log, or with its wait graph.
 pub struct LoggedRun<'p> {

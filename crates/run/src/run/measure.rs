@@ -1,4 +1,4 @@
-//! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`crate::metrics`] is computed.
+//! Computes the common metrics of a run from its outcome. A test ensures that every metric in [`quorate_scenario::metrics`] is computed.
 
 use super::account::MessageAccount;
 use super::event_measures::EventMeasures;
@@ -7,21 +7,21 @@ use super::service::ServiceTimeline;
 use super::sides::Sides;
 use super::wanted::WantedMetrics;
 use super::window::WindowedRun;
-use crate::expect::{MetricRef, MetricSource};
-use crate::methods::*;
-use crate::metrics;
-use crate::plan::Plan;
-use crate::statistics::{Quantile, Summary, Support};
 use quorate_engine::OpId;
 use quorate_engine::actor::MessagePurpose;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
-use quorate_engine::internal::{HasAdditions, delays_of};
+use quorate_engine::internal::delays_of;
 use quorate_engine::ledger::MessageCounts;
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Time, seconds};
 use quorate_engine::workload::Access;
+use quorate_scenario::expect::{MetricRef, MetricSource};
+use quorate_scenario::metrics;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Quantile, Summary, Support};
 use std::cell::OnceCell;
 
 /// Computes the wanted metrics, in the order of [`metrics::for_protocol`]. `protocol_metrics` holds the protocol's own values.
@@ -203,7 +203,7 @@ fn common_metric<'r>(name: &str, outcome: &'r Outcome, inputs: &SharedInputs<'r>
         "ops.overloaded" => count(u64::from(*is_overloaded)),
         "window.answered" => count(window_latencies.len() as u64),
         "window.unknown" => count(window.unanswered_count() as u64),
-        "window.latency" => (!window_latencies.is_empty()).then(|| crate::statistics::mean(window_latencies)),
+        "window.latency" => (!window_latencies.is_empty()).then(|| quorate_scenario::statistics::mean(window_latencies)),
         "window.latency_p50" => quantile_of(window_latencies.clone(), Quantile::P50),
         "window.latency_p90" => quantile_of(window_latencies.clone(), Quantile::P90),
         "window.latency_p99" => quantile_of(window_latencies.clone(), Quantile::P99),
@@ -336,7 +336,7 @@ fn quantile_of(mut latencies: Vec<f64>, quantile: Quantile) -> Option<f64> {
 
 fn mean_of(values: impl Iterator<Item = f64>) -> Option<f64> {
     let values: Vec<f64> = values.collect();
-    (!values.is_empty()).then(|| crate::statistics::mean(&values))
+    (!values.is_empty()).then(|| quorate_scenario::statistics::mean(&values))
 }
 
 /// The message delays of each answered operation.
@@ -363,7 +363,7 @@ pub(super) fn accesses<'a>(plan: &'a Plan, outcome: &'a Outcome) -> impl Iterato
 
 #[cfg(test)]
 mod tests {
-    use crate::metrics::{COMMON, LEADERS};
+    use quorate_scenario::metrics::{COMMON, LEADERS};
 
     #[test]
     fn every_common_metric_is_measured() {

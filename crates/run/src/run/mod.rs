@@ -43,20 +43,12 @@ mod vacuity;
 pub mod wanted;
 mod window;
 
-use crate::expect::checks::TESTED;
-use crate::expect::{Censoring, Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
-use crate::launch::run_protocol;
-pub use crate::launch::{RunFailure, check_with_protocol};
 pub use crate::measure::columns::SpillFile;
 use crate::measure::row::{find_censoring, find_metric};
 pub use crate::measure::unanswered::Unanswered;
 pub use crate::measure::unanswered::refused_percent;
 use crate::measure::untested::UntestedTally;
 use crate::measure::{RunNotes, RunRow};
-use crate::methods::*;
-use crate::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
-use crate::plan::Plan;
-use crate::statistics::{Latencies, LatencyScope};
 pub(crate) use account::MessageAccount;
 pub use check_tally::CheckSummary;
 pub use check_tally::summarise_checks;
@@ -75,18 +67,26 @@ use quorate_check::Verdict;
 use quorate_check::history::History;
 use quorate_engine::Wire;
 use quorate_engine::actions::{DURABLE_PROMISES, LEADER_ACTIONS};
+use quorate_engine::additions::{HasAdditions, OutcomeAdditions};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::{HasAdditions, OutcomeAdditions, set_scenario_id};
+use quorate_engine::internal::set_scenario_id;
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::script::Record;
 use quorate_engine::setup::{Settings, Setup};
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_harness::internal::unjudged;
+use quorate_harness::judge::measuring::unjudged;
 use quorate_harness::judge::{Finding, Status, finding_of};
 pub use quorate_harness::registry::ReportDetail;
 use quorate_harness::registry::{Check, Job, JobError, Report};
-use quorate_scenario::internal::follows_window;
+use quorate_scenario::compat::metric_names::follows_window;
+use quorate_scenario::expect::checks::TESTED;
+use quorate_scenario::expect::{Censoring, Expectation, ExpectationVerdict, MetricRef, RunResults, VerdictStatus};
+use quorate_scenario::launch::run_protocol;
+pub use quorate_scenario::launch::{RunFailure, check_with_protocol};
+use quorate_scenario::monitoring::{SampledRun, alert_metric_values, sampled_metric_values};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Latencies, LatencyScope};
 pub use reruns::longest_timer;
 pub use run_set::{Judgement, NO_IO, RunSet};
 pub use sequential::StoppingTest;
@@ -118,7 +118,7 @@ pub struct RunReport<'p> {
     pub expectations: Vec<ExpectationVerdict>,
     /// The results of the checks.
     pub checks: Vec<Check>,
-    /// The value of each metric, in the order of [`crate::metrics::for_protocol`]; `None` if this run has no value for it.
+    /// The value of each metric, in the order of [`quorate_scenario::metrics::for_protocol`]; `None` if this run has no value for it.
     pub metrics: Vec<(&'static str, Option<f64>)>,
     /// The value of each filtered message count, such as `messages(kind = append)`, in the order of [`Plan::slices`]. The
     /// metrics of the run's parts follow, such as `service.wait(db)`.
@@ -144,7 +144,7 @@ pub struct SeedResult {
     pub verdict: VerdictStatus,
     /// The verdict of each check.
     pub checks: Vec<(&'static str, Verdict)>,
-    /// The value of each metric, in the order of [`crate::metrics::for_protocol`].
+    /// The value of each metric, in the order of [`quorate_scenario::metrics::for_protocol`].
     pub metrics: Vec<(&'static str, Option<f64>)>,
     /// The value of each filtered message count, in the order of [`Plan::slices`]. After [`RunReport::brief`], the metrics of
     /// the run's parts follow.
@@ -467,16 +467,13 @@ impl RunReport<'_> {
     pub fn brief(&self) -> SeedResult {
         self.row().into_released()
     }
-}
 
-#[easy_ext::ext(RunReportExt)]
-pub impl RunReport<'_> {
-    fn sampled(&self) -> SampledRun<'_> {
+    pub fn sampled(&self) -> SampledRun<'_> {
         SampledRun { plan: self.plan, outcome: &self.outcome, checks: &self.checks }
     }
 
     /// The verdict on the checks and expectations that every run must satisfy.
-    fn verdict_without_statistics(&self) -> VerdictStatus {
+    pub fn verdict_without_statistics(&self) -> VerdictStatus {
         let expectations = &self.plan.expectations;
         let claims = expectations.iter().map(|expectation| &expectation.claim).filter(|claim| claim.binds_each_run());
         let checks = self.own_checks().filter(|check| !has_only_rate_expectations(expectations, check.name));

@@ -1,15 +1,14 @@
 //! Combines the results of many seeds into one report.
 
 use super::{CheckSummary, Overloaded, RunSummary, SeedResult, Unanswered, combine_statuses};
-use crate::expect::checks::TESTED;
-use crate::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
 use crate::measure::RunRow;
-use crate::methods::*;
-use crate::metrics::{self, Unit, is_censored};
-use crate::plan::Plan;
-use crate::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
 use quorate_engine::outcome::Digest;
 use quorate_engine::random::mix;
+use quorate_scenario::expect::checks::TESTED;
+use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, StoppingRule, VerdictStatus};
+use quorate_scenario::metrics::{self, Unit, is_censored};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Interval, Latencies, LatencyScope, MergedLatencies, Quantile, Summary};
 use std::borrow::Cow;
 
 /// The combined results of several runs of one plan.

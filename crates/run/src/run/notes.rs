@@ -6,24 +6,24 @@ use super::event_measures::EventMeasures;
 use super::faults::fault_totals::{FaultResult, ends_another_fault};
 use super::faults::{describe_step, fault_text};
 use super::headlines::HeadlineRun;
-use crate::expect::RunResults;
-use crate::expect::checks::conduct_checks;
 use crate::measure::row::reading_of_open_check;
 use crate::measure::{CaveatKind, Caveats, Concern, RunCaveat, RunNotes, RunRow};
-use crate::methods::*;
-use crate::metrics::{SAMPLED_MAXIMA, headlines};
-use crate::numbers::{format_count, format_seconds};
-use crate::omissions::{Limit, Omission};
-use crate::plan::Plan;
-use crate::reading::Reading;
 use quorate_check::Verdict;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::ScheduledFault;
-use quorate_engine::internal::{HasAdditions, NamedStep};
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::outcome::{FaultRecord, Outcome, StopReason};
 use quorate_engine::time::{Time, seconds};
 use quorate_harness::hosted::PROBE_MESSAGES;
 use quorate_harness::judge::finding_of;
 use quorate_harness::registry::Check;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::expect::checks::conduct_checks;
+use quorate_scenario::metrics::{SAMPLED_MAXIMA, headlines};
+use quorate_scenario::numbers::{format_count, format_seconds};
+use quorate_scenario::omissions::{Limit, Omission};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::reading::Reading;
 use std::sync::Arc;
 
 /// The detail of a caveat names at most this many faults or steps.
@@ -177,12 +177,9 @@ impl RunReport<'_> {
             _ => None,
         }
     }
-}
 
-#[easy_ext::ext(RunReportNotesExt)]
-pub impl RunReport<'_> {
     /// Reduces the report to what summaries of many runs need.
-    fn row(&self) -> RunRow {
+    pub fn row(&self) -> RunRow {
         let claims = self.plan.expectations.iter().map(|expectation| &expectation.claim);
         let statuses = claims.filter(|claim| !claim.is_over_seeds()).map(|claim| claim.judge_run(self));
         let verdict = self.combined_verdict(statuses);
@@ -210,7 +207,7 @@ pub impl RunReport<'_> {
         row
     }
 
-    fn run_caveats(&self) -> Vec<RunCaveat> {
+    pub fn run_caveats(&self) -> Vec<RunCaveat> {
         let mut caveats = Vec::new();
         if let Ending { at, violated: Some(check), .. } = self.ending() {
             let detail = format!("{check} is violated at {}", format_seconds(at.seconds()));

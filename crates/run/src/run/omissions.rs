@@ -3,16 +3,18 @@
 use super::RunReport;
 use super::headlines::HeadlineRun;
 use super::measure::{answered_operations, count_with_status, operations};
-use crate::expect::RunResults;
-use crate::methods::*;
-use crate::metrics::headlines::is_headline;
-use quorate_engine::internal::{HasAdditions, Initial, Limit, Omission, ShareKind};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::omissions::{Limit, Omission, ShareKind};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
+use quorate_engine::state::initial::Initial;
 use quorate_engine::workload::Access;
-use quorate_harness::internal::{
-    chain_length, loss, omissions_of, omitting, per_answer, since_last_fault, traffic_per_answer, until_last_event,
-};
 use quorate_harness::measurements::Measured;
+use quorate_harness::measurements::limits::{
+    chain_length, loss, per_answer, since_last_fault, traffic_per_answer, until_last_event,
+};
+use quorate_harness::measurements::measured::{omissions_of, omitting};
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::headlines::is_headline;
 
 impl RunReport<'_> {
     /// What the metrics with a value leave out, and what the protocol says about any.

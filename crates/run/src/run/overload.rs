@@ -4,13 +4,13 @@
 //! growing or, where a limit stops that growth, as work that is turned away.
 
 use super::window::{WindowedRun, busiest_queue};
-use crate::expect::RunResults;
-use crate::numbers::{count_with_noun, format_count};
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::{Nanos, Time};
 use quorate_engine::workload::LoadModel;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::numbers::{count_with_noun, format_count};
 use std::fmt;
 
 /// Fewer requests show no trend.
@@ -246,24 +246,21 @@ impl Overloaded {
     pub fn is_typical(self) -> bool {
         2 * self.count >= self.runs
     }
-}
 
-#[easy_ext::ext(OverloadedExt)]
-pub impl Overloaded {
-    const PHRASE_START: &str = "overloaded in ";
+    pub const PHRASE_START: &str = "overloaded in ";
 
     /// Takes the mean of [`Overloaded::METRIC`] over some runs.
-    fn from_mean(mean: f64, runs: u64) -> Option<Overloaded> {
+    pub fn from_mean(mean: f64, runs: u64) -> Option<Overloaded> {
         Some(Overloaded { count: libm::round(mean * runs as f64) as u64, runs }).filter(|overloaded| overloaded.count > 0)
     }
 
-    fn of_runs(runs: &[impl RunResults]) -> Option<Overloaded> {
+    pub fn of_runs(runs: &[impl RunResults]) -> Option<Overloaded> {
         let count = runs.iter().filter(|run| run.metric(Overloaded::METRIC) == Some(1.0)).count() as u64;
         (count > 0).then_some(Overloaded { count, runs: runs.len() as u64 })
     }
 
     /// `7 of 10 runs`.
-    fn counts(self) -> String {
+    pub fn counts(self) -> String {
         format!("{} of {}", format_count(self.count), count_with_noun(self.runs, "run"))
     }
 }

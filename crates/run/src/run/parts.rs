@@ -1,9 +1,6 @@
 //! Measures the parts of a run: those that its protocol reports, and its regions.
 
 use super::WindowedRun;
-use crate::methods::*;
-use crate::metrics::PROGRAM;
-use crate::plan::Plan;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::id::NodeId;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
@@ -11,6 +8,8 @@ use quorate_engine::setup::Setup;
 use quorate_harness::options::metric_of_table;
 use quorate_harness::parts::{PartColumn, PartOperations, PartTable};
 use quorate_harness::registry::MetricInfo;
+use quorate_scenario::metrics::PROGRAM;
+use quorate_scenario::plan::Plan;
 use std::sync::Arc;
 
 /// The metrics of the clients in one region: four for the run, and the same for the measurement window.

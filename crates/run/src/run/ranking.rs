@@ -1,12 +1,12 @@
 //! Computes the statistics of latencies that bounds judge. An operation without an answer ranks above every answer. One that is
 //! still in flight counts against the bounds that it has outwaited, and is otherwise left out.
 
-use crate::expect::{Censoring, Statistic};
-use crate::statistics::{Latencies, Unserved};
 use quorate_engine::OpId;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{Nanos, seconds};
+use quorate_scenario::expect::{Censoring, Statistic};
+use quorate_scenario::statistics::{Latencies, Unserved};
 
 /// The times of some operations, each list in ascending order.
 #[derive(Default)]
@@ -109,7 +109,7 @@ impl OperationTimes {
     /// An open wait may last for any time, so a bound that it has outwaited is undecided.
     fn mean_with_open_waits(&self) -> Option<Censoring> {
         let latencies = Vec::from_iter(self.answered.iter().copied().map(seconds));
-        let mean = (!latencies.is_empty()).then(|| crate::statistics::mean(&latencies))?;
+        let mean = (!latencies.is_empty()).then(|| quorate_scenario::statistics::mean(&latencies))?;
         (self.longest_wait() > mean).then(|| self.censoring(mean, self.longest_wait()))
     }
 
@@ -128,8 +128,8 @@ impl OperationTimes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::statistics::Quantile;
     use quorate_engine::random::mix;
+    use quorate_scenario::statistics::Quantile;
 
     /// The rule as the manual states it.
     fn meets(times: &OperationTimes, quantile: Quantile, bound: Nanos) -> bool {

@@ -1,11 +1,12 @@
 //! Builds the runs that tell whether the faults that last to the end of a run keep a check from holding: one in which those faults
 //! end where the run ended, and one that never has them.
 
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::convergence::UpdateCoverage;
 use quorate_engine::fault::timeline::{Episode, FaultTimeline, Impairment, Obstacle};
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::{HasAdditions, lift_link_losses};
+use quorate_engine::internal::lift_link_losses;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::random::Probability;
 use quorate_engine::setup::Setup;

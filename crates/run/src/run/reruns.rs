@@ -12,13 +12,11 @@ mod lasting_faults;
 mod stranded;
 
 use super::{answered, answered_operations, has_expectation_on, run_with_checks};
-use crate::expect::checks::ANSWERED;
-use crate::methods::*;
-use crate::plan::Plan;
 pub(super) use lasting_faults::excuse_violations_that_await_repairs;
 use quorate_check::Verdict;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::internal::{HasAdditions, lift_disk_capacities};
+use quorate_engine::internal::lift_disk_capacities;
 use quorate_engine::outcome::{Outcome, StopReason};
 use quorate_engine::setup::{Setup, StopCondition};
 use quorate_engine::time::{Nanos, Time, format_duration};
@@ -29,6 +27,8 @@ use quorate_harness::judge::{
 use quorate_harness::options::{OptionValue, Value, Values};
 use quorate_harness::registry::{CheckInfo, Job, Report, ReportDetail};
 use quorate_harness::run::DIGESTS_MATCH_STATES;
+use quorate_scenario::expect::checks::ANSWERED;
+use quorate_scenario::plan::Plan;
 
 /// No later event undoes a violation of these checks.
 const SAFETY_CHECKS: [CheckInfo; 5] =

@@ -2,14 +2,13 @@
 
 use super::MultiRunReport;
 use super::check_tally::failure_rate_bound;
-use crate::expect::{Claim, Comparison, Subject, VerdictStatus};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::numbers::{count_with_noun, format_value};
-use crate::plan::Plan;
-use quorate_engine::internal::Query;
+use quorate_engine::events::Query;
 use quorate_engine::latency::{Distribution, RandomDuration};
 use quorate_engine::nemesis::{FaultKind, TargetNodes};
+use quorate_scenario::expect::{Claim, Comparison, Subject, VerdictStatus};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{count_with_noun, format_value};
+use quorate_scenario::plan::Plan;
 
 /// More seeds are a deliberate choice.
 const FEW_SEEDS_MAX: u64 = 20;

@@ -4,19 +4,20 @@
 use super::check_tally::CheckTallies;
 use super::multi_run::overall_verdict;
 use super::{CheckSummary, OperationLatencies};
-use crate::expect::checks::CUT_SHORT;
-use crate::expect::{Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus};
 use crate::measure::columns::{Column, ColumnStore, MetricColumn, SpillFile};
 use crate::measure::untested::UntestedTally;
 use crate::measure::{
     CaveatKind, Caveats, Concern, Distribution, Estimate, Measure, Released, ReleasedValues, RunRow, Sample, Shared, Statistics,
 };
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_value};
-use crate::omissions::{Limit, Omission, note_on};
-use crate::plan::Plan;
-use crate::statistics::{Latencies, LatencyScope};
 use quorate_harness::registry::Protocol;
+use quorate_scenario::expect::checks::CUT_SHORT;
+use quorate_scenario::expect::{
+    Aggregate, Claim, Expectation, ExpectationTally, ExpectationVerdict, Rigour, StoppingRule, VerdictStatus,
+};
+use quorate_scenario::numbers::{count_with_noun, format_value};
+use quorate_scenario::omissions::{Limit, Omission, note_on};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Latencies, LatencyScope};
 use std::io;
 
 pub struct RunSet<'e> {

@@ -4,13 +4,12 @@
 use super::hangs::is_fatal_hang;
 use super::multi_run::has_only_rate_expectations;
 use super::{MultiRunReport, SeedResult};
-use crate::expect::checks::NO_STORM;
-use crate::expect::{Claim, DEFAULT_SEEDS_MAX, RunResults, SequentialTest, StoppingRule, VerdictStatus};
 use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::Plan;
 use quorate_check::Verdict;
 use quorate_harness::hosted::PYTHON_CONDUCT;
+use quorate_scenario::expect::checks::NO_STORM;
+use quorate_scenario::expect::{Claim, DEFAULT_SEEDS_MAX, RunResults, SequentialTest, StoppingRule, VerdictStatus};
+use quorate_scenario::plan::Plan;
 
 /// A statistic that is close to its bound gets up to this many times the default number of seeds.
 const EXTENSION_FACTOR_MAX: u64 = 16;
@@ -86,19 +85,16 @@ impl<'p> StoppingTest<'p> {
             StoppingRule::Sequential { budget: self.budget }
         }
     }
-}
 
-#[easy_ext::ext(StoppingTestExt)]
-pub impl<'p> StoppingTest<'p> {
     /// Whether all runs of the budget fail the plan, whatever follows `last_run`, which this test has observed.
-    fn has_failed_for_good(&self, plan: &Plan, last_run: &RunRow) -> bool {
+    pub fn has_failed_for_good(&self, plan: &Plan, last_run: &RunRow) -> bool {
         let is_fatal = |(check, verdict): &(&str, Verdict)| {
             matches!(verdict, Verdict::Violation(_)) && !has_only_rate_expectations(&plan.expectations, check)
         };
         last_run.checks.iter().any(is_fatal) || self.tests.iter().any(SequentialTest::has_failed_for_good)
     }
 
-    fn observe(&mut self, run: &impl RunResults) {
+    pub fn observe(&mut self, run: &impl RunResults) {
         self.tests.iter_mut().for_each(|test| test.add_run(run));
         self.runs += 1;
         self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();

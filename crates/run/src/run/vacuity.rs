@@ -3,19 +3,20 @@
 use super::RunReport;
 use super::faults::{describe_step, fault_text};
 use super::measure::{fault_times, operations};
-use crate::expect::checks::conduct_checks;
-use crate::expect::{Claim, Comparator, Comparison, MetricRef, MetricSource, RunResults, Subject};
 use crate::measure::untested::{TestSubject, Untested};
-use crate::methods::*;
-use crate::metrics::Trait;
 use quorate_check::Verdict;
 use quorate_engine::actor::MessagePurpose;
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::events::EventSource;
 use quorate_engine::fault::Fault;
-use quorate_engine::internal::{EventSource, HasAdditions, NamedStep};
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::outcome::{FaultRecord, OperationStatus};
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::Access;
 use quorate_harness::registry::Check;
+use quorate_scenario::expect::checks::conduct_checks;
+use quorate_scenario::expect::{Claim, Comparator, Comparison, MetricRef, MetricSource, RunResults, Subject};
+use quorate_scenario::metrics::Trait;
 
 impl RunReport<'_> {
     /// The number of checks that were judged, whatever their verdicts.

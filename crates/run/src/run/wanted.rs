@@ -1,9 +1,8 @@
 //! Chooses the general metrics that a run computes. A verdict needs few of them.
 
-use crate::expect::{MetricRef, MetricSource};
-use crate::methods::*;
-use crate::metrics;
-use crate::plan::Plan;
+use quorate_scenario::expect::{MetricRef, MetricSource};
+use quorate_scenario::metrics;
+use quorate_scenario::plan::Plan;
 
 /// The caveats and remarks beside any verdict read these, and so do the diagnoses behind a caveat.
 const BESIDE_VERDICTS: [&str; 15] = [

@@ -3,13 +3,12 @@
 use super::answered::population_index;
 use super::goodput::goodput;
 use super::overload::{OverloadSign, find_overload};
-use crate::methods::*;
-use crate::plan::{Plan, Window};
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::meter::{MeteredLoad, MeteredPeriod, QueueLoad};
 use quorate_engine::outcome::{OperationOutcome, OperationStatus, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Nanos, Time, seconds};
+use quorate_scenario::plan::{Plan, Window};
 
 /// A run, seen through its measurement window.
 pub(crate) struct WindowedRun<'r> {

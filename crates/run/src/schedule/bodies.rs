@@ -1,10 +1,9 @@
 //! Spells out the requests that a program's clients have drawn, so that each keeps its values when others are removed.
 
-use crate::methods::*;
-use crate::plan::Plan;
 use quorate_engine::workload::ClientOperation;
+use quorate_harness::compat::values::set_request_bodies;
 use quorate_harness::hosted::FIRST_BODY_KEY;
-use quorate_harness::internal::set_request_bodies;
+use quorate_scenario::plan::Plan;
 use serde_json::Value;
 
 /// Adds bodies to those of a plan. The plan must be rebuilt afterwards.

@@ -1,15 +1,14 @@
 //! Converts the random faults drawn by a nemesis (the fault injector) to `[[faults]]` entries. The engine represents the start
 //! and the end of a fault as two events, which this module pairs into one entry with a duration.
 
-use crate::methods::*;
-use crate::plan::{FaultAction, FaultEntry, Plan, is_of_machine};
-use crate::text::ending_fault;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::{Fault, ScheduledFault, TargetSelector};
 use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::Time;
+use quorate_scenario::plan::{FaultAction, FaultEntry, Plan, is_of_machine};
+use quorate_scenario::text::ending_fault;
 use std::mem::discriminant;
 
 /// Returns the faults that the plan's nemesis drew in the run with this seed, as `[[faults]]` entries.

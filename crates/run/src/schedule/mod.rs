@@ -4,15 +4,9 @@
 pub mod bodies;
 pub mod faults;
 
-use crate::methods::*;
-use crate::plan::{Plan, PopulationEntry, Schedule};
 use crate::run::{RunFailure, WindowedRun, record_with_evidence};
-use crate::scenario::parse_with;
-use crate::text::schedule::{format_draw, format_fate};
-use crate::text::sends::mix_of_operations;
-use crate::text::{Errors, Files, SOURCE_BYTES_MAX, Source};
 use quorate_engine::NodeId;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::meter::WindowMargins;
 use quorate_engine::random::Probability;
 use quorate_engine::script::Script;
@@ -20,6 +14,11 @@ use quorate_engine::time::Time;
 use quorate_engine::workload::{KeyDistribution, ListedOperation, LoadModel, Population, ReplicaChoice};
 use quorate_harness::hosted::BODIES;
 use quorate_harness::registry::Registry;
+use quorate_scenario::plan::{Plan, PopulationEntry, Schedule};
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::schedule::{format_draw, format_fate};
+use quorate_scenario::text::sends::mix_of_operations;
+use quorate_scenario::text::{Errors, Files, SOURCE_BYTES_MAX, Source};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -159,7 +158,7 @@ pub fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan, Errors
 }
 
 /// Like [`parse_json_scenario`], for a scenario that may have another protocol than the plan.
-pub fn parse_for_protocol(protocol: crate::plan::ProtocolRef, plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
+pub fn parse_for_protocol(protocol: quorate_scenario::plan::ProtocolRef, plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
     let registry = Registry::new().and(std::slice::from_ref(protocol.0));
     let text = scenario.to_string();
     parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::of_plan(plan))

@@ -28,15 +28,12 @@ impl Comparator {
             Comparator::Equal => value == bound,
         }
     }
-}
 
-#[easy_ext::ext(ComparatorExt)]
-pub impl Comparator {
-    fn is_upper_bound(self) -> bool {
+    pub fn is_upper_bound(self) -> bool {
         matches!(self, Comparator::Less | Comparator::AtMost)
     }
 
-    fn symbol(self) -> &'static str {
+    pub fn symbol(self) -> &'static str {
         match self {
             Comparator::Less => "<",
             Comparator::AtMost => "<=",
@@ -47,7 +44,7 @@ pub impl Comparator {
     }
 
     /// The comparator that says the same if the sides are swapped.
-    fn mirrored(self) -> Comparator {
+    pub fn mirrored(self) -> Comparator {
         match self {
             Comparator::Less => Comparator::Greater,
             Comparator::AtMost => Comparator::AtLeast,

@@ -1,7 +1,6 @@
 //! The typed tree of an expression. Its leaves are the values that are unknown while parsing, such as the metrics of a run.
 
 use super::{Binary, Comparator, Dimension, ExpressionError, Number, Unary};
-use crate::methods::*;
 use std::ops::Range;
 
 #[derive(Clone, PartialEq, Debug)]

@@ -41,21 +41,20 @@ pub struct ExpressionError {
     pub help: Option<String>,
 }
 
-#[easy_ext::ext(ExpressionErrorExt)]
-pub impl ExpressionError {
-    fn new(message: impl Into<String>, span: Range<usize>) -> ExpressionError {
+impl ExpressionError {
+    pub fn new(message: impl Into<String>, span: Range<usize>) -> ExpressionError {
         ExpressionError { message: message.into(), span, help: None }
     }
 
     /// The message with its position and help, for a `text` that is in no file.
-    fn describe(&self, text: &str) -> String {
+    pub fn describe(&self, text: &str) -> String {
         let before = text.get(..self.span.start).filter(|_| self.span.len() < text.len());
         let position = before.map_or(String::new(), |before| format!("at character {}: ", before.chars().count() + 1));
         let help = self.help.as_ref().map_or(String::new(), |help| format!("\nhelp: {help}"));
         format!("{position}{}{help}", self.message)
     }
 
-    fn with_help(self, help: impl Into<String>) -> ExpressionError {
+    pub fn with_help(self, help: impl Into<String>) -> ExpressionError {
         ExpressionError { help: Some(help.into()), ..self }
     }
 }

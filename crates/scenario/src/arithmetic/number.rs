@@ -1,7 +1,6 @@
 //! The numbers of expressions: exact fractions for as long as possible, and floats after a logarithm, a root or an overflow.
 
 use super::{Dimension, Rational};
-use crate::methods::*;
 use crate::units::float_to_rational;
 use quorate_engine::time::SECOND;
 

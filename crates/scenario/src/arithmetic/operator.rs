@@ -1,7 +1,6 @@
 //! The operators and functions of expressions: the dimension and the value of each result.
 
 use super::{Comparator, Dimension, Number, Quantity, Rational};
-use crate::methods::*;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Unary {

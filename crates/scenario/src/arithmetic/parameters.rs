@@ -3,7 +3,6 @@
 
 use super::token::Token;
 use super::{Dimension, ExpressionError, NameResolver, Quantity, Rational};
-use crate::methods::*;
 use crate::suggest::did_you_mean;
 use quorate_engine::collections::ChunkMap;
 use std::cell::{Cell, RefCell};

@@ -12,7 +12,6 @@ use super::{
     Binary, Comparator, Cursor, Dimension, Expression, ExpressionError, NameResolver, Node, Number, Origin, Token, TokenKind,
     Unary,
 };
-use crate::methods::*;
 use crate::suggest::did_you_mean;
 use crate::units::{self, quoted};
 

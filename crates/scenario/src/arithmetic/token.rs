@@ -1,7 +1,6 @@
 //! The tokenizer for expressions and expectations, and a cursor over its tokens.
 
 use super::{Comparator, ExpressionError, LENGTH_MAX};
-use crate::methods::*;
 use crate::units::{self, quoted};
 use std::ops::Range;
 

@@ -21,15 +21,12 @@ impl MetricRef {
         table.entry(key).or_insert_with(|| Box::leak(Box::new(derivation)));
         MetricRef { name: name.into(), unit, of: MetricSource::Metric(key) }
     }
-}
 
-#[easy_ext::ext(MetricRefDerivedMetricExt)]
-pub impl MetricRef {
-    fn is_derived(&self) -> bool {
+    pub fn is_derived(&self) -> bool {
         matches!(self.of, MetricSource::Metric(source) if source.starts_with(KEY_START))
     }
 
-    fn derivation(&self) -> Option<&'static Derivation> {
+    pub fn derivation(&self) -> Option<&'static Derivation> {
         let MetricSource::Metric(key) = self.of else { return None };
         self.is_derived().then(|| DERIVATIONS.read().unwrap_or_else(PoisonError::into_inner).get(key).copied())?
     }

@@ -5,7 +5,6 @@
 use crate::arithmetic::{Cursor, ExpressionError, Parameters, tokenize};
 use crate::events::{EventMeasure, EventScope, FUNCTIONS, NodeGroup, parse_call};
 use crate::expect::{MetricRef, MetricSource};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::plan::{DEFAULT_CLASS, Plan, REGION_CLASSES, Region};
 use quorate_harness::hosted::intern;
@@ -40,10 +39,9 @@ impl MetricRef {
     }
 }
 
-#[easy_ext::ext(PlanEventMeasuresExt)]
-pub impl Plan {
+impl Plan {
     /// `None` if `metric` is neither a measure of events nor the rate of one. An error names a node or a group that the plan lacks.
-    fn event_measure(&self, metric: &MetricRef) -> Option<Result<EventMeasure, ExpressionError>> {
+    pub fn event_measure(&self, metric: &MetricRef) -> Option<Result<EventMeasure, ExpressionError>> {
         let MetricSource::Metric(name) = metric.of else { return None };
         name.split_once('(').filter(|(function, _)| FUNCTIONS.contains(function))?;
         let roles = self.settings().roles.iter().map(|(name, nodes)| NodeGroup { function: "role", name, nodes });

@@ -8,11 +8,8 @@ impl Key {
     pub(crate) fn improved(&self) -> Option<&'static ImprovedKey> {
         IMPROVED_KEYS.iter().find(|improved| (improved.key.name, improved.key.doc) == (self.name, self.doc))
     }
-}
 
-#[easy_ext::ext(KeyCompatExt)]
-pub impl Key {
-    fn value_type(&self) -> Type {
+    pub fn value_type(&self) -> Type {
         ALL.iter().chain(CHOICES).copied().find(|listed| listed.text == self.takes).unwrap_or(table(self.takes))
     }
 }

@@ -2,9 +2,8 @@
 
 use crate::statistics::{Interval, MeanMethod, Summary, hoeffding_interval, is_binary, share_interval};
 
-#[easy_ext::ext(SummaryMeanMethodExt)]
-pub impl Summary {
-    fn method(&self) -> Option<MeanMethod> {
+impl Summary {
+    pub fn method(&self) -> Option<MeanMethod> {
         recognise_method(self.ci95, self.count + self.censored, self.mean, [self.min, self.max], self.runs_needed.is_some())
     }
 }

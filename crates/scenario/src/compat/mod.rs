@@ -4,6 +4,6 @@ pub(crate) mod derived_metric;
 mod duration;
 pub(crate) mod event_measures;
 pub(crate) mod key;
-pub(crate) mod mean_method;
-pub(crate) mod metric_names;
+pub mod mean_method;
+pub mod metric_names;
 pub(crate) mod plan;

@@ -4,8 +4,10 @@
 use crate::expect::Scope;
 use crate::plan::{Additions, Plan};
 use quorate_engine::setup::Settings;
+use quorate_harness::compat::inquiry::entry_outside_registry;
+use quorate_harness::compat::values::{Attachment, attachment, attachment_mut, request_bodies};
 use quorate_harness::draws::{DrawnValue, Draws};
-use quorate_harness::internal::{Attachment, Entry, attachment, attachment_mut, entry_outside_registry, request_bodies};
+use quorate_harness::entry::Entry;
 use quorate_harness::options::Values;
 use quorate_harness::registry::Protocol;
 use std::any::Any;
@@ -71,28 +73,25 @@ impl Plan {
     pub(crate) fn set_drawn_values(&mut self, values: Arc<[DrawnValue]>) {
         self.options.drawn = values;
     }
-}
 
-#[easy_ext::ext(PlanCompatExt)]
-pub impl Plan {
-    fn entry(&self) -> &Entry {
+    pub fn entry(&self) -> &Entry {
         Attached::to(&self.options).entry_of(self.protocol.0)
     }
 
-    fn additions(&self) -> &Additions {
+    pub fn additions(&self) -> &Additions {
         &Attached::to(&self.options).additions
     }
 
     /// The bodies of the requests that the workload spells out.
-    fn request_bodies(&self) -> &[serde_json::Value] {
+    pub fn request_bodies(&self) -> &[serde_json::Value] {
         request_bodies(&self.options)
     }
 
-    fn draws(&self) -> Option<&Draws> {
+    pub fn draws(&self) -> Option<&Draws> {
         self.options.draws.as_deref()
     }
 
-    fn additions_mut(&mut self) -> &mut Additions {
+    pub fn additions_mut(&mut self) -> &mut Additions {
         &mut attachment_mut::<Attached>(&mut self.options).additions
     }
 }

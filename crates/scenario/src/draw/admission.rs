@@ -3,7 +3,6 @@
 use super::bounds::has_same_claims;
 use crate::expect::Expectation;
 use crate::launch::{validate_options, validation_setup};
-use crate::methods::*;
 use crate::plan::Plan;
 use quorate_engine::setup::Setup;
 use quorate_harness::options::{OptionRules, Promise, Values};

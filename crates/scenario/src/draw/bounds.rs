@@ -10,7 +10,6 @@ use super::{short_key, try_listed};
 use crate::arithmetic::{Binary, Cursor, NameResolver, Node, TokenKind};
 use crate::expect::{Aggregate, Claim, Comparator, Comparison, DerivedMetric, Expectation, Formula, Names, Place};
 use crate::expect::{Statistic, Subject, Term};
-use crate::methods::*;
 use crate::plan::{Plan, PlanScope};
 use crate::text::error::ParseResult;
 use crate::text::spanned_value::SpannedValue;

@@ -3,12 +3,11 @@
 use super::change::Change;
 use super::values::{self, Dice};
 use crate::document;
-use crate::methods::*;
 use crate::plan::Plan;
 use crate::resolved::{keys_json, option_json, topology_json};
 use crate::text::latency::random_duration_json;
-use quorate_engine::internal::Writes;
 use quorate_engine::latency::RandomDuration;
+use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population};
 use quorate_harness::options::{self, Field, OptionType, OptionValue};
 use serde_json::{Map, Value, json};
@@ -43,10 +42,9 @@ enum Kind {
     Mix(usize),
 }
 
-#[easy_ext::ext(PlanKeysExt)]
-pub impl Plan {
+impl Plan {
     /// The key in a scenario of the option with this path.
-    fn option_key(&self, path: &str) -> String {
+    pub fn option_key(&self, path: &str) -> String {
         format!("protocol.{}.{path}", self.protocol.name)
     }
 }

@@ -15,7 +15,6 @@ mod tests;
 mod values;
 
 use crate::document;
-use crate::methods::*;
 use crate::plan::{Memo, Plan};
 use crate::resolved::layout::format_inline;
 use crate::text::{Errors, Files, parse_value};
@@ -91,12 +90,9 @@ impl Plan {
         additions.nemesis_faults = Memo::enabled();
         plan
     }
-}
 
-#[easy_ext::ext(PlanDrawExt)]
-pub impl Plan {
     /// Whether [`Plan::for_seed`] has anything to draw.
-    fn differs_by_seed(&self) -> bool {
+    pub fn differs_by_seed(&self) -> bool {
         self.draws().is_some() || self.additions().fault_ranges.is_some()
     }
 }

@@ -1,6 +1,5 @@
 //! Makes the sets of nodes in a scenario's JSON follow a new number of nodes.
 
-use crate::methods::*;
 use crate::resolved::{as_list, nodes_json};
 use crate::text::schema::types::ValueType;
 use crate::text::schema::{Key, SCENARIO, ValueShape};

@@ -3,7 +3,6 @@
 use super::bounds::{follow_draws, has_same_claims};
 use super::{DrawableKey, drawable_keys, short_key};
 use crate::document::{self, Step};
-use crate::methods::*;
 use crate::plan::{Memo, Plan};
 use crate::suggest::did_you_mean;
 use crate::text::data::parse_any;

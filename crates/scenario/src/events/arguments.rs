@@ -2,13 +2,12 @@
 
 use super::{EventScope, EventStatistic};
 use crate::arithmetic::{Cursor, Dimension, ExpressionError, Quantity, Rational, TokenKind, evaluate_sum};
-use crate::methods::*;
 use crate::statistics::Quantile;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::collections::ChunkSet;
+use quorate_engine::events::NodeFilter;
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::NodeFilter;
 use quorate_engine::time::Time;
 use quorate_harness::hosted::intern;
 use std::ops::Range;

@@ -3,11 +3,11 @@
 use super::arguments::{PERIOD_ADVICE, Spelled, WHOLE_RUN, parse_names, parse_nodes, parse_period, parse_share, parse_statistic};
 use super::{EventMeasure, EventScope, EventStatistic};
 use crate::arithmetic::{Cursor, ExpressionError, Token, TokenKind};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use quorate_engine::actor::MessagePurpose;
-use quorate_engine::internal::{EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, Query, Selection, role_of};
+use quorate_engine::events::{EventSource, EventStatus, NETWORK_FAULT_KINDS, NODE_FAULT_KINDS, Query, Selection};
+use quorate_engine::retries::role_of;
 
 pub const FUNCTIONS: &[&str] = &[
     "messages",

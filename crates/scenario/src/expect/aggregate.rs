@@ -10,7 +10,6 @@
 use super::parse::parse_confidence;
 use super::{Aggregate, ExpressionError, Formula, LATENCY, MetricRef, Names, Place, Statistic, Term, WINDOW_LATENCY};
 use crate::arithmetic::{self, Cursor, Dimension, Node, Parsed, Token, function_names};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::statistics::LatencyScope;
 use crate::suggest::did_you_mean;

@@ -2,7 +2,6 @@
 
 use super::{ExpressionError, Scope};
 use crate::arithmetic::{Dimension, NameResolver, Quantity, Rational, Token};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use quorate_engine::time::SECOND;

@@ -3,7 +3,6 @@
 
 use super::format::format_metric;
 use super::{Claim, Comparison, Formula, Infinite, MetricRef, RunResults, Subject};
-use crate::methods::*;
 use crate::metrics::{self, Direction, Unit};
 use crate::statistics::Support;
 
@@ -76,40 +75,36 @@ impl MetricRef {
         };
         self.inputs().iter().map(describe).collect::<Vec<_>>().join(", ")
     }
-}
 
-#[easy_ext::ext(MetricRefDerivedExt)]
-pub impl MetricRef {
     /// The metrics from which this one is derived, or else this one.
-    fn inputs(&self) -> Vec<MetricRef> {
+    pub fn inputs(&self) -> Vec<MetricRef> {
         self.derivation().map_or_else(|| vec![self.clone()], |derivation| derivation.inputs.clone())
     }
 
-    fn is_condition(&self) -> bool {
+    pub fn is_condition(&self) -> bool {
         self.derivation().is_some_and(|derivation| derivation.is_condition)
     }
 
     /// A value of this metric, as reports show it.
-    fn format(&self, value: f64) -> String {
+    pub fn format(&self, value: f64) -> String {
         crate::numbers::format_value(value, self.unit) + self.period_suffix()
     }
 
-    fn support(&self) -> Support {
+    pub fn support(&self) -> Support {
         match self.derivation() {
             Some(Derivation { is_signed: true, .. }) if self.unit != Unit::Ratio => Support::Real,
             _ => metrics::support(&self.name, self.unit),
         }
     }
 
-    fn is_per_second(&self) -> bool {
+    pub fn is_per_second(&self) -> bool {
         self.derivation().is_some_and(|derivation| derivation.is_per_second)
     }
 }
 
-#[easy_ext::ext(ClaimDerivedExt)]
-pub impl Claim {
+impl Claim {
     /// The text that follows the value that the claim bounds.
-    fn period_suffix(&self) -> &'static str {
+    pub fn period_suffix(&self) -> &'static str {
         match self {
             _ if self.event_rate().is_some() => "/h",
             Claim::Compare(Comparison { subject: Subject::EachRun(metric) | Subject::Statistic(_, metric), .. }) => {
@@ -121,12 +116,12 @@ pub impl Claim {
     }
 
     /// The metrics on which the claim depends.
-    fn inputs(&self) -> Vec<MetricRef> {
+    pub fn inputs(&self) -> Vec<MetricRef> {
         self.metric().map_or_else(Vec::new, MetricRef::inputs)
     }
 
     /// Whether every run must meet a condition that is no bound on one number.
-    fn is_condition(&self) -> bool {
+    pub fn is_condition(&self) -> bool {
         self.binds_each_run() && self.metric().is_some_and(MetricRef::is_condition)
     }
 }

@@ -2,20 +2,18 @@
 
 use super::{Formula, MetricRef, Term};
 use crate::arithmetic::{Binary, Comparator, Node, Unary};
-use crate::methods::*;
 use crate::metrics::{self, Direction};
 
-#[easy_ext::ext(MetricRefDirectionExt)]
-pub impl MetricRef {
+impl MetricRef {
     /// Whether a run has no value if a wait outlasts it.
-    fn is_wait(&self) -> bool {
+    pub fn is_wait(&self) -> bool {
         match self.derivation() {
             Some(derivation) => derivation.inputs.iter().any(MetricRef::is_wait),
             None => metrics::is_censored(&self.name) || metrics::headlines::is_wait(&self.name) || self.is_wait_for_events(),
         }
     }
 
-    fn direction(&self) -> Direction {
+    pub fn direction(&self) -> Direction {
         match self.derivation() {
             Some(derivation) => derivation.direction,
             None if self.check().is_some() => Direction::HigherIsBetter,

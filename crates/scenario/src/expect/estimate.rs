@@ -4,7 +4,6 @@ use super::format::{describe_interval, format_metric, format_number, format_valu
 use super::judge::{ANSWERS_MISS_BOUND, NO_ANSWERED_OPERATION, explain_unanswered};
 use super::verdict::{ExpectationVerdict, StoppingRule, VerdictStatus};
 use super::{Comparator, Comparison, Estimator, MetricRef, Rigour, Statistic, Subject};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::numbers::count_with_noun;
 use crate::statistics::{ConfidenceSequence, Interval, Latencies, MeanMethod, MergedLatencies, Quantile, share_interval};

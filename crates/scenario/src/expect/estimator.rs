@@ -1,7 +1,6 @@
 //! Estimates a statistic over the values of many runs. The caller has already left out or replaced the missing values.
 
 use super::Statistic;
-use crate::methods::*;
 use crate::statistics::{
     Interval, Moments, OrderStatistics, Support, interval_between, quantile_ranks, sequential_quantile_ranks,
 };

@@ -7,7 +7,6 @@ use super::MetricSource;
 use super::format::{format_number, format_value, percent};
 use super::verdict::{ExpectationVerdict, RunResults, VerdictStatus};
 use super::{Claim, Comparison, MetricRef};
-use crate::methods::*;
 use crate::metrics::{Unit, nature_of};
 use crate::numbers::count_with_noun;
 use crate::statistics::{Interval, poisson_interval};
@@ -28,17 +27,14 @@ impl MetricRef {
         (self.unit == Unit::Count && !is_mean)
             .then(|| MetricRef { name: format!("{}{PER_HOUR}", self.name).into(), ..self.clone() })
     }
-}
 
-#[easy_ext::ext(MetricRefEventRateExt)]
-pub impl MetricRef {
     /// Whether this is a count divided by the hours of the run.
-    fn is_event_rate(&self) -> bool {
+    pub fn is_event_rate(&self) -> bool {
         self.name.ends_with(PER_HOUR)
     }
 
     /// The value in a run of this length. `count` returns the value of the metric's source.
-    fn derive(&self, length_s: f64, count: impl FnOnce() -> Option<f64>) -> Option<f64> {
+    pub fn derive(&self, length_s: f64, count: impl FnOnce() -> Option<f64>) -> Option<f64> {
         match &*self.name {
             SIMULATED_TIME => Some(length_s),
             _ if self.is_event_rate() => count().filter(|_| length_s > 0.0).map(|count| count * SECONDS_PER_HOUR / length_s),
@@ -47,17 +43,16 @@ pub impl MetricRef {
     }
 
     /// Whether judging this metric needs the value of that name.
-    fn needs(&self, name: &str) -> bool {
+    pub fn needs(&self, name: &str) -> bool {
         *self.name == *name
             || self.is_event_rate() && name == SIMULATED_TIME
             || self.inputs().iter().any(|input| *input.name == *name)
     }
 }
 
-#[easy_ext::ext(ClaimEventRateExt)]
-pub impl Claim {
+impl Claim {
     /// The comparison, if it bounds a rate of events.
-    fn event_rate(&self) -> Option<&Comparison> {
+    pub fn event_rate(&self) -> Option<&Comparison> {
         match self {
             Claim::Compare(comparison) if self.metric().is_some_and(MetricRef::is_event_rate) => Some(comparison),
             _ => None,

@@ -2,7 +2,6 @@
 
 use super::{DURATION, ExpressionError, LATENCY, MetricRef, Statistic, WINDOW_LATENCY, dimension_of, dimension_per_second};
 use crate::arithmetic::{Binary, Dimension, Expression, Node};
-use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::reading::Reading;
 use crate::statistics::{LatencyScope, Quantile, Support};

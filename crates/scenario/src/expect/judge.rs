@@ -12,7 +12,6 @@ use super::checks::finding_in;
 use super::format::{format_metric, format_value};
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Censoring, Claim, Comparator, Comparison, EventCounts, Expectation, ExpectationTally, Statistic, Subject};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::numbers::count_with_noun;
 use crate::statistics::Latencies;
@@ -162,12 +161,9 @@ impl Claim {
             },
         }
     }
-}
 
-#[easy_ext::ext(ClaimJudgeExt)]
-pub impl Claim {
     /// Judges one run in isolation. A statistic reduces to the run's own value, and a rate fails if this run counts against it.
-    fn judge_run(&self, run: &impl RunResults) -> VerdictStatus {
+    pub fn judge_run(&self, run: &impl RunResults) -> VerdictStatus {
         match self {
             Claim::Compare(comparison) if comparison.holds_only_by_rank(run) => VerdictStatus::Undecided,
             _ => self.judge_by_rank(run),
@@ -175,7 +171,7 @@ pub impl Claim {
     }
 
     /// Like `judge_run`, but operations without an answer may also make a bound hold.
-    fn judge_by_rank(&self, run: &impl RunResults) -> VerdictStatus {
+    pub fn judge_by_rank(&self, run: &impl RunResults) -> VerdictStatus {
         match self {
             Claim::Check(name) => judge_check(name, run).0,
             // If the rate has an upper bound, the runs that satisfy the condition are the bad ones.
@@ -190,7 +186,7 @@ pub impl Claim {
     }
 
     /// Whether one run has no value of its own for the claim's statistic.
-    fn needs_several_runs(&self) -> bool {
+    pub fn needs_several_runs(&self) -> bool {
         let Claim::Compare(Comparison { subject, .. }) = self else { return false };
         matches!(subject, Subject::Statistic(Statistic::StandardDeviation, _) | Subject::Rate(_))
     }

@@ -13,7 +13,6 @@ use super::checks::is_assertion;
 use super::{ExpressionError, MessageFilter, MetricRef, SIMULATED_TIME, Scope, program};
 use crate::arithmetic::{Cursor, Token};
 use crate::events::{self, EventScope, MESSAGE_ROLES};
-use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::suggest::did_you_mean;
 use quorate_engine::actor::MessagePurpose;

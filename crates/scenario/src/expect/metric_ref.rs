@@ -1,8 +1,9 @@
 //! Defines how an expectation refers to a registered metric or to a filtered message count.
 
 use crate::metrics::Unit;
+use crate::reading::Reading;
 use quorate_engine::actor::{MessageKind, MessagePurpose};
-use quorate_engine::internal::{Retries, role_of};
+use quorate_engine::retries::{Retries, role_of};
 use quorate_harness::hosted::intern;
 use std::sync::Arc;
 
@@ -36,10 +37,9 @@ pub struct MessageFilter {
     pub per_op: bool,
 }
 
-#[easy_ext::ext(MessageFilterExt)]
-pub impl MessageFilter {
+impl MessageFilter {
     /// The selected part of the messages of one kind, or of their bytes.
-    fn amount(&self, kind: &MessageKind, sent: u64, bytes: u64, retries: Retries) -> u64 {
+    pub fn amount(&self, kind: &MessageKind, sent: u64, bytes: u64, retries: Retries) -> u64 {
         if kind.role == MessagePurpose::Client || self.kind.is_some_and(|name| name != kind.name) {
             return 0;
         }
@@ -73,23 +73,25 @@ impl MetricRef {
         let (base, unit) = if filter.bytes { ("bytes", Unit::Bytes) } else { ("messages", Unit::Count) };
         MetricRef { name: Arc::from(format!("{base}({})", filters.join(", "))), unit, of: MetricSource::Messages(filter) }
     }
-}
 
-#[easy_ext::ext(MetricRefExt)]
-pub impl MetricRef {
+    /// The reading of a run that has no value of this metric, and does not say why.
+    pub fn reading_if_missing(&self) -> Reading {
+        if self.unit == Unit::Seconds && !self.is_derived() { Reading::NoTime } else { Reading::Undefined }
+    }
+
     /// The verdict of a check as a number: 1 if it holds, and 0 if it is violated, whether or not the protocol promises it.
-    fn of_check(name: &'static str) -> MetricRef {
+    pub fn of_check(name: &'static str) -> MetricRef {
         MetricRef { name: format!("rate({name})").into(), unit: Unit::Ratio, of: MetricSource::Metric(name) }
     }
 
     /// A column of a stored result.
-    fn stored(name: &str, unit: Unit) -> MetricRef {
+    pub fn stored(name: &str, unit: Unit) -> MetricRef {
         let check = name.strip_prefix("rate(").and_then(|rest| rest.strip_suffix(')')).filter(|_| unit == Unit::Ratio);
         check.map_or_else(|| MetricRef::metric(intern(name), unit), |check| MetricRef::of_check(intern(check)))
     }
 
     /// The inverse of [`MetricRef::of_check`].
-    fn check(&self) -> Option<&'static str> {
+    pub fn check(&self) -> Option<&'static str> {
         let MetricSource::Metric(name) = self.of else { return None };
         (self.name.strip_prefix("rate(")?.strip_suffix(')')? == name).then_some(name)
     }

@@ -59,7 +59,6 @@ pub use verdict::IN_THE_FIRST;
 pub use verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 
 use crate::arithmetic::Parameters;
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::statistics::{LatencyScope, Quantile};
 use quorate_engine::time::Nanos;
@@ -208,22 +207,19 @@ impl Claim {
             Subject::Statistic(..) | Subject::Rate(_) => true,
         }
     }
-}
 
-#[easy_ext::ext(ClaimExt)]
-pub impl Claim {
     /// Whether one run can refute the claim, whatever the other runs give.
-    fn binds_each_run(&self) -> bool {
+    pub fn binds_each_run(&self) -> bool {
         matches!(self, Claim::Check(_) | Claim::Compare(Comparison { subject: Subject::EachRun(_), .. }))
     }
 
     /// Whether smaller values miss the bound.
-    fn is_lower_bound(&self) -> bool {
+    pub fn is_lower_bound(&self) -> bool {
         matches!(self, Claim::Compare(Comparison { comparator: Comparator::Greater | Comparator::AtLeast, .. }))
     }
 
     /// Whether the claim is about the latencies of the operations of all runs.
-    fn pools_latencies(&self) -> bool {
+    pub fn pools_latencies(&self) -> bool {
         matches!(self, Claim::Compare(Comparison { subject, .. }) if subject.pooled().is_some())
     }
 }
@@ -236,12 +232,9 @@ impl Subject {
             Subject::Operations(_) => Unit::Seconds,
         }
     }
-}
 
-#[easy_ext::ext(SubjectExt)]
-pub impl Subject {
     /// The inverse of [`Subject::pooled_latency`].
-    fn pooled(&self) -> Option<(Quantile, LatencyScope)> {
+    pub fn pooled(&self) -> Option<(Quantile, LatencyScope)> {
         match self {
             Subject::Operations(quantile) => Some((*quantile, LatencyScope::Run)),
             Subject::Statistic(Statistic::Quantile(quantile), metric) if *metric.name == *POOLED_WINDOW_LATENCY => {
@@ -252,7 +245,7 @@ pub impl Subject {
     }
 
     /// A latency quantile over the operations of all runs.
-    fn pooled_latency(quantile: Quantile, scope: LatencyScope) -> Subject {
+    pub fn pooled_latency(quantile: Quantile, scope: LatencyScope) -> Subject {
         match scope {
             LatencyScope::Run => Subject::Operations(quantile),
             // This enum is released and cannot gain a variant.
@@ -262,7 +255,7 @@ pub impl Subject {
         }
     }
 
-    fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         match self {
             Subject::EachRun(metric) | Subject::Statistic(_, metric) => &metric.name,
             Subject::Rate(_) => "rate",
@@ -288,12 +281,9 @@ impl Statistic {
             _ => Statistic::Quantile(Quantile::of_percent_digits(name.strip_prefix('p')?)?),
         })
     }
-}
 
-#[easy_ext::ext(StatisticExt)]
-pub impl Statistic {
     /// Whether only the order of the values matters, so that some may be infinite.
-    fn is_rank(self) -> bool {
+    pub fn is_rank(self) -> bool {
         matches!(self, Statistic::Min | Statistic::Max | Statistic::Quantile(_))
     }
 }

@@ -4,7 +4,6 @@ use super::bound::{dimension_of, dimension_per_second};
 use super::leaf::{check_names, find_check, find_metric, metrics_on_request, parse_metric, takes_filter, unknown_metric_error};
 use super::{Aggregate, ExpressionError, Formula, MetricRef, NamedMeasure, Scope, Term, program};
 use crate::arithmetic::{self, Cursor, Dimension, LENGTH_MAX, NameResolver, Parsed, Quantity, Token, Vocabulary};
-use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::suggest::{did_you_mean, nearest};
 use quorate_harness::registry::Protocol;
@@ -155,7 +154,7 @@ impl<'a> Names<'a> {
             return Ok(());
         }
         let checks: Vec<&str> = check_names(&scope).collect();
-        if quorate_engine::internal::is_cost_name(token.text) {
+        if quorate_engine::actions::costs::is_cost_name(token.text) {
             let error = token.error(format!("{} does not have the check of cost {}", scope.protocol.name, token.describe()));
             return Err(error.with_help(format!("its checks are: {}", checks.join(", "))));
         }

@@ -6,7 +6,6 @@ use super::{
     range,
 };
 use crate::arithmetic::{Cursor, Node, Number, TokenKind, Unary};
-use crate::methods::*;
 use crate::units::quoted;
 
 /// Builds a claim, and collects the metric that runs must derive for it.

@@ -5,7 +5,6 @@
 
 use super::{Comparator, Comparison, ExpressionError, Formula, Statistic, Subject};
 use crate::arithmetic::{Node, Origin};
-use crate::methods::*;
 use crate::metrics::{self, Unit};
 use crate::statistics::Support;
 

@@ -11,7 +11,6 @@
 use super::parse::parse_confidence;
 use super::{Comparator, ExpressionError, Formula, Names};
 use crate::arithmetic::{self, Binary, Cursor, Dimension, Expression, NameResolver, Node, Parsed, Token, TokenKind, Vocabulary};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use std::ops::Range;

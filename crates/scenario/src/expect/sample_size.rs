@@ -3,7 +3,6 @@
 use super::format::format_metric;
 use super::verdict::{ExpectationVerdict, VerdictStatus};
 use super::{Claim, Comparator, Comparison, Expectation, MetricRef, Statistic, Subject};
-use crate::methods::*;
 use crate::numbers::format_count;
 use crate::statistics::{Moments, Support, runs_to_bound, share_interval};
 use quorate_engine::time::Nanos;

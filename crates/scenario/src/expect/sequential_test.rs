@@ -10,7 +10,6 @@
 
 use super::verdict::{RunResults, VerdictStatus};
 use super::{Claim, Comparator, Comparison, Expectation, Statistic, Subject};
-use crate::methods::*;
 use crate::statistics::ConfidenceSequence;
 
 #[derive(Clone, Debug)]
@@ -75,26 +74,23 @@ impl<'p> SequentialTest<'p> {
             _ => false,
         }
     }
-}
 
-#[easy_ext::ext(SequentialTestExt)]
-pub impl<'p> SequentialTest<'p> {
     /// Whether the runs so far decide the expectation. Unlike [`SequentialTest::is_decided`], this can become false again, because
     /// a confidence interval can move back across the bound.
-    fn can_stop(&self) -> bool {
+    pub fn can_stop(&self) -> bool {
         // One run decides no rate, even if no further run could change its verdict.
         let has_enough_runs = self.runs > 1 || !self.claim.needs_several_runs();
         has_enough_runs && (self.final_verdict().is_some() || self.has_reached_confidence())
     }
 
     /// Whether the whole budget fails, whatever the remaining runs and the undecided ones are.
-    fn has_failed_for_good(&self) -> bool {
+    pub fn has_failed_for_good(&self) -> bool {
         let best_case = SequentialTest { held_runs: self.runs - self.failed_runs, ..self.clone() };
         self.can_stop() && best_case.final_verdict() == Some(VerdictStatus::Failed)
     }
 
     /// The verdict on the whole budget, if the remaining runs cannot change it.
-    fn final_verdict(&self) -> Option<VerdictStatus> {
+    pub fn final_verdict(&self) -> Option<VerdictStatus> {
         let failure = (self.failed_runs > 0).then_some(VerdictStatus::Failed);
         let Claim::Compare(comparison) = self.claim else { return failure };
         let remaining_runs = self.budget.saturating_sub(self.runs);

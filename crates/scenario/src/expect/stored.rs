@@ -1,22 +1,20 @@
 //! Stores an expectation with its bound already evaluated, so that a sweep can be judged without its scenario or protocol.
 
 use super::{Claim, Comparator, Comparison, Derivation, Expectation, MetricRef, Statistic, Subject};
-use crate::methods::*;
 use crate::metrics::{Direction, parse_unit, unit_name};
 use serde_json::{Value, json};
 
 /// Gives the stored name of a check or metric the lifetime of a registered name.
 pub type Intern = fn(&str) -> &'static str;
 
-#[easy_ext::ext(ExpectationStoredExt)]
-pub impl Expectation {
-    fn to_stored(&self) -> Value {
+impl Expectation {
+    pub fn to_stored(&self) -> Value {
         json!({ "name": self.name, "text": self.text, "claim": store_claim(&self.claim) })
     }
 
     /// The inverse of [`Expectation::to_stored`], except that a filtered message count becomes a metric of the same name: the
     /// result can judge stored values, but cannot measure a run.
-    fn from_stored(stored: &Value, intern: Intern) -> Option<Expectation> {
+    pub fn from_stored(stored: &Value, intern: Intern) -> Option<Expectation> {
         let text = |key: &str| stored[key].as_str().map(str::to_string);
         Some(Expectation { name: text("name")?, text: text("text")?, claim: load_claim(&stored["claim"], intern)? })
     }

@@ -4,7 +4,6 @@
 use super::verdict::{ExpectationVerdict, RunResults, StoppingRule, VerdictStatus};
 use super::{Claim, Comparison, EventCounts, Expectation, Subject};
 use crate::expect::checks::{has_status, is_assertion};
-use crate::methods::*;
 
 use crate::statistics::Latencies;
 use quorate_harness::judge::Status;
@@ -203,10 +202,9 @@ impl<'p> ExpectationTally<'p> {
     }
 }
 
-#[easy_ext::ext(ExpectationVerdictTallyExt)]
-pub impl ExpectationVerdict {
+impl ExpectationVerdict {
     /// For a claim that did not hold: `observed` without the example that `ExpectationTally::judge_each_run` gives.
-    fn without_example(&self, claim: &Claim, runs: u64) -> String {
+    pub fn without_example(&self, claim: &Claim, runs: u64) -> String {
         let is_of_each_run = matches!(claim, Claim::Compare(comparison) if matches!(comparison.subject, Subject::EachRun(_)));
         let count = if self.standing == VerdictStatus::Failed { self.failed } else { self.undecided };
         let has_example = runs > 1 && count > 0 && (is_of_each_run || self.value.is_none());

@@ -65,16 +65,13 @@ impl VerdictStatus {
             VerdictStatus::Undecided => VerdictStatus::Undecided,
         }
     }
-}
 
-#[easy_ext::ext(VerdictStatusExt)]
-pub impl VerdictStatus {
     /// Like `VerdictStatus::in_runs`, with the description of the first such run.
-    fn with_example(self, count: u64, runs: u64, first_run: &str) -> String {
+    pub fn with_example(self, count: u64, runs: u64, first_run: &str) -> String {
         format!("{}; {IN_THE_FIRST}{first_run}", self.in_runs(count, runs))
     }
 
-    fn from_bool(holds: bool) -> VerdictStatus {
+    pub fn from_bool(holds: bool) -> VerdictStatus {
         if holds { VerdictStatus::Held } else { VerdictStatus::Failed }
     }
 }
@@ -145,12 +142,9 @@ impl ExpectationVerdict {
         let first_failed = (failed > 0).then_some(0);
         ExpectationVerdict { failed, undecided, first_failed, worst: first_failed, ..self }
     }
-}
 
-#[easy_ext::ext(ExpectationVerdictExt)]
-pub impl ExpectationVerdict {
     /// Adds a caveat to both `remarks` and `observed`.
-    fn add_remark(&mut self, remark: String) {
+    pub fn add_remark(&mut self, remark: String) {
         self.observed += &format!("; {remark}");
         self.remarks.push(remark);
     }

@@ -2,7 +2,6 @@
 
 use super::{AlertHistory, Dashboard, SampledRun};
 use crate::expect::{MetricRef, MetricSource};
-use crate::methods::*;
 use crate::metrics::{ALERT_MEASURES, split_alert_metric};
 use crate::plan::Plan;
 use crate::suggest::did_you_mean;

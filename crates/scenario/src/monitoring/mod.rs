@@ -17,11 +17,10 @@ pub use signal::Signal;
 
 use crate::arithmetic::ExpressionError;
 use crate::expect::{MetricRef, MetricSource};
-use crate::methods::*;
 use crate::plan::{Plan, PlanScope};
 use fault_periods::{FaultPeriods, fault_periods};
 use quorate_check::Verdict;
-use quorate_engine::internal::HasAdditions;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::monitoring::{Monitoring, Sample};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::time::{Nanos, Time};

@@ -9,7 +9,6 @@ use super::signal::{Signal, Source};
 use super::{Alert, names};
 use crate::arithmetic::{self, Comparator, Cursor, Dimension, Expression, ExpressionError, NameResolver, Token, Vocabulary};
 use crate::expect::{MessageFilter, Scope, parse_message_filter};
-use crate::methods::*;
 use crate::metrics;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;

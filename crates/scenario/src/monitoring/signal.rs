@@ -5,7 +5,6 @@ use super::total::{Aggregate, Total, slide};
 use crate::arithmetic::{Binary, Dimension, Expression, Node};
 use crate::events::has_unseen_updates;
 use crate::expect::{MessageFilter, dimension_of, dimension_per_second, unit_of};
-use crate::methods::*;
 use crate::metrics::Unit;
 use crate::numbers::format_value;
 use quorate_engine::MessagePurpose;

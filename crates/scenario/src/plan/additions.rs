@@ -2,7 +2,7 @@
 
 use super::{DataFiles, FaultRanges, Memo, SetAside, SharedBandwidths};
 use crate::expect::{DerivedMetric, Expectation, NamedMeasure, Proviso, RelativeBound};
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 
 /// The further fields of a [`Plan`](super::Plan). The default describes a plan that a program has built itself.
 #[derive(Clone, PartialEq, Default, Debug)]

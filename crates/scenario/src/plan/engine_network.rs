@@ -3,9 +3,9 @@
 
 use super::network::{ChangeKind, LinkSelection, MatrixIndices, NetworkPlan, NodeSelection, Region};
 use super::shared_links::{SharedBandwidths, SitePair};
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::id::{NodeId, NodeSet};
-use quorate_engine::internal::Bottlenecks;
 use quorate_engine::setup::{Link, Network, NetworkChange, ScheduledChange};
 use quorate_engine::time::Time;
 

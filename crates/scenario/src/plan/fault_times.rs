@@ -1,7 +1,6 @@
 //! Planned faults whose time each seed draws.
 
 use super::Plan;
-use crate::methods::*;
 use quorate_engine::collections::{ChunkMap, CompactSort};
 use quorate_engine::time::{Nanos, Time};
 

@@ -40,10 +40,9 @@ pub struct Flapping {
     pub up: Nanos,
 }
 
-#[easy_ext::ext(FaultEntryExt)]
-pub impl FaultEntry {
+impl FaultEntry {
     /// The earliest time at which the fault can begin, in ns.
-    fn earliest_start(&self) -> Nanos {
+    pub fn earliest_start(&self) -> Nanos {
         self.at.0.saturating_add(self.trigger.as_ref().map_or(0, |trigger| trigger.delay))
     }
 }

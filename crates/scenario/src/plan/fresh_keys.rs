@@ -1,7 +1,7 @@
 //! [`OperationEntry`](crate::plan::OperationEntry) has one key for all its operations. In a plan whose planned updates take fresh
 //! keys, the two highest keys therefore stand for the words `"fresh"` and `"added"`.
 
-use quorate_engine::internal::Writes;
+use quorate_engine::workload::writes::Writes;
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
 
 pub(crate) const FRESH: u32 = u32::MAX;

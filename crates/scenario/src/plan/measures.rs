@@ -2,7 +2,6 @@
 
 use super::{CI_SEEDS, Plan};
 use crate::expect::{Aggregate, DEFAULT_SEEDS_MAX, DerivedMetric, Formula, MetricRef, MetricSource};
-use crate::methods::*;
 use crate::metrics::SAMPLED;
 use crate::numbers::round_slice_length;
 use quorate_engine::monitoring::Monitoring;
@@ -27,16 +26,13 @@ impl Plan {
         written.additions().derived_metrics.iter().for_each(|derived| self.add_derived_metric(derived.clone()));
         self.slices.clone_from(&written.slices);
     }
-}
 
-#[easy_ext::ext(PlanMeasuresExt)]
-pub impl Plan {
-    fn add_inputs_of(&mut self, formula: &Formula) {
+    pub fn add_inputs_of(&mut self, formula: &Formula) {
         formula.inputs().iter().for_each(|metric| self.add_message_count(metric));
     }
 
     /// Whether an expectation or a named measure needs the latencies of all operations.
-    fn pools_latencies(&self) -> bool {
+    pub fn pools_latencies(&self) -> bool {
         let mut aggregates = self.additions().measures.iter().filter_map(|measure| measure.formula.over_runs());
         let set_aside = self.additions().set_aside.iter().filter_map(|entry| entry.expectation.as_ref());
         self.expectations.iter().chain(set_aside).any(|expectation| expectation.claim.pools_latencies())
@@ -45,14 +41,14 @@ pub impl Plan {
     }
 
     /// Whether the metric comes from the samples of a monitored run.
-    fn is_sampled(&self, metric: &MetricRef) -> bool {
+    pub fn is_sampled(&self, metric: &MetricRef) -> bool {
         let is_source = |name| metric.of == MetricSource::Metric(name);
         SAMPLED.iter().any(|(name, _)| is_source(*name))
             && metric.check().is_none()
             && !self.protocol.metrics.iter().any(|own| is_source(own.name))
     }
 
-    fn add_derived_metric(&mut self, derived: DerivedMetric) {
+    pub fn add_derived_metric(&mut self, derived: DerivedMetric) {
         if !self.slices.contains(&derived.metric) {
             self.add_inputs_of(&derived.formula);
             self.add_message_count(&derived.metric);
@@ -60,7 +56,7 @@ pub impl Plan {
         }
     }
 
-    fn take_samples(&mut self) {
+    pub fn take_samples(&mut self) {
         if self.monitoring().is_none() {
             self.settings_mut().monitoring = Some(Monitoring::every(default_interval(self.duration)));
         }

@@ -42,12 +42,12 @@ pub use window::Window;
 
 use crate::arithmetic::Quantity;
 use crate::expect::{Expectation, MetricRef, SIMULATED_TIME};
-use crate::methods::*;
 use editing_session::EditingSession;
+use quorate_engine::actions::costs::set_expected_costs;
 use quorate_engine::collections::CompactSort;
+use quorate_engine::deliveries::set_expected_orders;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::{set_expected_costs, set_expected_orders};
 use quorate_engine::monitoring::Monitoring;
 use quorate_engine::nemesis::{Nemesis, NemesisContext};
 use quorate_engine::outcome::Digest;
@@ -322,30 +322,32 @@ impl Plan {
         let text = self.trace.as_ref().map(|entry| entry.session.end.as_str());
         Job { setup, options, variant: self.variant, workload: &self.workload, text, keep: ReportDetail::Metrics }
     }
-}
 
-#[easy_ext::ext(PlanExt)]
-pub impl Plan {
-    fn monitoring(&self) -> Option<&Monitoring> {
+    /// Whether every seed is meant to get random faults. A swarm draws some runs without any.
+    pub fn has_fixed_nemesis(&self) -> bool {
+        self.nemesis.as_ref().is_some_and(|nemesis| !nemesis.swarm)
+    }
+
+    pub fn monitoring(&self) -> Option<&Monitoring> {
         self.settings().monitoring.as_ref()
     }
 
     /// Whether the scenario spells out requests to a program, and its clients generate none.
-    fn has_only_listed_requests(&self) -> bool {
+    pub fn has_only_listed_requests(&self) -> bool {
         let is_listed =
             |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
         !self.request_bodies().is_empty() && self.populations.iter().all(is_listed)
     }
 
     /// Whether the program is asked for a state that must converge.
-    fn has_probes(&self) -> bool {
+    pub fn has_probes(&self) -> bool {
         let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
         self.entry().capabilities.options_define_test
             && (self.options.flag(PROBE) || self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state))
     }
 
     /// The checks whose `client` is an integration test of real servers.
-    fn integration_tests(&self) -> Vec<&'static str> {
+    pub fn integration_tests(&self) -> Vec<&'static str> {
         let key = quorate_harness::hosted::CHECK;
         let is_test = |name: &&str| {
             self.entry().capabilities.options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some()
@@ -354,7 +356,7 @@ pub impl Plan {
     }
 
     /// Whether nodes are read repeatedly apart from the updates, as measuring a program's convergence needs.
-    fn has_repeated_reads(&self) -> bool {
+    pub fn has_repeated_reads(&self) -> bool {
         let planned_reads = self.asks.iter().filter(|entry| entry.ask.access() == Access::Read);
         planned_reads.map(|entry| u64::from(entry.count)).sum::<u64>() > 1
             || self.has_probes()
@@ -362,7 +364,7 @@ pub impl Plan {
     }
 
     /// Reuses the sampling tables of the distributions that `other` has too, because building them takes longer than a short run.
-    fn share_sampling_tables(&mut self, other: &Plan) {
+    pub fn share_sampling_tables(&mut self, other: &Plan) {
         let links = other.links.clone().with_settings(self.settings().clone());
         if self.links == links {
             self.links = links;
@@ -384,7 +386,7 @@ pub impl Plan {
     }
 
     /// Returns the indices of the populations that the run with this seed includes.
-    fn included_population_indices(&self, seed: u64) -> Vec<usize> {
+    pub fn included_population_indices(&self, seed: u64) -> Vec<usize> {
         if self.populations.is_empty() {
             return Vec::new();
         }
@@ -394,7 +396,7 @@ pub impl Plan {
     }
 
     /// The faults of the nemesis's timed patterns in the run with this seed and these branches, in order of time.
-    fn nemesis_faults(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
+    pub fn nemesis_faults(&self, seed: u64, branches: &[Branch]) -> Vec<ScheduledFault> {
         let Some(nemesis) = &self.nemesis else { return Vec::new() };
         if self.settings().nemesis.as_ref().is_some_and(|reactive| !reactive.for_seed(seed, nemesis).1) {
             return Vec::new();
@@ -426,7 +428,7 @@ pub impl Plan {
         memo.get_or_compute(|(known, _)| inputs.eq(known), || (inputs.clone(), schedule())).1.clone()
     }
 
-    fn interval(&self, seed: u64) -> Option<Nanos> {
+    pub fn interval(&self, seed: u64) -> Option<Nanos> {
         let is_random = self.drawn.iter().any(|(name, _)| *name == "interval");
         let options = if is_random { &self.options_of(seed) } else { &self.options };
         match options.get("interval") {
@@ -436,12 +438,12 @@ pub impl Plan {
     }
 
     /// The value of an option that the scenario omits, presets aside.
-    fn option_default(&self, field: &Field) -> OptionValue {
+    pub fn option_default(&self, field: &Field) -> OptionValue {
         self.additions().schema.option_default(self.entry().rules(), field)
     }
 
     /// Makes every run measure `metric` if runs do so only on request. Ignores other metrics and duplicates.
-    fn add_message_count(&mut self, metric: &MetricRef) {
+    pub fn add_message_count(&mut self, metric: &MetricRef) {
         if self.is_sampled(metric) {
             self.take_samples();
         }

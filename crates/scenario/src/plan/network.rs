@@ -1,8 +1,8 @@
 //! The validated contents of `[network]` and `[regions]`.
 
 use quorate_engine::fault::{BurstLoss, Corruption};
+use quorate_engine::groups::group_in_order;
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::group_in_order;
 use quorate_engine::latency::{Distribution, RandomDuration};
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Bandwidth, Link, Packets, Reordering, Routing};
@@ -41,11 +41,8 @@ impl NetworkPlan {
         let is_uniform = self.matrix.is_none() && !has_latency_override && self.changes.is_empty();
         is_uniform.then(|| libm::round(2.0 * self.link.latency.mean()) as Nanos)
     }
-}
 
-#[easy_ext::ext(NetworkPlanExt)]
-pub impl NetworkPlan {
-    fn has_packets(&self) -> bool {
+    pub fn has_packets(&self) -> bool {
         self.link.packets.is_some() || self.links.iter().any(|entry| entry.options.packets.is_some())
     }
 }

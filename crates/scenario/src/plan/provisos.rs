@@ -2,7 +2,6 @@
 
 use super::Plan;
 use crate::expect::{Expectation, NotApplied};
-use crate::methods::*;
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct SetAside {
@@ -45,22 +44,19 @@ impl Plan {
         }
         items
     }
-}
 
-#[easy_ext::ext(PlanProvisosExt)]
-pub impl Plan {
-    fn not_applied(&self) -> Vec<NotApplied> {
+    pub fn not_applied(&self) -> Vec<NotApplied> {
         self.additions().set_aside.iter().map(|entry| entry.listed.clone()).collect()
     }
 
     /// The expectations, and the bounds that do not apply. Figures and tables can show the values of both.
-    fn measured_expectations(&self) -> Vec<Expectation> {
+    pub fn measured_expectations(&self) -> Vec<Expectation> {
         let bound = |entry: &SetAside| entry.expectation.clone().filter(|expectation| expectation.claim.check().is_none());
         self.in_file_order(self.expectations.clone(), bound)
     }
 
     /// The plan that the scenario would have without its clauses `unchanged`.
-    fn ignoring_changes(mut self) -> Plan {
+    pub fn ignoring_changes(mut self) -> Plan {
         let applied = std::mem::take(&mut self.expectations);
         self.expectations = self.in_file_order(applied, |entry| entry.expectation.clone().filter(|_| entry.binds_search()));
         let additions = self.additions_mut();

@@ -3,7 +3,6 @@
 use super::Plan;
 use crate::arithmetic::Parameters;
 use crate::expect::{Names, Place, Scope};
-use crate::methods::*;
 use quorate_harness::options::Values;
 
 /// Owns the values that a [`Scope`] refers to.

@@ -1,8 +1,8 @@
 //! Decides which pairs of nodes share a link.
 
 use super::network::{LinkEntry, Region};
+use quorate_engine::bottlenecks::{Bottlenecks, SharedLink};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{Bottlenecks, SharedLink};
 use quorate_engine::setup::Bandwidth;
 
 /// The shared bandwidths as a scenario writes them.

@@ -28,30 +28,27 @@ impl Plan {
             self.set_request_trace(index, RequestTrace { reference: Some(table.to_string()), ..trace.clone() });
         }
     }
-}
 
-#[easy_ext::ext(PlanTracesExt)]
-pub impl Plan {
-    fn request_trace(&self, population: &Population) -> Option<&RequestTrace> {
+    pub fn request_trace(&self, population: &Population) -> Option<&RequestTrace> {
         self.settings().request_trace(population).map(Arc::as_ref)
     }
 
     /// The number of rows of the population's trace that are due before it stops; 0 without a trace.
-    fn rows_due(&self, population: &Population) -> usize {
+    pub fn rows_due(&self, population: &Population) -> usize {
         let length = population.until.0.saturating_sub(population.from.0);
         self.request_trace(population).map_or(0, |trace| trace.rows_within(length))
     }
 
     /// Whether the population's trace and another long one number their text keys together. A scenario that refers to the file
     /// of either gets the same numbers only if it refers to both.
-    fn shares_key_numbers(&self, population: &Population) -> bool {
+    pub fn shares_key_numbers(&self, population: &Population) -> bool {
         let first_key = |population: &Population| reference_table(self.request_trace(population)?)?.get("first-key").cloned();
         let Some(own) = first_key(population) else { return false };
         self.populations.iter().filter(|entry| first_key(&entry.population).as_ref() == Some(&own)).count() > 1
     }
 
     /// Keeps those rows of a population's trace that are due, and for which `is_kept` holds.
-    fn retain_rows(&mut self, population_index: usize, mut is_kept: impl FnMut() -> bool) {
+    pub fn retain_rows(&mut self, population_index: usize, mut is_kept: impl FnMut() -> bool) {
         let population = &self.populations[population_index].population;
         let Some(trace) = self.request_trace(population).filter(|_| !self.shares_key_numbers(population)) else { return };
         let rows: Vec<u32> = (0..self.rows_due(population) as u32).filter(|_| is_kept()).collect();

@@ -1,8 +1,7 @@
 //! Defines the measurement window: the time in which clients are active, without the warm-up and the cool-down.
 
 use super::Plan;
-use crate::methods::*;
-use quorate_engine::internal::Bottlenecks;
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::meter::{MeteredPeriod, WindowMargins};
 use quorate_engine::setup::Population;
 use quorate_engine::time::{Nanos, Time};
@@ -47,18 +46,15 @@ impl Plan {
         let periods = periods.map(|(from, until, index)| MeteredPeriod::new(from, until.min(Time(self.duration)), index));
         periods.filter(|period| period.from < period.until).collect()
     }
-}
 
-#[easy_ext::ext(PlanWindowExt)]
-pub impl Plan {
     /// The section `[window]`, if the scenario has one.
-    fn window_margins(&self) -> Option<WindowMargins> {
+    pub fn window_margins(&self) -> Option<WindowMargins> {
         self.settings().window
     }
 
     /// The window of a run with these populations. `finished_at` takes the index of a population, and returns when it reached its
     /// limit of operations.
-    fn window(&self, populations: &[Population], finished_at: impl Fn(usize) -> Option<Time>) -> Window {
+    pub fn window(&self, populations: &[Population], finished_at: impl Fn(usize) -> Option<Time>) -> Window {
         let mut periods = self.active_periods(populations, finished_at);
         let WindowMargins { warm_up, cool_down, .. } = self.window_margins().unwrap_or_default();
         let (start, end) = span(&periods);
@@ -69,12 +65,12 @@ pub impl Plan {
     }
 
     /// Whether the warm-up and the cool-down leave any time to measure.
-    fn has_room_for_window(&self) -> bool {
+    pub fn has_room_for_window(&self) -> bool {
         self.window_margins().is_none_or(|margins| margins.warm_up.saturating_add(margins.cool_down) < self.active_time())
     }
 
     /// Whether the scenario limits the speed of a host or a link.
-    fn has_queues(&self) -> bool {
+    pub fn has_queues(&self) -> bool {
         self.hosts.iter().any(|hosts| hosts.service.is_some() || hosts.egress.is_some())
             || self.links.links.iter().any(|link| link.bandwidth.is_some())
             || Bottlenecks::of(self.settings()).may_delay_messages()

@@ -7,10 +7,10 @@ use crate::text::latency::random_duration_json;
 use crate::text::schema::workload::{ASK, CLIENTS, MIX};
 use crate::units::{Rate, format_rate};
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::Writes;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Settings;
 use quorate_engine::time::format_duration;
+use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, ClientOperation, KeyDistribution, ListedOperation, LoadModel, Population};
 use serde_json::{Value, json};
 

@@ -11,7 +11,6 @@ mod steering;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::methods::*;
 use crate::plan::fresh_keys;
 use crate::plan::{OperationEntry, Plan, body_of};
 use crate::text::divisions::needs_lists;
@@ -24,11 +23,14 @@ use crate::text::schema::{declared::Declared, section::Section, workload::WORKLO
 use crate::text::{IMMEDIATE, SERVICE_BY_KIND};
 use crate::units::float_to_rational;
 pub(crate) use clients::keys_json;
+use quorate_engine::bottlenecks::{Bottlenecks, TimePerByte};
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::{Bottlenecks, Initial, NamedStep, TimePerByte, Writes};
 use quorate_engine::monitoring::Monitoring;
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::{HostGroup, OverflowPolicy, Settings};
+use quorate_engine::state::initial::Initial;
 use quorate_engine::time::format_duration;
+use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, TextEdit};
 use quorate_harness::draws::Draws;
 use quorate_harness::options::{self, OptionValue};

@@ -2,12 +2,11 @@
 
 use super::topology::topology_json;
 use super::{JsonTable, items_and_nodes_json, nodes_json};
-use crate::methods::*;
 use crate::plan::{ChangeEntry, ChangeKind, LinkEntry, LinkSelection, Matrix, NetworkPlan, NodeSelection, Plan};
 use crate::text::latency::{latency_json, random_duration_json};
 use crate::text::network::bandwidth_json;
 use crate::text::schema::network::{LINKS, NETWORK_SECTION};
-use quorate_engine::internal::Bottlenecks;
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Settings;
 use quorate_engine::time::format_duration;

@@ -1,7 +1,8 @@
 //! Serializes `[initial]` and `[[steps]]`.
 
 use super::{JsonTable, nodes_json};
-use quorate_engine::internal::{Initial, MessageChoice, NamedStep, StepAction};
+use quorate_engine::named_steps::{MessageChoice, NamedStep, StepAction};
+use quorate_engine::state::initial::Initial;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::time::{Time, format_duration};
 use serde_json::{Map, Value};

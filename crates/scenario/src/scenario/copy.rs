@@ -2,7 +2,6 @@
 //! has a value wherever the original has an expression, a set such as `"all"`, or a default that follows another key.
 
 use crate::expect::{Proviso, Unchanged};
-use crate::methods::*;
 use crate::plan::Plan;
 use crate::resolved::layout::format_scenario;
 use crate::text::cases::{CASE, CASES};
@@ -19,7 +18,7 @@ use crate::text::short_keys::with_full_keys;
 use crate::text::tree::{self, Content, Position, SyntaxNode};
 use crate::text::{Override, Source, parse_tree};
 use quorate_engine::collections::CompactSort;
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 use serde_json::{Map, Value};
 
 /// Formats the scenario as TOML, with its values as written, its constant defaults filled in, and the content of the files that it

@@ -1,7 +1,6 @@
 //! Warns about the options that a scenario sets although they cannot have an effect, or although the protocol advises against them.
 
 use crate::escape::one_line;
-use crate::methods::*;
 use crate::plan::{Plan, PopulationEntry};
 use crate::resolved::layout::option_text;
 use crate::text::error::{Origin, line_column};
@@ -11,7 +10,7 @@ use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::{FaultKind, Nemesis};
 use quorate_engine::setup::Setup;
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Caution, IdleOption, OptionError};
 
 /// Begins the names of the scenarios that are embedded in the command.

@@ -13,7 +13,6 @@ pub use unused::unused_settings;
 use crate::draw::add_draws;
 use crate::escape::one_line;
 use crate::expect::{Claim, Comparison, Expectation, Statistic, Subject};
-use crate::methods::*;
 use crate::metrics::Trait;
 use crate::plan::Plan;
 use crate::text::{self, Errors, Files, Override, Source, line_of, own_requests};

@@ -1,14 +1,14 @@
 //! Lists the defaults that differ between the schemas, for `quorate show`, the help and a warning.
 
 use crate::document::tables_at;
-use crate::methods::*;
 use crate::plan::Plan;
 use crate::resolved::layout::format_inline;
 use crate::resolved::option_json;
 use crate::text::schema::improved::IMPROVED_KEYS;
 use crate::text::schema::workload::FRESH_ELEMENTS;
 use crate::text::{Override, Source, scenario_as_written};
-use quorate_harness::internal::{Entry, Schema, registered_entry};
+use quorate_harness::entry::{Entry, registered_entry};
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
 
 /// A key or an option with its defaults in schemas 1 and 2, as TOML.

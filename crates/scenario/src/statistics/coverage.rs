@@ -6,7 +6,6 @@ use super::{
     ConfidenceSequence, Interval, Latencies, MeanMethod, Moments, PooledLatencies, Quantile, Support, quantile_interval,
     sequential_quantile_interval, share_interval, sorted,
 };
-use crate::methods::*;
 use libm::{exp, log1p};
 use quorate_engine::latency::normal_quantile;
 use quorate_engine::random::{Purpose, RandomStreams, StreamKey};

@@ -4,7 +4,6 @@
 use super::share::ConfidenceSequence;
 use super::special::t_quantile;
 use super::{Moments, Quantile};
-use crate::methods::*;
 use libm::{exp, lgamma, log, log1p, sqrt};
 
 /// A closed interval, whose ends may be infinite.

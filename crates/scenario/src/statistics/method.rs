@@ -38,7 +38,6 @@ impl MeanMethod {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::methods::*;
     use crate::statistics::{Moments, Summary, Support};
 
     #[test]

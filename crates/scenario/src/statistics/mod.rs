@@ -30,7 +30,6 @@ pub(crate) use order_statistics::OrderStatistics;
 pub(crate) use poisson::poisson_interval;
 pub use share::{ConfidenceSequence, share_interval};
 
-use crate::methods::*;
 use std::{fmt, iter};
 
 /// A quantile as an exact ratio, strictly between 0 and 1.
@@ -134,12 +133,14 @@ impl Summary {
     pub fn with_censored(observed: &[f64], censored: u64, support: Support) -> Option<Summary> {
         Summary::in_passes(observed.iter().copied(), observed.len() as u64, censored, support)
     }
-}
 
-#[easy_ext::ext(SummaryExt)]
-pub impl Summary {
     /// Like [`Summary::with_censored`] for `count` observed values, in bounded memory. Each clone of `observed` is one pass.
-    fn in_passes(observed: impl Iterator<Item = f64> + Clone, count: u64, censored: u64, support: Support) -> Option<Summary> {
+    pub fn in_passes(
+        observed: impl Iterator<Item = f64> + Clone,
+        count: u64,
+        censored: u64,
+        support: Support,
+    ) -> Option<Summary> {
         if count == 0 {
             return None;
         }

@@ -164,22 +164,19 @@ impl Moments {
             Support::NonNegative | Support::Real => Interval::UNBOUNDED,
         }
     }
-}
 
-#[easy_ext::ext(MomentsExt)]
-pub impl Moments {
     /// Returns the sample standard deviation, or `None` for fewer than two values.
-    fn standard_deviation(&self) -> Option<f64> {
+    pub fn standard_deviation(&self) -> Option<f64> {
         (self.count > 1).then(|| sqrt(self.sum_of_squares / (self.count as f64 - 1.0)))
     }
 
     /// The method of [`Moments::interval`] at 95 %. `None` for a single value or an infinite mean.
-    fn method(&self, support: Support) -> Option<MeanMethod> {
+    pub fn method(&self, support: Support) -> Option<MeanMethod> {
         (self.count > 1 && self.mean.is_finite()).then(|| self.interval_and_method(support, 0.95).1)
     }
 
     /// Returns the sample size below which Student's t is marked as rough, or `None` if this sample is large enough.
-    fn rough_below(&self) -> Option<u64> {
+    pub fn rough_below(&self) -> Option<u64> {
         self.size_beyond_cochran(SYMMETRIC_RUNS_MIN)
     }
 }

@@ -155,12 +155,9 @@ impl Latencies {
         let buckets = self.buckets.partition_point(|bucket| bucket.max <= end);
         buckets.checked_sub(1).map_or(0, |last| self.buckets[last].cumulative_count)
     }
-}
 
-#[easy_ext::ext(LatenciesExt)]
-pub impl Latencies {
     /// Builds the histogram from each bucket's `(largest latency, number of operations)`, in ascending order.
-    fn from_counts(buckets: impl Iterator<Item = (Nanos, u64)>) -> Latencies {
+    pub fn from_counts(buckets: impl Iterator<Item = (Nanos, u64)>) -> Latencies {
         let mut cumulative_count = 0;
         let buckets = buckets.map(|(max, count)| {
             cumulative_count += count;
@@ -170,24 +167,24 @@ pub impl Latencies {
     }
 
     /// Adds the latencies of the measurement window.
-    fn with_window(self, window: Latencies) -> Latencies {
+    pub fn with_window(self, window: Latencies) -> Latencies {
         Latencies { window: (window != self).then(|| Box::new(window)), ..self }
     }
 
     /// The latencies of the measurement window, if they are not all.
-    fn narrower_window(&self) -> Option<&Latencies> {
+    pub fn narrower_window(&self) -> Option<&Latencies> {
         self.window.as_deref()
     }
 
     /// The inverse of [`Latencies::from_counts`].
-    fn counts(&self) -> impl ExactSizeIterator<Item = (Nanos, u64)> {
+    pub fn counts(&self) -> impl ExactSizeIterator<Item = (Nanos, u64)> {
         let mut previous_cumulative = 0;
         self.buckets.iter().map(move |Bucket { max, cumulative_count }| {
             (*max, cumulative_count - std::mem::replace(&mut previous_cumulative, *cumulative_count))
         })
     }
 
-    fn heap_bytes(&self) -> usize {
+    pub fn heap_bytes(&self) -> usize {
         self.buckets.capacity() * size_of::<Bucket>()
             + self.window.as_ref().map_or(0, |window| size_of::<Latencies>() + window.heap_bytes())
             + self
@@ -196,7 +193,7 @@ pub impl Latencies {
     }
 
     /// Returns the cumulative histogram as `(latency in seconds, number of operations that took no longer)`.
-    fn cumulative_counts(&self) -> Vec<(f64, u64)> {
+    pub fn cumulative_counts(&self) -> Vec<(f64, u64)> {
         self.buckets.iter().map(|bucket| (to_seconds(bucket.max), bucket.cumulative_count)).collect()
     }
 }

@@ -3,7 +3,6 @@
 use super::error::{ParseResult, Problems};
 use super::network::parse_bandwidth;
 use super::spanned_value::SpannedValue;
-use crate::methods::*;
 use crate::plan::{DEFAULT_CLASS, NetworkPlan, Region, SharedBandwidths};
 use crate::units::quoted;
 use quorate_engine::collections::ChunkMap;

@@ -6,7 +6,6 @@ use super::protocol::CHOICE_KEY;
 use super::schema::{LATENCY, TOPOLOGY};
 use super::tree::{Content, Entry, SyntaxNode};
 use super::{Override, is_plain_name};
-use crate::methods::*;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::collections::ChunkSet;

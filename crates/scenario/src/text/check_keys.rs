@@ -8,7 +8,6 @@ use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
 use super::unknown_keys::KnownKeys;
-use crate::methods::*;
 use crate::suggest::nearest;
 use crate::units::{parse_duration, quoted};
 use quorate_harness::hosted::PYTHON;

@@ -15,7 +15,6 @@ use super::spanned_value::SpannedValue;
 use super::tree::{Content, SyntaxNode};
 use super::workload::{OperationCount, Workload};
 use crate::arithmetic::Rational;
-use crate::methods::*;
 use crate::plan::{NetworkPlan, PopulationEntry};
 use crate::units::{quoted, to_thousandths};
 use quorate_engine::collections::ChunkSet;

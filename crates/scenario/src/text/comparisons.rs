@@ -5,7 +5,6 @@ use super::error::ParseResult;
 use super::proviso::split_proviso;
 use super::spanned_value::SpannedValue;
 use crate::expect::{Aggregate, ComparisonText, Formula, Names, NotApplied, Proviso, RelativeBound};
-use crate::methods::*;
 use crate::monitoring::check_inputs;
 use crate::plan::{Plan, SetAside};
 

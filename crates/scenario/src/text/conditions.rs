@@ -5,7 +5,6 @@ use crate::arithmetic::{self, Cursor, Dimension, Expression, ExpressionError, Na
 use crate::arithmetic::{Parsed, Quantity, Rational, Token, TokenKind, Vocabulary};
 use crate::document;
 use crate::expect::Scope;
-use crate::methods::*;
 use crate::plan::Plan;
 use crate::suggest::did_you_mean;
 use crate::units::{float_to_rational, parse_any_quantity, quoted};

@@ -10,9 +10,9 @@ use super::topology::parse_topology;
 use super::with_empty_context;
 use super::workload::check_operation_count;
 use crate::document::Step;
-use crate::methods::*;
 use crate::plan::{Plan, engine_network};
-use quorate_engine::internal::{Bottlenecks, Writes};
+use quorate_engine::bottlenecks::Bottlenecks;
+use quorate_engine::workload::writes::Writes;
 use quorate_harness::options::Field;
 use serde_json::{Value, json};
 

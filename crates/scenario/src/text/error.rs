@@ -45,11 +45,18 @@ impl Problem {
         self.label = label.to_string();
         self
     }
-}
 
-#[easy_ext::ext(ProblemExt)]
-pub impl Problem {
-    fn without_position(message: impl Into<String>) -> Box<Problem> {
+    /// Sets the help text to `label: a, b, c`. Does nothing if `names` is empty.
+    pub fn with_names(self: Box<Problem>, label: &str, names: &[impl Borrow<str>]) -> Box<Problem> {
+        if names.is_empty() { self } else { self.with_help(format!("{label}: {}", names.join(", "))) }
+    }
+
+    pub fn with_span(mut self: Box<Problem>, span: Range<usize>) -> Box<Problem> {
+        self.span = Some(span);
+        self
+    }
+
+    pub fn without_position(message: impl Into<String>) -> Box<Problem> {
         Box::new(Problem {
             message: message.into(),
             help: None,
@@ -58,19 +65,6 @@ pub impl Problem {
             path: String::new(),
             origin: Origin::File,
         })
-    }
-}
-
-#[easy_ext::ext(BoxedProblemExt)]
-pub impl Box<Problem> {
-    /// Sets the help text to `label: a, b, c`. Does nothing if `names` is empty.
-    fn with_names(self, label: &str, names: &[impl Borrow<str>]) -> Box<Problem> {
-        if names.is_empty() { self } else { self.with_help(format!("{label}: {}", names.join(", "))) }
-    }
-
-    fn with_span(mut self, span: Range<usize>) -> Box<Problem> {
-        self.span = Some(span);
-        self
     }
 }
 
@@ -133,11 +127,8 @@ impl Errors {
         }
         text
     }
-}
 
-#[easy_ext::ext(ErrorsExt)]
-pub impl Errors {
-    fn new(source: &str, mut problems: Vec<Problem>) -> Errors {
+    pub fn new(source: &str, mut problems: Vec<Problem>) -> Errors {
         let unlisted = problems.len().saturating_sub(Errors::LISTED);
         problems.truncate(Errors::LISTED);
         Errors { source: source.to_string(), problems, unlisted }

@@ -9,7 +9,6 @@ use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::arithmetic::NameResolver;
 use crate::expect::{Claim, ClaimBuilder, DerivedMetric, Expectation, NamedMeasure, Names, NotApplied, Place, Proviso, Scope};
-use crate::methods::*;
 use crate::monitoring::check_inputs;
 use crate::plan::{Plan, SetAside};
 use crate::units::quoted;

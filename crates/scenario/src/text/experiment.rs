@@ -6,7 +6,6 @@ use super::spanned_value::SpannedValue;
 use super::tree::{Content, SyntaxNode};
 use super::written::to_json;
 use super::{Override, Source, parse_tree, with_empty_context};
-use crate::methods::*;
 
 /// The parts of an experiment that a file declares, in the form of flags.
 #[derive(Clone, Default, Debug)]

@@ -5,7 +5,6 @@ use super::error::{ParseResult, Problem};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
 use crate::arithmetic::{self, Dimension, ExpressionError, NameResolver, Quantity, Rational};
-use crate::methods::*;
 use crate::suggest::nearest;
 use crate::units::quoted;
 

@@ -9,7 +9,6 @@ use super::schema::{self, Key, ValueShape};
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
 use crate::escape::one_line;
-use crate::methods::*;
 use crate::units::quoted;
 use quorate_check::decode::decode;
 use quorate_engine::collections::ChunkMap;
@@ -86,12 +85,9 @@ impl Files {
             _ => (scenario.name.clone(), scenario.bytes),
         }
     }
-}
 
-#[easy_ext::ext(FilesExt)]
-pub impl Files {
     /// What is needed to parse the result of [`crate::plan::Plan::to_json`].
-    fn of_plan(plan: &crate::plan::Plan) -> Files {
+    pub fn of_plan(plan: &crate::plan::Plan) -> Files {
         Files { traces: plan.settings().request_traces.values().cloned().collect(), ..Files::default() }
     }
 }

@@ -11,8 +11,8 @@ use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use crate::suggest::nearest;
 use crate::units::{quoted, to_thousandths};
+use quorate_engine::bottlenecks::{Bottlenecks, HostLimits, TimePerByte};
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::{Bottlenecks, HostLimits, TimePerByte};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::setup::{HostGroup, KindService, OverflowPolicy, Settings};
 

@@ -6,9 +6,9 @@ use super::tree::Content;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::NodeId;
-use quorate_engine::internal::Initial;
 use quorate_engine::state::Datum;
-use quorate_harness::internal::Entry;
+use quorate_engine::state::initial::Initial;
+use quorate_harness::entry::Entry;
 
 pub(super) fn parse_initial(section: &SpannedValue<'_>, protocol: &Entry, node_count: u32) -> ParseResult<Option<Initial>> {
     let names: Vec<&str> =

@@ -7,7 +7,6 @@
 use super::error::{ParseResult, Problem};
 use super::invisible::invisible_character_message;
 use super::tree::{Content, DEPTH_MAX, Entry, Position, SyntaxNode};
-use crate::methods::*;
 use crate::units::quoted;
 use jsonc_parser::ast::{Object, ObjectPropName, Value};
 use jsonc_parser::common::{Range, Ranged};

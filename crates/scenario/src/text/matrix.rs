@@ -12,7 +12,6 @@ use super::latency::parse_latency;
 use super::nodes::Cluster;
 use super::regions::{REGIONS_MAX, is_region_name, normalize_region_name};
 use super::spanned_value::SpannedValue;
-use crate::methods::*;
 use crate::plan::{DataContent, Direction, DurationRange, Matrix, Reading};
 use crate::suggest::{did_you_mean, nearest};
 use crate::units::quoted;

@@ -95,11 +95,10 @@ pub use topology::{EdgeListError, parse_edge_list};
 pub use written::scenario_as_written;
 
 use crate::arithmetic::Parameters;
-use crate::methods::*;
 use crate::plan::Plan;
 use crate::units::parse_any_quantity;
 use error::{ParseResult, Problems};
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
 use spanned_value::{SpannedValue, ValueContext};
 use std::cell::RefCell;

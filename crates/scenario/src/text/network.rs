@@ -10,7 +10,6 @@ use super::schema::network::{LINKS, NETWORK_SECTION};
 use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
 use super::topology::parse_topology;
-use crate::methods::*;
 use crate::plan::{
     ChangeEntry, ChangeKind, DEFAULT_CLASS, InvalidLinks, LINKS_MAX, LinkEntry, LinkOptions, LinkSelection, NetworkPlan,
     REGION_CLASSES,

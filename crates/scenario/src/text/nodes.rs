@@ -10,15 +10,14 @@ use super::shares::{NodeShares, nearest, share_of};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
 use crate::arithmetic::Rational;
-use crate::methods::*;
 use crate::plan::Region;
 use crate::suggest::did_you_mean;
 use crate::units::{float_to_rational, quoted};
 use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::{FactKind, Roles};
+use quorate_harness::entry::Entry;
 use quorate_harness::hosted;
-use quorate_harness::internal::Entry;
 
 /// The scenario's node count, regions and protocol. Parsers use these to validate node sets and the names of facts and message
 /// kinds.

@@ -5,10 +5,9 @@ use super::protocol::chosen_name;
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
 use super::unknown_keys::is_first_word_of_override;
-use crate::methods::*;
 use crate::plan::Plan;
 use quorate_engine::wire::ValueSize;
-use quorate_harness::internal::Entry;
+use quorate_harness::entry::Entry;
 use quorate_harness::registry::Protocol;
 
 pub(super) fn is_chosen_by_flag(section: &SpannedValue<'_>) -> bool {

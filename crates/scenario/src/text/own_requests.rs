@@ -8,12 +8,11 @@ use super::error::{ParseResult, Problems};
 use super::protocol::ProtocolChoice;
 use super::spanned_value::SpannedValue;
 use crate::expect::{Claim, Expectation};
-use crate::methods::*;
 use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
+use quorate_harness::compat::values::set_request_bodies;
 use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
-use quorate_harness::internal::set_request_bodies;
 use quorate_harness::options::Value;
 use quorate_harness::run::CONVERGES;
 

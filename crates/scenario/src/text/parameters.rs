@@ -6,7 +6,6 @@ use super::protocol;
 use super::spanned_value::SpannedValue;
 use super::tree::{Content, Position};
 use crate::arithmetic::{self, ExpressionError, NameResolver, Parameters, Quantity, Rational, Token};
-use crate::methods::*;
 use crate::metrics;
 use crate::suggest::did_you_mean;
 use crate::units::{self, quoted};

@@ -8,10 +8,10 @@ use super::protocol::{CHOICE_KEY, protocol_name};
 use super::spanned_value::SpannedValue;
 use super::tree::Position;
 use super::{Errors, Override, Source, is_plain_name, parse_tree, with_empty_context};
-use crate::methods::*;
 use crate::units::quoted;
+use quorate_harness::entry::find_entry;
 use quorate_harness::hosted::{FOLDER, PYTHON};
-use quorate_harness::internal::{INVARIANTS, find_entry};
+use quorate_harness::internal::INVARIANTS;
 use quorate_harness::registry::Registry;
 use std::ops::Deref;
 

@@ -6,7 +6,6 @@ use super::is_plain_name;
 use super::nodes::{Cluster, parse_related_set};
 use super::shares::NodeShares;
 use super::spanned_value::SpannedValue;
-use crate::methods::*;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;
 use quorate_engine::{NodeSet, Roles};

@@ -24,13 +24,15 @@ use super::workload::{Workload, parse_workload, schedule_operations};
 use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, protocol, regions, roles, settings, timeline};
 use crate::arithmetic::Dimension;
 use crate::expect::Scope;
-use crate::methods::*;
 use crate::monitoring::alert_metric_refs;
 use crate::plan::{Additions, Ci, Plan, ProtocolRef, Region, engine_network};
-use quorate_engine::internal::{Bottlenecks, Initial, NamedStep, Writes};
+use quorate_engine::bottlenecks::Bottlenecks;
+use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::{StopCondition, TieBreak};
-use quorate_harness::internal::Entry;
-use quorate_harness::internal::Schema;
+use quorate_engine::state::initial::Initial;
+use quorate_engine::workload::writes::Writes;
+use quorate_harness::entry::Entry;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Footprint;
 
 /// Memory limit for a scenario, in bytes.

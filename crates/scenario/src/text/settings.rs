@@ -8,7 +8,6 @@ use super::regions::normalize_region_name;
 use super::schema::{scenario::TOP_LEVEL, workload::WORKLOAD};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
-use crate::methods::*;
 use crate::plan::VALUE_BYTES_MAX;
 use crate::suggest::did_you_mean;
 use crate::units::quoted;

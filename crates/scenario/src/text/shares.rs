@@ -3,7 +3,6 @@
 use super::error::ParseResult;
 use super::spanned_value::SpannedValue;
 use crate::arithmetic::Rational;
-use crate::methods::*;
 use crate::units::{float_to_rational, parse_percentage, quoted};
 use std::cell::Cell;
 

@@ -11,7 +11,7 @@ use crate::units::{self, Rate, quoted};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::Probability;
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
 use std::cell::RefCell;
 use std::ops::RangeInclusive;

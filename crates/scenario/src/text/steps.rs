@@ -3,7 +3,7 @@
 use super::error::ParseResult;
 use super::nodes::{Cluster, parse_node_set};
 use super::spanned_value::SpannedValue;
-use quorate_engine::internal::{MessageChoice, NamedStep, StepAction};
+use quorate_engine::named_steps::{MessageChoice, NamedStep, StepAction};
 use quorate_engine::time::Nanos;
 use quorate_engine::{NodeId, Time};
 

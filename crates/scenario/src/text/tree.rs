@@ -3,7 +3,6 @@
 
 use super::error::{Origin, ParseResult, Problem};
 use super::invisible::invisible_character_message;
-use crate::methods::*;
 use crate::units::quoted;
 use std::ops::Range;
 use toml::Spanned;

@@ -2,7 +2,6 @@
 
 use super::error::ParseResult;
 use super::spanned_value::SpannedValue;
-use crate::methods::*;
 use crate::plan::Plan;
 use quorate_engine::time::format_duration;
 

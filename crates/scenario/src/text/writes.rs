@@ -11,7 +11,7 @@ use crate::plan::OperationEntry;
 use crate::plan::fresh_keys::{ADDED, FRESH};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::id::NodeSet;
-use quorate_engine::internal::Writes;
+use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{ClientOperation, LoadModel, Population};
 
 /// Leaves room for the other values of a run within 32 bits.

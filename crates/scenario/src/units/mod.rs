@@ -10,7 +10,6 @@ pub mod quantity;
 mod rates;
 pub(crate) mod rational;
 
-use crate::methods::*;
 use decimal::Decimal;
 use literal::{BYTE_UNITS, DURATION_UNITS, split_number};
 use quantity::{Dimension, Quantity};

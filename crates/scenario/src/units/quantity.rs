@@ -2,7 +2,6 @@
 //! supported [`Dimension`]s.
 
 use super::rational::Rational;
-use crate::methods::*;
 use crate::units;
 use std::fmt;
 
@@ -66,16 +65,13 @@ impl Dimension {
             Dimension::Plain | Dimension::Time | Dimension::Data => 1,
         }
     }
-}
 
-#[easy_ext::ext(DimensionExt)]
-pub impl Dimension {
-    fn is_per_second(self) -> bool {
+    pub fn is_per_second(self) -> bool {
         matches!(self, Dimension::Rate | Dimension::Bandwidth)
     }
 
     /// Names the dimension in error messages.
-    fn describe(self) -> &'static str {
+    pub fn describe(self) -> &'static str {
         match self {
             Dimension::Plain => "a plain number",
             Dimension::Time => "a time",
@@ -119,11 +115,8 @@ impl Quantity {
             Dimension::Bandwidth => format!("{numerator}B/{denominator}ns"),
         })
     }
-}
 
-#[easy_ext::ext(QuantityExt)]
-pub impl Quantity {
-    fn plain(value: Rational) -> Quantity {
+    pub fn plain(value: Rational) -> Quantity {
         Quantity { value, dimension: Dimension::Plain }
     }
 }

@@ -3,7 +3,6 @@
 use super::decimal::Decimal;
 use super::literal::{BYTE_UNITS, split_number};
 use super::{Dimension, Quantity, Rational, format_bytes, quoted, too_many_digits_message};
-use crate::methods::*;
 use quorate_engine::time::Nanos;
 
 /// A rate of events as a reduced fraction: `500/s` is 1 event per 2 ms.

@@ -52,11 +52,8 @@ impl Rational {
             None => self.numerator as f64 / self.denominator as f64,
         }
     }
-}
 
-#[easy_ext::ext(RationalExt)]
-pub impl Rational {
-    fn checked_add(self, other: Rational) -> Option<Rational> {
+    pub fn checked_add(self, other: Rational) -> Option<Rational> {
         // The least common denominator keeps intermediate results small.
         let divisor = greatest_common_divisor(self.denominator, other.denominator);
         let (own_factor, other_factor) = (other.denominator / divisor, self.denominator / divisor);
@@ -64,15 +61,15 @@ pub impl Rational {
         Rational::new(sum, self.denominator.checked_mul(own_factor)?)
     }
 
-    fn checked_sub(self, other: Rational) -> Option<Rational> {
+    pub fn checked_sub(self, other: Rational) -> Option<Rational> {
         self.checked_add(other.negated())
     }
 
-    fn negated(self) -> Rational {
+    pub fn negated(self) -> Rational {
         Rational { numerator: -self.numerator, ..self }
     }
 
-    fn checked_mul(self, other: Rational) -> Option<Rational> {
+    pub fn checked_mul(self, other: Rational) -> Option<Rational> {
         // Cross-reduce first, so that the multiplication overflows only if the reduced result does not fit.
         let left = Rational::new(self.numerator, other.denominator)?;
         let right = Rational::new(other.numerator, self.denominator)?;
@@ -80,21 +77,21 @@ pub impl Rational {
     }
 
     /// Returns `None` on overflow or division by zero.
-    fn checked_div(self, other: Rational) -> Option<Rational> {
+    pub fn checked_div(self, other: Rational) -> Option<Rational> {
         self.checked_mul(Rational::new(other.denominator, other.numerator)?)
     }
 
-    fn is_zero(self) -> bool {
+    pub fn is_zero(self) -> bool {
         self.numerator == 0
     }
 
-    fn is_negative(self) -> bool {
+    pub fn is_negative(self) -> bool {
         self.numerator < 0
     }
 
     /// Formats the exact decimal expansion by long division. Returns `None` on overflow, or if the expansion needs more than
     /// `places_max` decimal places.
-    fn to_decimal_string(self, places_max: usize) -> Option<String> {
+    pub fn to_decimal_string(self, places_max: usize) -> Option<String> {
         let sign = if self.is_negative() { "-" } else { "" };
         let denominator = self.denominator.unsigned_abs();
         let numerator = self.numerator.unsigned_abs();
@@ -115,7 +112,7 @@ pub impl Rational {
     }
 
     /// Rounds towards minus infinity.
-    fn floor(self) -> Rational {
+    pub fn floor(self) -> Rational {
         Rational { numerator: self.numerator.div_euclid(self.denominator), denominator: 1 }
     }
 }

@@ -4,7 +4,7 @@
 use super::museum;
 use super::starters::SCENARIO_FILE;
 use crate::terminal::{PathText, shell_quoted};
-use quorate_lab::text::BUILT_IN_PREFIX;
+use quorate_scenario::scenario::BUILT_IN_PREFIX;
 use std::path::{Component, Path, PathBuf};
 
 const TABLES_FOLDER: &str = "tables/";
@@ -113,7 +113,7 @@ pub(crate) fn portable_path(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_lab::bundle::Bundle;
+    use quorate_lab_core::bundle::Bundle;
 
     static BUNDLE: Bundle = Bundle { files: &[("data/ec2-2021-02-13.csv", b""), ("gossip/push.toml", b"")], ..Bundle::EMPTY };
 

@@ -8,8 +8,7 @@ use crate::flags::CertifyFlags;
 use crate::loading::{Loader, ScenarioInput};
 use crate::running::inputs::with_inputs;
 use crate::terminal::{CliError, Format, Status, append_rows, print};
-use quorate_lab::run::simulate;
-use quorate_lab::run::trace_seed;
+use quorate_run::run::{simulate, trace_seed};
 
 pub(crate) fn certify_run(loader: &Loader, flags: &CertifyFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);

@@ -1,4 +1,4 @@
-//! `quorate diff`: compares two results, metric by metric, over the seeds that both contain. [`quorate_lab::compare`] does the
+//! `quorate diff`: compares two results, metric by metric, over the seeds that both contain. [`quorate_lab_core::compare`] does the
 //! statistics.
 
 use crate::built_in::library;
@@ -8,10 +8,15 @@ use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::terminal::{CliError, PathText, Status, print_as, shell_quoted, warn_once};
 use quorate_engine::collections::ChunkSet;
-use quorate_lab::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
-use quorate_lab::internal::{Doubt, MeasuredRuns, Sides, defines_metric, may_be_derived, split_list};
-use quorate_lab::report::escape::one_line;
-use quorate_lab::run::Unanswered;
+use quorate_lab_core::compare::doubt::Doubt;
+use quorate_lab_core::compare::measured_runs::MeasuredRuns;
+use quorate_lab_core::compare::sides::Sides;
+use quorate_lab_core::compare::{ComparisonRules, Finding, LEVEL, MetricComparison, tests_per_metric};
+use quorate_lab_core::internal::defines_metric;
+use quorate_run::measure::stored::may_be_derived;
+use quorate_run::run::Unanswered;
+use quorate_scenario::arithmetic::list::split_list;
+use quorate_scenario::escape::one_line;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 

@@ -16,16 +16,19 @@ use crate::terminal::{
 };
 use indicatif::ProgressBar;
 use quorate_engine::explore::{Coverage, Hints, SearchStop};
-use quorate_engine::internal::{Initial, NamedStep};
+use quorate_engine::named_steps::NamedStep;
+use quorate_engine::state::initial::Initial;
 use quorate_engine::time::{Time, format_duration};
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::describe::plan_to_toml;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::explore::{Blocking, Counterexample, ExploreRequest, Explored, Search};
-use quorate_lab::internal::{FoundOutcomes, collect_moments, collect_outcomes, starting_at};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::{self, one_line};
-use quorate_lab::run::{RunFailure, trace_seed};
+use quorate_lab_core::explore::moment::starting_at;
+use quorate_lab_core::explore::outcomes::FoundOutcomes;
+use quorate_lab_core::explore::{Blocking, Counterexample, ExploreRequest, Explored, Search};
+use quorate_lab_core::internal::{collect_moments, collect_outcomes};
+use quorate_run::describe::plan_to_toml;
+use quorate_run::run::{RunFailure, trace_seed};
+use quorate_scenario::escape::{self, one_line};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
 use quorate_trace::story::narrate;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::Arc;
@@ -140,7 +143,7 @@ fn search(
     } else if flags.verify_hints {
         request.hints = Hints::Verify;
     }
-    let progress = progress_bar(quorate_lab::explore::state_limit(plan), "states at most");
+    let progress = progress_bar(quorate_lab_core::explore::state_limit(plan), "states at most");
     let time_limit = flags.time_limit.map_or(Duration::MAX, Duration::from_nanos);
     let time_left = move || time_limit.saturating_sub(started.elapsed());
     let lacks_memory = Arc::new(AtomicBool::new(false));

@@ -9,9 +9,9 @@ use crate::terminal::{CliError, ListRequest, ListRow, Status, append_wrapped, pr
 use clap::ValueEnum;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::describe::{Topic, TopicKind};
-use quorate_lab::internal::is_headline;
-use quorate_lab::text::BuiltInMatrix;
+use quorate_run::describe::{Topic, TopicKind};
+use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::text::BuiltInMatrix;
 use serde_json::json;
 use std::path::Path;
 
@@ -178,7 +178,7 @@ fn describe_topic(topic: &Topic) -> String {
         Topic::Key(scenario_key) => match (scenario_key.default(), scenario_key.key.required) {
             (_, true) => format!("{summary} Required."),
             (Some(default), _) => {
-                format!("{summary} Default: {default}.{}", quorate_lab::internal::key_schema_note(scenario_key.key))
+                format!("{summary} Default: {default}.{}", quorate_run::describe::defaults::key_schema_note(scenario_key.key))
             }
             (None, _) => summary,
         },

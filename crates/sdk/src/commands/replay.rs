@@ -7,8 +7,9 @@ use crate::running::inputs::{VERSION, changes, describe_changes, stored_in, with
 use crate::running::repetition::is_own_crate;
 use crate::running::run::run_scenario;
 use crate::terminal::{CliError, PathText, Status, print_to_stderr};
-use quorate_lab::internal::{Change, Correction, entry_of};
-use quorate_lab::run::simulate;
+use quorate_lab_core::corrections::{Change, Correction};
+use quorate_lab_core::internal::entry_of;
+use quorate_run::run::simulate;
 
 pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &[]);

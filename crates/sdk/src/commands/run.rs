@@ -11,7 +11,7 @@ use crate::running::run::run_scenario;
 use crate::running::verdicts::{CheckedFile, VerdictCounts, junit, print};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, Status, print, print_json, print_to_stderr};
-use quorate_lab::internal::Grid;
+use quorate_run::report::grid::Grid;
 use serde_json::json;
 
 pub(crate) fn run_file(loader: &Loader, flags: &RunFlags) -> Result<Status, CliError> {

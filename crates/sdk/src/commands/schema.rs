@@ -5,13 +5,14 @@ use crate::flags::{FileKind, SchemaFlags, SchemaFormat};
 use crate::terminal::{CliError, Status, print, print_json, sentence};
 use quorate_harness::options::{Field, FieldKind};
 use quorate_harness::registry::Registry;
-use quorate_lab::describe::{
+use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+use quorate_run::describe::{
     Topic, TopicKind, child_keys, explain_types, json_schema, meaning_and_default, option_default, option_needs, option_takes,
     table_schema,
 };
-use quorate_lab::internal::{changed_defaults, key_schema_note, option_schema_note, rules_of_topic};
-use quorate_lab::report::escape::{markdown, markdown_code};
-use quorate_lab::text::schema::{Key, SCENARIO, TABLE};
+use quorate_scenario::escape::{markdown, markdown_code};
+use quorate_scenario::scenario::schemas::changed_defaults;
+use quorate_scenario::text::schema::{Key, SCENARIO, TABLE};
 
 /// A nested table with more keys than this gets its own section. Smaller tables are inlined with dotted keys, such as
 /// `bandwidth.rate`.

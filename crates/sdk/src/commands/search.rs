@@ -7,10 +7,12 @@ use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::running::repetition::warn_unless_repeating;
 use crate::running::seeds::PoolSimulator;
 use crate::terminal::{CliError, SourceTexts, Status, print_as, report_style, warn_once, wrap_command};
-use quorate_lab::internal::{NotApplied, applied_by_search, not_applied};
-use quorate_lab::internal::{find_boundary, tune};
-use quorate_lab::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchError, TuningQuestion};
-use quorate_lab::text::{self, Override};
+use quorate_lab_core::internal::{applied_by_search, not_applied};
+use quorate_lab_core::search::boundary::find_boundary;
+use quorate_lab_core::search::tuning::tune;
+use quorate_lab_core::search::{BoundaryQuestion, Budget, Extreme, Goal, SearchError, TuningQuestion};
+use quorate_scenario::expect::proviso::NotApplied;
+use quorate_scenario::text::Override;
 use std::sync::Once;
 
 pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status, CliError> {
@@ -26,7 +28,7 @@ pub(crate) fn run_search(loader: &Loader, flags: &SearchFlags) -> Result<Status,
         let plan = Parser::new(loader, &flags.file, &overrides).parse_and_check(texts.clone())?;
         check_comparisons(flags, &plan)?;
         warned.call_once(|| {
-            warn_once(&text::warnings(&plan, &texts.source(), &overrides));
+            warn_once(&quorate_scenario::scenario::warnings(&plan, &texts.source(), &overrides));
             warn_unless_repeating([&plan]);
         });
         let applied = applied_by_search(&plan);
@@ -104,7 +106,7 @@ fn question(flags: &SearchFlags) -> Question {
 }
 
 /// A search runs one case alone, so it judges no comparison.
-fn check_comparisons(flags: &SearchFlags, plan: &quorate_lab::plan::Plan) -> Result<(), CliError> {
+fn check_comparisons(flags: &SearchFlags, plan: &quorate_scenario::plan::Plan) -> Result<(), CliError> {
     let notes: Vec<String> =
         crate::running::verdicts::unjudged_comparisons(plan).map(|(_, note)| format!("warning: {note}")).collect();
     if !notes.is_empty() && plan.expectations.is_empty() && matches!(question(flags), Question::Boundary(_)) {

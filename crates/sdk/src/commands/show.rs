@@ -8,11 +8,14 @@ use crate::sweeps::request::key_of;
 use crate::terminal::{CliError, SourceTexts, Status, json_text, print, print_raw, print_to_stderr};
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
-use quorate_lab::describe::option_text;
-use quorate_lab::internal::{changed_defaults_of, entry_of, stands_for};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape;
-use quorate_lab::text::{SOURCE_BYTES_MAX, with_defaults, with_paths};
+use quorate_lab_core::internal::entry_of;
+use quorate_run::describe::option_text;
+use quorate_scenario::escape;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::schemas::changed_defaults_of;
+use quorate_scenario::scenario::{with_defaults, with_paths};
+use quorate_scenario::text::SOURCE_BYTES_MAX;
+use quorate_scenario::text::short_keys::stands_for;
 use std::path::Path;
 
 /// Prints the scenario. If inlining a recorded text-editing session would exceed the size limit for scenarios, prints the path

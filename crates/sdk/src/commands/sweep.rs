@@ -11,7 +11,7 @@ use crate::sweeps::request::SweepRequest;
 use crate::sweeps::resume::Earlier;
 use crate::sweeps::{describe_work_error, plan_sweep, scenario_copy, summary, work};
 use crate::terminal::{CliError, PathText, Status, print, print_to_stderr, shell_quoted};
-use quorate_lab::sweep::{Manifest, Shard, format_ranges};
+use quorate_lab_core::sweep::{Manifest, Shard, format_ranges};
 use rayon::prelude::*;
 use std::ops::Range;
 
@@ -20,7 +20,7 @@ pub(crate) fn run_sweep(loader: &Loader, flags: &SweepFlags) -> Result<Status, C
     let request = SweepRequest::read(&flags.file, &flags.set, &flags.vary, &flags.summary.columns)?;
     let (request, out) = (SweepRequest { seed: flags.seed, seeds: flags.seeds, ..request }, flags.folder());
     let sweep = plan_sweep(loader, &request, &[&request.design.columns[..], &flags.summary.columns].concat())?;
-    let mut sweep = quorate_lab::internal::with_sized_parts(sweep);
+    let mut sweep = quorate_lab_core::internal::with_sized_parts(sweep);
     let folder = Folder::new(&out);
     summary::check_flags(flags, &request.columns, &sweep)?;
     let pool = thread_pool(flags.threads)?;

@@ -13,8 +13,8 @@ use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print, print_json, program};
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
-use quorate_lab::figures::{Figure, Width};
-use quorate_lab::internal::scenario_of_cell;
+use quorate_lab_core::figures::{Figure, Width};
+use quorate_lab_core::internal::scenario_of_cell;
 use std::path::{Path, PathBuf};
 
 const CELL_HINT: &str = "To print the scenario of a cell, add --cell 'ROW | COLUMN' (names or numbers).\n\

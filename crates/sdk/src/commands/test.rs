@@ -5,8 +5,8 @@ use crate::loading::program_test::scenario_text;
 use crate::loading::{Generated, Loader, ScenarioInput, scenario_file};
 use crate::running::run::run_scenario;
 use crate::terminal::{CliError, PathText, Status, print, warn_once};
-use quorate_lab::text::with_defaults;
 use quorate_program::{Logging, locate, log_to_stderr};
+use quorate_scenario::scenario::with_defaults;
 use std::path::Path;
 
 /// What messages call the scenario.

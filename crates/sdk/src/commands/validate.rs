@@ -6,10 +6,12 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::sweeps::request::SweepRequest;
 use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, Format, PathText, SourceTexts, Status, print, print_json, print_to_stderr};
-use quorate_lab::internal::{data_files_json, describe_data_files, describe_workload, workload_json};
-use quorate_lab::report::escape::one_line;
-use quorate_lab::run::{self, RunFailure};
-use quorate_lab::text::{Errors, Problem, is_table, line_column};
+use quorate_lab_core::table::parse::is_table;
+use quorate_run::report::data_files::{data_files_json, describe_data_files};
+use quorate_run::report::workload::{describe_workload, workload_json};
+use quorate_run::run::{self, RunFailure};
+use quorate_scenario::escape::one_line;
+use quorate_scenario::text::{Errors, Problem, line_column};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 

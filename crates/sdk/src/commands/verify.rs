@@ -9,10 +9,11 @@ use crate::flags::VerifyFlags;
 use crate::loading::Loader;
 use crate::running::inputs::{changes, describe_changes, with_inputs};
 use crate::terminal::{CliError, PathText, Status, append_rows, append_wrapped, classify_failure, print_as, print_to_stderr};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{Change, Correction, trace_seed_as_released};
-use quorate_lab::report::escape::one_line;
-use quorate_lab::run::trace_seed;
+use quorate_lab_core::corrections::{Change, Correction};
+use quorate_lab_core::internal::trace_seed_as_released;
+use quorate_run::run::trace_seed;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::VerdictStatus;
 use serde_json::{Value, json};
 
 /// The text lists this many differences, and JSON all.

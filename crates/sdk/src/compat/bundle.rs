@@ -1,6 +1,6 @@
 //! The released `builtin`, `command` and `scenario` take no bundle, so `install_bundle` keeps it in a static.
 
-use quorate_lab::bundle::Bundle;
+use quorate_lab_core::bundle::Bundle;
 use std::sync::OnceLock;
 
 static INSTALLED: OnceLock<&Bundle> = OnceLock::new();

@@ -8,7 +8,7 @@ mod to_parquet;
 use crate::files::reservation::reserve;
 use crate::files::{Overwrite, create_folder, foreign_file, write_atomically};
 use crate::terminal::{CliError, PathText};
-use quorate_lab::internal::{EVENT_TABLES, EventTable};
+use quorate_run::event_tables::{EVENT_TABLES, EventTable};
 use sha2::{Digest, Sha256};
 use std::fs::{self, File, TryLockError};
 use std::io::{Read, Seek, Write};

@@ -8,7 +8,7 @@ use parquet::errors::Result as ParquetResult;
 use parquet::file::properties::WriterProperties;
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
 use parquet::schema::types::{Type, TypePtr};
-use quorate_lab::internal::{Cell, Column, ColumnType, EventTable};
+use quorate_run::event_tables::{Cell, Column, ColumnType, EventTable};
 use std::sync::Arc;
 
 const ROWS_PER_GROUP: usize = 1 << 17;

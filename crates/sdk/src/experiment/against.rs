@@ -9,10 +9,13 @@ use crate::sweeps::comparisons::{NewViolation, PairedRuns};
 use crate::sweeps::stored_result::Row;
 use crate::terminal::CliError;
 use quorate_engine::collections::ChunkMap;
-use quorate_lab::expect::VerdictStatus::{Failed, Held};
-use quorate_lab::internal::{ComparisonVerdict, Gate, NO_STORM, has_only_rate_expectations};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::cases::Case;
+use quorate_lab_core::compare::gate::Gate;
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_run::report::cases::Case;
+use quorate_run::run::has_only_rate_expectations;
+use quorate_scenario::expect::VerdictStatus::{Failed, Held};
+use quorate_scenario::expect::checks::NO_STORM;
+use quorate_scenario::plan::Plan;
 use std::path::Path;
 
 /// What the comparison of a point with the base has found.

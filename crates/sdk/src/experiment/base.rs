@@ -9,8 +9,11 @@ use crate::sweeps::request::{SweepRequest, key_of};
 use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::{plan_sweep, varied_set_args};
 use crate::terminal::CliError;
-use quorate_lab::internal::{CASE, Looks, named_measures, relative_bounds, stands_for};
-use quorate_lab::sweep::{Axis, Manifest, Sweep, grid};
+use quorate_lab_core::compare::looks::Looks;
+use quorate_lab_core::internal::{named_measures, relative_bounds};
+use quorate_lab_core::sweep::{Axis, Manifest, Sweep, grid};
+use quorate_scenario::text::cases::CASE;
+use quorate_scenario::text::short_keys::stands_for;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -7,8 +7,8 @@ use crate::loading::written_keys::written_keys;
 use crate::sweeps::stored_result::{StoredResult, read_report};
 use crate::terminal::{PathText, SourceTexts};
 use quorate_engine::collections::ChunkSet;
-use quorate_lab::internal::Design;
-use quorate_lab::text::is_table;
+use quorate_lab_core::table::parse::is_table;
+use quorate_scenario::text::experiment::Design;
 use std::path::{Component, Path, PathBuf};
 
 /// Bounds the search, also in a cycle of links.

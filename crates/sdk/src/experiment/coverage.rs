@@ -5,9 +5,11 @@ use crate::sweeps::comparisons::PairedRuns;
 use crate::sweeps::stored_result::Row;
 use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::collections::ChunkMap;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{CASE, ComparisonVerdict, applied_by_search};
-use quorate_lab::plan::Plan;
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::internal::applied_by_search;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::cases::CASE;
 use std::path::{Component, Path, PathBuf};
 
 /// What fewer runs of the base have may be missing now by chance.

@@ -8,8 +8,9 @@ use crate::sweeps::run_until_halt;
 use crate::sweeps::work::{Halt, Halts};
 use crate::terminal::CliError;
 use quorate_engine::Wire;
-use quorate_lab::internal::{RunRow, temporary_sweep, whole_stored_runs, with_earlier_runs};
-use quorate_lab::sweep::{Manifest, Sweep};
+use quorate_lab_core::internal::{temporary_sweep, whole_stored_runs, with_earlier_runs};
+use quorate_lab_core::sweep::{Manifest, Sweep};
+use quorate_run::measure::row::RunRow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

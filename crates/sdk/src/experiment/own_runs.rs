@@ -4,10 +4,11 @@ use crate::resources::spill;
 use crate::sweeps::read::{Reader, Results};
 use crate::terminal::CliError;
 use quorate_check::Verdict;
-use quorate_lab::expect::{StoppingRule, VerdictStatus};
-use quorate_lab::internal::{PlanRuns, RunSummary, add_to_stopping_test, stored_runs};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::StoppingTest;
+use quorate_lab_core::internal::{add_to_stopping_test, stored_runs};
+use quorate_run::run::StoppingTest;
+use quorate_run::run::plan_runs::{PlanRuns, RunSummary};
+use quorate_scenario::expect::{StoppingRule, VerdictStatus};
+use quorate_scenario::plan::Plan;
 
 /// How many seeds a scenario gets for its own sake.
 #[derive(Clone, Copy)]

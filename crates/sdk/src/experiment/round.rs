@@ -14,9 +14,11 @@ use crate::sweeps::read::{Reader, Results};
 use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
-use quorate_lab::expect::VerdictStatus::{Failed, Held};
-use quorate_lab::internal::{ComparisonVerdict, RunSummary, relative_bounds};
-use quorate_lab::sweep::PointVerdict;
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::internal::relative_bounds;
+use quorate_lab_core::sweep::PointVerdict;
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_scenario::expect::VerdictStatus::{Failed, Held};
 use std::sync::Arc;
 
 pub(super) struct Round<'e, 'r> {

@@ -4,8 +4,8 @@ use crate::running::repetition::is_own_crate;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
-use quorate_lab::internal::entry_of;
-use quorate_lab::plan::Plan;
+use quorate_lab_core::internal::entry_of;
+use quorate_scenario::plan::Plan;
 use std::path::{Path, PathBuf};
 
 /// A built-in protocol is not the user's code.

@@ -9,10 +9,11 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::running::verdicts::{CheckedFile, check_file};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText, SourceTexts, classify_failure};
-use quorate_lab::internal::{RunSummary, points_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::check_with_protocol;
-use quorate_lab::text::is_table;
+use quorate_lab_core::internal::points_of;
+use quorate_lab_core::table::parse::is_table;
+use quorate_run::run::check_with_protocol;
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_scenario::plan::Plan;
 use std::path::{Path, PathBuf};
 
 pub(crate) enum Subject {

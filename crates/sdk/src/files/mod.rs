@@ -15,7 +15,7 @@ pub(crate) use write::{Overwrite, copy_permissions, write_embedded_file, write_f
 
 use crate::terminal::{CliError, PathText};
 use quorate_engine::collections::CompactSort;
-use quorate_lab::text::{Source, belongs_to_other_tool};
+use quorate_scenario::text::{Source, belongs_to_other_tool};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};

@@ -3,7 +3,7 @@
 use super::scenario_path;
 use crate::terminal::Format;
 use clap::{Args, ValueHint};
-use quorate_lab::units::parse_duration;
+use quorate_scenario::units::parse_duration;
 use std::path::PathBuf;
 
 #[derive(Args, Clone)]

@@ -25,7 +25,7 @@ pub(crate) use others::*;
 pub(crate) use paper::*;
 pub(crate) use playground::*;
 use quorate_harness::registry::Registry;
-use quorate_lab::internal::CASE;
+use quorate_scenario::text::cases::CASE;
 pub(crate) use runs::*;
 pub(crate) use search::*;
 use std::path::PathBuf;
@@ -38,7 +38,7 @@ pub(crate) struct Flags {
     #[command(subcommand)]
     pub(crate) command: Command,
     /// Stop with a message if the command needs more memory than this, such as 8GB. Default: 80 % of the machine's memory.
-    #[arg(long, global = true, display_order = 900, value_name = "SIZE", value_parser = quorate_lab::units::parse_bytes)]
+    #[arg(long, global = true, display_order = 900, value_name = "SIZE", value_parser = quorate_scenario::units::parse_bytes)]
     memory_limit: Option<u64>,
     /// Let scenarios start the programs that they name, with your rights. Use it only for files that you trust.
     #[arg(long, global = true, display_order = 901)]

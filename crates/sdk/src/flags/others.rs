@@ -9,7 +9,7 @@ use quorate_check::checks::{ALIASES, CHECKS, UNCHECKED_MODELS, describe_unchecke
 use quorate_check::history::Model;
 use quorate_check::history::model::MODELS;
 use quorate_check::isolation::KeyOrder;
-use quorate_lab::units::{parse_bytes, parse_duration};
+use quorate_scenario::units::{parse_bytes, parse_duration};
 use std::path::PathBuf;
 
 #[derive(Args)]

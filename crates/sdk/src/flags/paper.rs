@@ -2,7 +2,7 @@
 
 use super::TableFormat;
 use clap::{Args, ValueEnum};
-use quorate_lab::figures::{Appearance, AxisRange, BoundRequest};
+use quorate_lab_core::figures::{Appearance, AxisRange, BoundRequest};
 
 #[derive(Args)]
 pub(crate) struct AppearanceFlags {

@@ -4,9 +4,9 @@ use super::{AppearanceFlags, SummaryFlags, scenario_path};
 use crate::terminal::Format;
 use clap::{Args, ValueEnum, ValueHint};
 use quorate_engine::NodeSet;
-use quorate_lab::internal::BillSubject;
-use quorate_lab::sweep::Shard;
-use quorate_lab::units::{parse_duration, parse_node_set};
+use quorate_lab_core::sweep::Shard;
+use quorate_lab_core::why::bill::BillSubject;
+use quorate_scenario::units::{parse_duration, parse_node_set};
 use std::path::PathBuf;
 
 #[derive(Args, Clone, Default)]

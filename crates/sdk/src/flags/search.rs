@@ -4,7 +4,7 @@ use super::scenario_path;
 use crate::terminal::Format;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Args, ValueHint};
-use quorate_lab::search::{Method, RUNS};
+use quorate_lab_core::search::{Method, RUNS};
 use std::path::PathBuf;
 
 #[derive(Args)]

@@ -7,7 +7,7 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, ValueEnum, ValueHint, value_parser};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_harness::options::Choice;
-use quorate_lab::units::parse_duration;
+use quorate_scenario::units::parse_duration;
 use std::ffi::OsStr;
 use std::path::PathBuf;
 

@@ -3,8 +3,8 @@
 use super::tables;
 use crate::built_in::library;
 use crate::terminal::{CliError, PathText, SourceTexts, warn_once};
-use quorate_lab::table::{Comparison, Prices, Table};
-use quorate_lab::text::Override;
+use quorate_lab_core::table::{Comparison, Prices, Table};
+use quorate_scenario::text::Override;
 use std::path::{Path, PathBuf};
 
 /// Loads the imports and price lists of a table that was parsed from `texts`, a file in `folder`. Does nothing unless the table

@@ -3,9 +3,9 @@
 use super::scenario_file::{Loader, Parser, overrides};
 use crate::built_in::library::file_argument;
 use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, print_to_stderr, program, set_flags};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::RunFailure;
-use quorate_lab::text::warnings;
+use quorate_run::run::RunFailure;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::warnings;
 use std::path::Path;
 
 /// A scenario as the command line names it.

@@ -9,9 +9,9 @@ use crate::terminal::{CliError, PathText, json_text, warn_once};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::Registry;
-use quorate_lab::internal::entry_of;
-use quorate_lab::plan::Plan;
+use quorate_lab_core::internal::entry_of;
 use quorate_program::{INSTALL, PROTOCOLS, check_supervisor, files_of_nodes, files_of_tests, locate, set_unpacked_folder};
+use quorate_scenario::plan::Plan;
 use std::path::{Component, Path, PathBuf};
 
 /// What a command may do with programs.
@@ -90,7 +90,7 @@ fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
     {
         plan.options.set(REAL_TIME, Value::Flag(true));
         // A scenario with machines gets an error instead.
-        if !quorate_program::internal::has_machines(&plan.job(&plan.setup(plan.seed), &plan.options)) {
+        if !quorate_program::options::has_machines(&plan.job(&plan.setup(plan.seed), &plan.options)) {
             warn_once(&[format!("warning: {reason}, so the program runs in real time, and the run will not repeat")]);
         }
     }

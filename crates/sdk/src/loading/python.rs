@@ -5,11 +5,11 @@ use crate::files::protect_input;
 use crate::terminal::{CliError, SourceTexts, print_to_stderr};
 use quorate_harness::hosted::PYTHON;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::internal::{ClassTable, class_tables};
-use quorate_lab::report::escape;
-use quorate_lab::text::{Override, PathBase, locate_error};
 use quorate_python::LoadError;
-use quorate_python::internal::{Loaded, load_with_invariants};
+use quorate_python::class::{Loaded, load_with_invariants};
+use quorate_scenario::escape;
+use quorate_scenario::text::python::{ClassTable, class_tables};
+use quorate_scenario::text::{Override, PathBase, locate_error};
 use std::borrow::Cow;
 use std::path::Path;
 

@@ -9,10 +9,11 @@ use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, program
 use flate2::read::MultiGzDecoder;
 use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
-use quorate_lab::internal::{entry_of, stands_for};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, check_with_protocol};
-use quorate_lab::text::{
+use quorate_lab_core::internal::entry_of;
+use quorate_run::run::{RunFailure, check_with_protocol};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::short_keys::stands_for;
+use quorate_scenario::text::{
     self, Files, INCLUDED_BYTES_MAX, Override, PathBase, RequiredFile, SOURCE_BYTES_MAX, Source, TRACE_BYTES_MAX,
 };
 use std::fs::File;
@@ -124,10 +125,11 @@ impl<'a> Parser<'a> {
         let Parser { loader, path, overrides, override_folder } = self;
         let bases = Bases { of_override: override_folder, ..Bases::beside(path) };
         let (registry, class_base) = with_chosen_class(loader, &texts, overrides, bases)?;
-        let (mut plan, warnings) = match text::parse_with_warnings(&registry, &texts.source(), overrides, &texts.files) {
-            Ok(parsed) => parsed,
-            Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
-        };
+        let (mut plan, warnings) =
+            match quorate_scenario::scenario::parse_with_warnings(&registry, &texts.source(), overrides, &texts.files) {
+                Ok(parsed) => parsed,
+                Err(errors) => return Err(CliError::InvalidFile(errors, Box::new(texts))),
+            };
         warn_once(&warnings);
         class_base.into_iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));
         if entry_of(&plan).capabilities.starts_programs {

@@ -6,10 +6,12 @@ use super::scenario_file::Loader;
 use crate::files::protect_input;
 use crate::terminal::{CliError, PathText, SourceTexts, warn_once};
 use quorate_engine::outcome::Digest;
-use quorate_lab::internal::{Change, Correction, entry_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::RunFailure;
-use quorate_lab::text::{Source, parse_with};
+use quorate_lab_core::corrections::{Change, Correction};
+use quorate_lab_core::internal::entry_of;
+use quorate_run::run::RunFailure;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::Source;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 

@@ -4,7 +4,7 @@ use super::tables;
 use crate::built_in::features::require_parquet;
 use crate::built_in::library;
 use crate::terminal::{CliError, PathText, SourceTexts};
-use quorate_lab::text::is_table;
+use quorate_lab_core::table::parse::is_table;
 use std::path::{Path, PathBuf};
 
 /// The input of `quorate plot` or `quorate report`.

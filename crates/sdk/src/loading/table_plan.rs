@@ -7,9 +7,9 @@ use crate::resources::parallel::check_job_count;
 use crate::terminal::{CliError, SourceTexts};
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::registry::Registry;
-use quorate_lab::plan::Plan;
-use quorate_lab::table::{SelectedCell, Table, TablePlan, TableScenario};
-use quorate_lab::text::Errors;
+use quorate_lab_core::table::{SelectedCell, Table, TablePlan, TableScenario};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Errors;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 

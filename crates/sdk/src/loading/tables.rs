@@ -6,7 +6,7 @@ use crate::built_in::features::missing_library_note;
 use crate::built_in::{library, museum};
 use crate::terminal::{CliError, ListRequest, ListRow, PathText, SourceTexts, Status, append_rows, append_wrapped, program};
 use quorate_engine::collections::ChunkMap;
-use quorate_lab::table::{Basis, Comparison, Row, Table, parse};
+use quorate_lab_core::table::{Basis, Comparison, Row, Table, parse};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 

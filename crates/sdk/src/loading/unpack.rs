@@ -3,7 +3,7 @@
 use crate::built_in::museum;
 use crate::files::{create_folder, write_embedded_file};
 use crate::terminal::{CliError, PathText, program};
-use quorate_lab::text::BUILT_IN_PREFIX;
+use quorate_scenario::scenario::BUILT_IN_PREFIX;
 use sha2::{Digest, Sha256};
 use std::fs;
 use std::path::PathBuf;

@@ -2,7 +2,7 @@
 
 use crate::terminal::CliError;
 use quorate_harness::registry::Registry;
-use quorate_lab::plan::Plan;
+use quorate_scenario::plan::Plan;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, Once};
 use std::time::Duration;
@@ -35,7 +35,7 @@ impl Gauge {
     fn resident_bytes(&mut self) -> u64 {
         let Ok(pid) = sysinfo::get_current_pid() else { return 0 };
         let memory_only = ProcessRefreshKind::nothing().without_tasks().with_memory();
-        let ids: Vec<Pid> = quorate_python::internal::worker_ids().into_iter().map(Pid::from_u32).chain([pid]).collect();
+        let ids: Vec<Pid> = quorate_python::process::worker_ids().into_iter().map(Pid::from_u32).chain([pid]).collect();
         // The system keeps a file open for each process that it has seen.
         if self.0.processes().keys().any(|known| !ids.contains(known)) {
             self.0 = System::new();
@@ -63,7 +63,7 @@ fn watch() {
     let mut gauge = Gauge::default();
     loop {
         std::thread::sleep(MEASUREMENT_INTERVAL);
-        if gauge.resident_bytes() > limit() && !quorate_python::internal::end_embedded_workers() {
+        if gauge.resident_bytes() > limit() && !quorate_python::embedded::end_embedded_workers() {
             CliError::System(format!(
                 "out of memory: the command needs more than the limit of {}; use fewer nodes, operations or --threads, or raise \
                  --memory-limit",

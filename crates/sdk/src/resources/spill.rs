@@ -1,8 +1,8 @@
 //! Bounds the memory of commands that run many seeds: results beyond a fixed budget go to a temporary file.
 
 use crate::terminal::{CliError, PathText};
-use quorate_lab::internal::PlanRuns;
-use quorate_lab::plan::Plan;
+use quorate_run::run::plan_runs::PlanRuns;
+use quorate_scenario::plan::Plan;
 use std::io;
 
 /// Enough for tens of thousands of runs without operations, or hundreds of runs with a thousand operations each.

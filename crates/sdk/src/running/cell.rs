@@ -4,11 +4,13 @@ use super::emphasis::{counted_svg, path_svg};
 use super::story::describe_run;
 use quorate_engine::Time;
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::internal::{BilledRun, MeasuredPart, measured_part};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, Verify, run_seed, simulate, trace_seed};
-use quorate_lab::table::{SelectedCell, TablePlan};
-use quorate_trace::internal::describe_request;
+use quorate_lab_core::internal::measured_part;
+use quorate_lab_core::table::counted::MeasuredPart;
+use quorate_lab_core::table::{SelectedCell, TablePlan};
+use quorate_lab_core::why::bill::BilledRun;
+use quorate_run::run::{RunFailure, Verify, run_seed, simulate, trace_seed};
+use quorate_scenario::plan::Plan;
+use quorate_trace::describe::describe_request;
 use quorate_trace::{diagram, selection_for};
 
 pub(crate) struct CellRun {

@@ -2,10 +2,11 @@
 
 use crate::loading::scenario_file::files_of_report_in;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::internal::with_launched_job;
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{Source, parse_with};
-use quorate_python::internal::serve_if_embedded;
+use quorate_python::embedded::serve_if_embedded;
+use quorate_run::run::launcher::with_launched_job;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::parse_with;
+use quorate_scenario::text::Source;
 use std::path::Path;
 
 /// Allows the command to start this program again as an embedded worker. In such a process, the call never returns, so it must be the

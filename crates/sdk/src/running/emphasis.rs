@@ -3,10 +3,11 @@
 use super::story::describe_run;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_lab::internal::{Bill, CountedMessages};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, trace_seed};
-use quorate_trace::internal::{Emphasis, Marked, Segment, emphasised_svg};
+use quorate_lab_core::table::counted::CountedMessages;
+use quorate_lab_core::why::bill::Bill;
+use quorate_run::run::{RunFailure, trace_seed};
+use quorate_scenario::plan::Plan;
+use quorate_trace::diagram::emphasis::{Emphasis, Marked, Segment, emphasised_svg};
 
 /// Of a larger cluster, the diagram shows only the nodes of the path.
 const NODES_MAX: u32 = 9;

@@ -4,8 +4,8 @@ use crate::built_in::library::entry_path;
 use crate::built_in::museum::{self, Entry};
 use crate::loading::ScenarioInput;
 use crate::terminal::{append_wrapped, print_to_stderr, program};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::run::RunReport;
+use quorate_run::run::RunReport;
+use quorate_scenario::expect::VerdictStatus;
 
 /// The finding that a scenario is meant to show.
 pub(super) struct Finding(Entry);

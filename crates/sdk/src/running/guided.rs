@@ -8,12 +8,11 @@ use crate::loading::ScenarioInput;
 use crate::resources::executor::{RESULTS_PER_THREAD, run_until};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, Format, Status, labelled_command, print_as, report_style};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::guide::TrialResult;
-use quorate_lab::guide::{Guide, Trial};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::Verify;
-use quorate_lab::text::format_branches;
+use quorate_lab_core::guide::{Guide, Trial, TrialResult};
+use quorate_run::run::Verify;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::format_branches;
 use std::ops::ControlFlow;
 
 pub(crate) fn run_guided(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, budget: u32) -> Result<Status, CliError> {

@@ -4,11 +4,14 @@ use crate::built_in::library::is_built_in;
 use crate::built_in::version;
 use crate::terminal::{PathText, print_to_stderr};
 use quorate_engine::collections::{ChunkSet, CompactSort};
-use quorate_lab::internal::{count_with_noun, entry_of, recorded_inputs};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::one_line;
-use quorate_lab::run::simulate;
-use quorate_program::internal::{FIXED_PATHS, InputKind, Inputs, PORTABLE, UNHASHED};
+use quorate_lab_core::internal::{entry_of, recorded_inputs};
+use quorate_program::fixed_paths::FIXED_PATHS;
+use quorate_program::inputs::{InputKind, Inputs, UNHASHED};
+use quorate_program::portable::PORTABLE;
+use quorate_run::run::simulate;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::plan::Plan;
 use serde_json::Value;
 use std::path::Path;
 
@@ -18,7 +21,7 @@ pub(crate) const VERSION: &str = "quorate";
 
 /// Also returns the inputs of the last run of `work`. They are empty unless it starts programs.
 pub(crate) fn with_inputs<T>(work: impl FnOnce() -> T) -> (T, Inputs) {
-    let (result, mut inputs) = quorate_program::internal::with_inputs(work);
+    let (result, mut inputs) = quorate_program::compat::input_watch::with_inputs(work);
     if !inputs.is_empty() {
         inputs.insert(VERSION.to_string(), format!("{} {}", env!("CARGO_PKG_VERSION"), version::commit()).trim().to_string());
     }

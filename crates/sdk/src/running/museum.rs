@@ -8,10 +8,10 @@ use crate::resources::parallel::progress_bar;
 use crate::resources::processor::ProcessorTime;
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, Verify, run_seed};
 use quorate_program::INSTALL;
+use quorate_run::run::{RunFailure, Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
 
 use serde::Serialize;
 

@@ -12,16 +12,21 @@ use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, Status, append_wrapped, labelled_command, print, print_json};
 use quorate_engine::Time;
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_lab::describe::plan_to_toml;
-use quorate_lab::expect::{StoppingRule, VerdictStatus};
-use quorate_lab::internal::{
-    FoundOutcomes, FoundValue, MomentQuestion, Occurrence, OutcomeQuestion, RunRow, RunSummary, count_with_noun,
-    describe_assumed_start, describe_steps_of_seed, warn_of_retry,
-};
-use quorate_lab::internal::{Grid, MARK};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::one_line;
-use quorate_lab::run::RunFailure;
+use quorate_lab_core::explore::outcomes::{FoundOutcomes, FoundValue};
+use quorate_lab_core::outcomes::moments::{MomentQuestion, Occurrence};
+use quorate_lab_core::outcomes::start::describe_assumed_start;
+use quorate_lab_core::outcomes::{OutcomeQuestion, warn_of_retry};
+use quorate_run::describe::plan_to_toml;
+use quorate_run::measure::caveats::MARK;
+use quorate_run::measure::row::RunRow;
+use quorate_run::report::grid::Grid;
+use quorate_run::report::steps::describe_steps_of_seed;
+use quorate_run::run::RunFailure;
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::{StoppingRule, VerdictStatus};
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
 use std::path::Path;

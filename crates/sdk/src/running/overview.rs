@@ -3,10 +3,10 @@
 use super::story::describe_run;
 use crate::terminal::print_to_stderr;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_lab::internal::entry_of;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{RunFailure, RunReport, trace_seed};
+use quorate_lab_core::internal::entry_of;
 use quorate_program::JOURNAL;
+use quorate_run::run::{RunFailure, RunReport, trace_seed};
+use quorate_scenario::plan::Plan;
 use quorate_trace::RunInfo;
 use quorate_trace::overview::Overview;
 

@@ -8,10 +8,10 @@ use crate::terminal::SourceTexts;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use quorate_engine::outcome::Digest;
-use quorate_lab::describe::plan_to_toml;
-use quorate_lab::internal::entry_of;
-use quorate_lab::plan::Plan;
-use quorate_lab::text::required_files;
+use quorate_lab_core::internal::entry_of;
+use quorate_run::describe::plan_to_toml;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::required_files;
 use std::io::Write;
 use std::path::Path;
 

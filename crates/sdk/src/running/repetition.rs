@@ -7,10 +7,11 @@ use quorate_engine::Time;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::internal::{HANG_CHECKS, entry_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{simulate, trace_seed};
+use quorate_lab_core::internal::entry_of;
 use quorate_program::log_to_stderr;
+use quorate_run::run::{simulate, trace_seed};
+use quorate_scenario::expect::checks::HANG_CHECKS;
+use quorate_scenario::plan::Plan;
 use quorate_trace::divergence::first_difference;
 
 /// Whether the protocol is the user's own in Rust, or a library under an adapter. A class in Python checks its first run itself,

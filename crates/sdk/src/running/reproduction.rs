@@ -4,12 +4,13 @@
 use crate::loading::{ScenarioInput, programs};
 use crate::terminal::{labelled_command, shell_quoted};
 use quorate_check::Verdict;
-use quorate_lab::expect::{Claim, Comparator, Expectation, ExpectationVerdict, VerdictStatus};
-use quorate_lab::internal::{BillSubject, entry_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::cases::Case;
-use quorate_lab::run::{MultiRunReport, RunReport};
-use quorate_lab::shrink::{expectation_of_one_run, first_failure};
+use quorate_lab_core::internal::entry_of;
+use quorate_lab_core::shrink::{expectation_of_one_run, first_failure};
+use quorate_lab_core::why::bill::BillSubject;
+use quorate_run::report::cases::Case;
+use quorate_run::run::{MultiRunReport, RunReport};
+use quorate_scenario::expect::{Claim, Comparator, Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_scenario::plan::Plan;
 use std::path::Path;
 
 /// The runs that show a verdict.

@@ -20,18 +20,21 @@ use crate::resources::parallel::stream_jobs_until;
 use crate::resources::spill;
 use crate::terminal::{CliError, Status, json_text, labelled_command, print, print_to_stderr, report_style};
 use quorate_check::history::write;
-use quorate_engine::internal::HasAdditions;
-use quorate_lab::describe::plan_to_toml;
-use quorate_lab::expect::{RunResults, StoppingRule, VerdictStatus};
-use quorate_lab::guide::Guide;
-use quorate_lab::internal::DiagnosisTally;
-use quorate_lab::internal::entry_of;
-use quorate_lab::internal::{RunRow, RunSummary, has_any_run_hung, has_hung, is_fatal_hang, row_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{
+use quorate_engine::additions::HasAdditions;
+use quorate_lab_core::guide::Guide;
+use quorate_lab_core::internal::{entry_of, row_of};
+use quorate_run::describe::plan_to_toml;
+use quorate_run::measure::row::RunRow;
+use quorate_run::run::diagnosis::DiagnosisTally;
+use quorate_run::run::hangs::{has_any_run_hung, is_fatal_hang};
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_run::run::{
     MarkTally, Overloaded, ReportDetail, RunReport, Verify, check_with_protocol, run_seed_with_detail, simulate,
 };
-use quorate_lab::text::SOURCE_BYTES_MAX;
+use quorate_scenario::expect::checks::has_hung;
+use quorate_scenario::expect::{RunResults, StoppingRule, VerdictStatus};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::SOURCE_BYTES_MAX;
 use serde_json::Value;
 use std::cell::LazyCell;
 use std::path::Path;
@@ -51,7 +54,7 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
                 "--debug needs a protocol in Python; step through others with quorate playground".to_string(),
             ));
         }
-        quorate_python::internal::debug_failures();
+        quorate_python::debugger::debug_failures();
     }
     let repeating = [("--twice", flags.twice), ("--record", flags.record.is_some()), ("--guided", flags.guided)];
     for (flag, _) in repeating.iter().filter(|(_, is_set)| *is_set) {
@@ -135,7 +138,7 @@ fn document_with_doubt(mut report: Value, doubt: Option<&str>) -> String {
 /// Writes the run as a schedule (a scenario with all random choices recorded), after verifying that it reproduces the digest.
 fn write_schedule(scenario: ScenarioInput<'_>, plan: &Plan, report: &RunReport<'_>, path: &Path) -> Result<(), CliError> {
     let to_cli_error = |failure| scenario.run_error(report.seed, &failure);
-    let mut schedule = quorate_lab::internal::recording(plan, report.seed).map_err(to_cli_error)?;
+    let mut schedule = quorate_lab_core::internal::recording(plan, report.seed).map_err(to_cli_error)?;
     let (outcome, inputs) = with_inputs(|| simulate(&schedule, schedule.seed));
     if outcome.map_err(to_cli_error)?.digest != report.outcome.digest {
         return Err(CliError::System(format!(
@@ -192,7 +195,7 @@ fn run_many(
     let mut diagnoses = DiagnosisTally::default();
     let mut is_found = false;
     let mut all_drawn = Vec::new();
-    let mut stopping = quorate_lab::run::StoppingTest::new(plan, seed_count.into(), true);
+    let mut stopping = quorate_run::run::StoppingTest::new(plan, seed_count.into(), true);
     let add_run =
         |(result, history, reached, diagnosed, is_finding, drawn): (RunRow, Option<String>, Vec<_>, _, bool, Option<Vec<_>>)| {
             all_drawn.extend(drawn);
@@ -203,7 +206,7 @@ fn run_many(
                 history.iter().try_for_each(|history| out.add_history(result.seed, history))?;
                 out.add_run(&result.to_json(plan))?;
             }
-            let is_last = flags.fail_fast && quorate_lab::internal::add_to_stopping_test(&mut stopping, plan, &result);
+            let is_last = flags.fail_fast && quorate_lab_core::internal::add_to_stopping_test(&mut stopping, plan, &result);
             results.add_run(&result).map_err(spill::error)?;
             Ok(stop_if(is_last))
         };

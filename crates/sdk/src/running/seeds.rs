@@ -5,15 +5,19 @@ use crate::resources::parallel::run_jobs;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText};
 use indicatif::ProgressBar;
-use quorate_lab::expect::StoppingRule;
-use quorate_lab::internal::{
-    PlanRuns, RunRow, RunSummary, Runner, WantedMetrics, add_to_stopping_test, is_fatal_hang, run_seed_row, run_seed_row_with,
-};
+use quorate_lab_core::internal::add_to_stopping_test;
+use quorate_lab_core::search::runner::Runner;
+use quorate_run::measure::row::RunRow;
+use quorate_run::run::hangs::is_fatal_hang;
+use quorate_run::run::plan_runs::{PlanRuns, RunSummary};
+use quorate_run::run::wanted::WantedMetrics;
+use quorate_run::run::{run_seed_row, run_seed_row_with};
+use quorate_scenario::expect::StoppingRule;
 
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify, run_seed_with_detail};
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, StoppingTest, Verify, run_seed_with_detail};
+use quorate_scenario::plan::Plan;
 
-use quorate_lab::text::Override;
+use quorate_scenario::text::Override;
 
 use std::path::Path;
 

@@ -3,13 +3,14 @@
 use crate::terminal::append_wrapped;
 use quorate_engine::time::format_duration;
 use quorate_engine::trace::Trace;
-use quorate_lab::internal::{Synopsis, describe_steps};
-use quorate_lab::report::escape;
-use quorate_lab::run::RunReport;
-pub(crate) use quorate_playground::internal::describe_run;
+pub(crate) use quorate_playground::pictures::describe_run;
+use quorate_run::report::steps::describe_steps;
+use quorate_run::report::synopsis::Synopsis;
+use quorate_run::run::RunReport;
+use quorate_scenario::escape;
 use quorate_trace::RunInfo;
-use quorate_trace::internal::{describe_final_states, narrate_steps};
 use quorate_trace::story::Sentence;
+use quorate_trace::story::steps::{describe_final_states, narrate_steps};
 
 /// Formats the story with timestamps, starting each line with `line_prefix`.
 pub(crate) fn format_story(story: &[Sentence], line_prefix: &str) -> String {

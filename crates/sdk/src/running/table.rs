@@ -7,12 +7,15 @@ use crate::loading::table_plan::LoadedTable;
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
-use quorate_lab::figures::{Chart, Figure, comparison_figure, costs_figure, labelled_claims_figure};
-use quorate_lab::internal::{MeasuredTable, RunRow, report_of_table, run_table_job, tune};
-use quorate_lab::run::RunFailure;
-use quorate_lab::search::{SearchError, Tuning};
-use quorate_lab::table::{Job, TablePlan, TableReport, TableSearch};
-use quorate_lab::text::Override;
+use quorate_lab_core::figures::{Chart, Figure, comparison_figure, costs_figure, labelled_claims_figure};
+use quorate_lab_core::internal::{report_of_table, run_table_job};
+use quorate_lab_core::search::tuning::tune;
+use quorate_lab_core::search::{SearchError, Tuning};
+use quorate_lab_core::table::measured::MeasuredTable;
+use quorate_lab_core::table::{Job, TablePlan, TableReport, TableSearch};
+use quorate_run::measure::row::RunRow;
+use quorate_run::run::RunFailure;
+use quorate_scenario::text::Override;
 use std::path::Path;
 
 /// A table of known bugs shrinks its failing runs only if it has at least this many runs. Shrinking takes minutes, so
@@ -23,7 +26,7 @@ const SHRINKING_RUNS_MIN: u64 = 20_000;
 /// the number of runs in the progress bar.
 pub(crate) fn run_plan(plan: &LoadedTable, threads: Option<u16>, label: &str) -> Result<MeasuredTable, CliError> {
     let jobs = plan.jobs();
-    super::repetition::warn_unless_repeating(quorate_lab::internal::plans_of_table(plan));
+    super::repetition::warn_unless_repeating(quorate_lab_core::internal::plans_of_table(plan));
     let results: Vec<RunRow> = run_jobs(threads, jobs.len() as u64, label, |index| {
         let job = jobs[index as usize];
         run_table_job(plan, job).map_err(|failure| run_error(plan, job, &failure))

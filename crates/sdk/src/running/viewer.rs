@@ -2,11 +2,13 @@
 
 use quorate_engine::collections::CompactSort;
 use quorate_engine::trace::Trace;
-use quorate_lab::internal::{BilledRun, entry_of, trace_periods};
-use quorate_lab::run::RunReport;
-use quorate_playground::internal::{bill_json, synopsis_json, viewed_run};
+use quorate_lab_core::internal::{entry_of, trace_periods};
+use quorate_lab_core::why::bill::BilledRun;
+use quorate_playground::pictures::{bill_json, synopsis_json, viewed_run};
+use quorate_run::run::RunReport;
 use quorate_trace::RunInfo;
-use quorate_trace::internal::{describe_request, further_recording, instants_without_states};
+use quorate_trace::describe::describe_request;
+use quorate_trace::viewer::{further_recording, instants_without_states};
 use serde_json::Value;
 
 const BILLS_MAX: usize = 200;

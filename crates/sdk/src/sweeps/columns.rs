@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use parquet::data_type::ByteArray;
 use quorate_engine::outcome::Digest;
-use quorate_lab::expect::VerdictStatus;
+use quorate_scenario::expect::VerdictStatus;
 
 const HEX_DIGITS: usize = 32;
 const DIGITS: &[u8; 16] = b"0123456789abcdef";

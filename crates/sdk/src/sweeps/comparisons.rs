@@ -8,14 +8,18 @@ use super::varied_set_args;
 use crate::loading::Loader;
 use crate::terminal::CliError;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{
-    CASE, ComparisonVerdict, LEADER_RECOVERY, MeasuredRuns, Pair, RelativeBound, RelativeBoundExt, RunNotes, Terms,
-    relative_bounds,
-};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::Unanswered;
-use quorate_lab::sweep::PointVerdict;
+use quorate_lab_core::compare::gate::LEADER_RECOVERY;
+use quorate_lab_core::compare::measured_runs::MeasuredRuns;
+use quorate_lab_core::compare::relative::{self, Pair, Terms};
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::internal::relative_bounds;
+use quorate_lab_core::sweep::PointVerdict;
+use quorate_run::measure::notes::RunNotes;
+use quorate_run::run::Unanswered;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::expect::relative::RelativeBound;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::cases::CASE;
 use std::cell::OnceCell;
 
 /// The runs before and after, paired by their seeds.
@@ -86,7 +90,7 @@ impl<'a> PairedRuns<'a> {
         [0, 1].map(|side| {
             let column = self.column(side, metric).ok().filter(|_| !is_redefined)?;
             let values = Vec::from_iter(self.indices(side).into_iter().filter_map(|index| column[index]));
-            (!values.is_empty()).then(|| quorate_lab::statistics::mean(&values))
+            (!values.is_empty()).then(|| quorate_scenario::statistics::mean(&values))
         })
     }
 
@@ -139,17 +143,20 @@ impl<'a> PairedRuns<'a> {
     pub(crate) fn judge(&self, bound: &RelativeBound, terms: Terms) -> Result<ComparisonVerdict, CliError> {
         let mut sides = match (self.measure(0, &bound.reference_measure), self.measure(1, &bound.measure)?) {
             (Err(CliError::Input(reason)), _) => {
-                return Ok(bound.undecided(format!("no value before: {}", reason.lines().next().unwrap_or_default())));
+                return Ok(relative::undecided(bound, format!("no value before: {}", reason.lines().next().unwrap_or_default())));
             }
             (before, after) => [before?, after],
         };
         if self.is_redefined(&bound.reference_measure) {
-            return Ok(bound.undecided("an earlier release measured the base in another way; store it again".to_string()));
+            return Ok(relative::undecided(
+                bound,
+                "an earlier release measured the base in another way; store it again".to_string(),
+            ));
         }
         for (side, runs) in sides.iter_mut().enumerate().filter(|(_, runs)| terms.is_against_base && runs.needs_leaders()) {
             self.column(side, LEADER_RECOVERY).iter().for_each(|recoveries| runs.count_kept_leaders(recoveries));
         }
-        let mut verdict = bound.judge(sides.each_ref(), &self.pairs, self.are_identical(), terms);
+        let mut verdict = relative::judge(bound, sides.each_ref(), &self.pairs, self.are_identical(), terms);
         for (side, name) in ["before", "after"].into_iter().enumerate().filter(|_| sides[1].omits_unanswered()) {
             verdict.remarks.extend(self.unanswered(side)?.map(|share| format!("the latency {name} {share}")));
         }

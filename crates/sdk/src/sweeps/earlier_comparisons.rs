@@ -2,9 +2,9 @@
 
 use super::read::Results;
 use super::request::key_of;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{ListedVerdict, verdicts_from_csv};
-use quorate_lab::sweep::PointVerdict;
+use quorate_lab_core::sweep::PointVerdict;
+use quorate_lab_core::sweep::verdicts::{ListedVerdict, verdicts_from_csv};
+use quorate_scenario::expect::VerdictStatus;
 
 const NOT_STORED: &str =
     "the folder does not store them; merge it where its scenario can be loaded, which may need --allow-programs";

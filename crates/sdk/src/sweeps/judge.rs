@@ -3,9 +3,9 @@
 use super::read::{Reader, Results};
 use crate::resources::spill;
 use crate::terminal::CliError;
-use quorate_lab::expect::{Expectation, VerdictStatus};
-use quorate_lab::internal::add_to_judge;
-use quorate_lab::sweep::{PointJudge, PointVerdict};
+use quorate_lab_core::internal::add_to_judge;
+use quorate_lab_core::sweep::{PointJudge, PointVerdict};
+use quorate_scenario::expect::{Expectation, VerdictStatus};
 
 /// Returns the expectations at a point, and moves `reader` to its first row. The parts of earlier releases have no evidence, so
 /// their expectations come from the scenario; the result is `None` if that can no longer be read.

@@ -5,11 +5,13 @@ use super::read::{Reader, Results};
 use crate::resources::parallel::progress_bar;
 use crate::resources::spill;
 use crate::terminal::CliError;
-use quorate_lab::figures::{Chart, SweepChart, SweepMeasure};
-use quorate_lab::internal::{
-    Estimate, PointEstimator, PointMeasures, PointTable, SweepSource, draw_sweep, measure_table, sweep_table,
-};
-use quorate_lab::sweep::PointVerdict;
+use quorate_lab_core::figures::sweep::point_table::PointTable;
+use quorate_lab_core::figures::sweep::source::SweepSource;
+use quorate_lab_core::figures::{Chart, SweepChart, SweepMeasure};
+use quorate_lab_core::internal::{draw_sweep, measure_table, sweep_table};
+use quorate_lab_core::sweep::PointVerdict;
+use quorate_lab_core::sweep::point_measures::{PointEstimator, PointMeasures};
+use quorate_run::measure::estimate::Estimate;
 
 /// Reads the points that the figure needs, and draws it with the verdicts on these points.
 pub(crate) fn draw_summaries(results: &Results, figure: &SweepChart, verdicts: &[PointVerdict]) -> Result<[Chart; 2], CliError> {

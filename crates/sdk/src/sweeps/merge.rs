@@ -13,12 +13,15 @@ use crate::resources::parallel::progress_bar;
 use crate::resources::spill;
 use crate::terminal::{CliError, PathText, shell_quoted};
 use quorate_engine::outcome::Digest;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{CASE, ComparisonVerdict, add_to_judge, to_csv_with_verdicts};
-use quorate_lab::sweep::{
-    FailureGroups, PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note,
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::internal::add_to_judge;
+use quorate_lab_core::sweep::print::to_csv_with_verdicts;
+use quorate_lab_core::sweep::{
+    FailureGroups, PointSummariser, PointSummary, PointVerdict, RowDigest, count_verdicts, missing_evidence_note, rows_agree,
+    to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text,
 };
-use quorate_lab::sweep::{rows_agree, to_markdown_with_verdicts, verdicts_to_csv, verdicts_to_text};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::text::cases::CASE;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 

@@ -31,11 +31,15 @@ use crate::loading::{Loader, Parser, ScenarioInput, scenario_file};
 use crate::resources::parallel::{progress_bar, thread_pool};
 use crate::terminal::{CliError, PathText, SourceTexts, print_to_stderr, program, set_flags, shell_quoted};
 use folder::Folder;
-use quorate_lab::internal::{CASE, SweepSource, stands_for, temporary_sweep, with_sized_parts};
-use quorate_lab::plan::Plan;
-use quorate_lab::sweep::{Axis, Manifest, Sweep, grid, settings};
-use quorate_lab::text::{Origin, Override, idle_options, risky_options, unused_settings};
-use quorate_program::internal::TemporaryFolder;
+use quorate_lab_core::figures::sweep::source::SweepSource;
+use quorate_lab_core::internal::{temporary_sweep, with_sized_parts};
+use quorate_lab_core::sweep::{Axis, Manifest, Sweep, grid, settings};
+use quorate_program::folders::TemporaryFolder;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::{idle_options, risky_options, unused_settings};
+use quorate_scenario::text::cases::CASE;
+use quorate_scenario::text::short_keys::stands_for;
+use quorate_scenario::text::{Origin, Override};
 use read::Results;
 use request::SweepRequest;
 use std::ops::Range;
@@ -134,7 +138,7 @@ pub(crate) fn plan_sweep(loader: &Loader, request: &SweepRequest, measures: &[St
 /// Lends what the measures of a sweep can refer to. The expectations are those of the first point.
 pub(crate) fn with_source<T>(sweep: &Sweep, action: impl FnOnce(SweepSource<'_>) -> T) -> T {
     let plan_at = &|point: u64| sweep.plans().get(point as usize).cloned();
-    let expectations = &quorate_lab::internal::measured_expectations(&sweep.plans()[0]);
+    let expectations = &quorate_lab_core::internal::measured_expectations(&sweep.plans()[0]);
     action(SweepSource { manifest: &sweep.manifest, expectations, plan_at })
 }
 

@@ -19,8 +19,8 @@ use parquet::schema::types::{ColumnPath, Type, TypePtr};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::random::Hasher64;
 use quorate_harness::hosted::intern;
-use quorate_lab::internal::CAVEATS_COLUMN;
-use quorate_lab::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, QuantityColumn, RowDigest, Rows};
+use quorate_lab_core::sweep::columns::CAVEATS_COLUMN;
+use quorate_lab_core::sweep::{Cell, Cells, Evidence, FORMAT, Manifest, QuantityColumn, RowDigest, Rows};
 use std::hash::Hasher;
 use std::iter::repeat_n;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ const EVIDENCE_KEY: &str = "quorate.evidence";
 
 pub(super) use super::part_error::PartError;
 
-/// Encodes a part. `rows` are all of its rows, and `caveats` are its [`quorate_lab::internal::caveat_cells`].
+/// Encodes a part. `rows` are all of its rows, and `caveats` are its [`quorate_lab_core::internal::caveat_cells`].
 pub(crate) fn encode(
     manifest: &Manifest,
     quantities: &[QuantityColumn],
@@ -301,8 +301,8 @@ mod tests {
     use super::*;
     use crate::sweeps::columns::VERDICTS;
     use quorate_engine::outcome::Digest;
-    use quorate_lab::metrics::Unit;
-    use quorate_lab::sweep::{Axis, Column, Partitioning};
+    use quorate_lab_core::sweep::{Axis, Column, Partitioning};
+    use quorate_scenario::metrics::Unit;
 
     fn encode(manifest: &Manifest, part: u64, rows: &Rows) -> ParquetResult<Vec<u8>> {
         super::encode(manifest, &[], part, rows, &Evidence::default(), None)

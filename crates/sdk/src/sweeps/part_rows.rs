@@ -5,7 +5,7 @@ use parquet::column::reader::{ColumnReaderImpl, get_typed_column_reader};
 use parquet::data_type::{ByteArrayType, DoubleType};
 use parquet::errors::{ParquetError, Result as ParquetResult};
 use parquet::file::reader::RowGroupReader;
-use quorate_lab::sweep::{Cell, Cells, Manifest, Rows};
+use quorate_lab_core::sweep::{Cell, Cells, Manifest, Rows};
 
 /// Reads the rows of a part in order.
 pub(crate) struct PartRows {

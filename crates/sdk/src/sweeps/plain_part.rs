@@ -6,8 +6,8 @@
 pub(super) use super::part_error::PartError;
 use quorate_engine::outcome::Digest;
 use quorate_harness::hosted::intern;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::sweep::{Cells, Evidence, Manifest, QuantityColumn, RowDigest, Rows};
+use quorate_lab_core::sweep::{Cells, Evidence, Manifest, QuantityColumn, RowDigest, Rows};
+use quorate_scenario::expect::VerdictStatus;
 use std::sync::Arc;
 
 const VERDICTS: [VerdictStatus; 3] = [VerdictStatus::Held, VerdictStatus::Failed, VerdictStatus::Undecided];

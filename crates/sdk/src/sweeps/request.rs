@@ -2,7 +2,9 @@
 
 use crate::loading::scenario_file::overrides;
 use crate::terminal::{CliError, SourceTexts, warn_once};
-use quorate_lab::internal::{CASE, Design, stands_for};
+use quorate_scenario::text::cases::CASE;
+use quorate_scenario::text::experiment::Design;
+use quorate_scenario::text::short_keys::stands_for;
 use std::path::{Path, PathBuf};
 
 #[derive(Clone)]

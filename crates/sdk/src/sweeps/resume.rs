@@ -11,9 +11,10 @@ use crate::loading::Loader;
 use crate::loading::programs::code_of;
 use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
 use quorate_engine::collections::ChunkSet;
-use quorate_lab::internal::{Change, Correction, entry_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::sweep::{Manifest, Rows, Sweep};
+use quorate_lab_core::corrections::{Change, Correction};
+use quorate_lab_core::internal::entry_of;
+use quorate_lab_core::sweep::{Manifest, Rows, Sweep};
+use quorate_scenario::plan::Plan;
 use rayon::prelude::*;
 use std::path::Path;
 
@@ -210,7 +211,7 @@ fn are_equal(copies: &[Plan], plans: &[Plan], ignored: &[&str]) -> bool {
     let content = |plan: &Plan| {
         let mut scenario = plan.to_json();
         ["seed", "summary"].iter().chain(ignored).for_each(|key| scenario[*key] = serde_json::Value::Null);
-        (scenario, quorate_lab::internal::relative_bounds(plan).to_vec())
+        (scenario, quorate_lab_core::internal::relative_bounds(plan).to_vec())
     };
     copies.iter().map(content).eq(plans.iter().map(content))
 }

@@ -6,9 +6,9 @@ use crate::built_in::library;
 use crate::loading::scenario_file::overrides;
 use crate::loading::{Loader, Parser};
 use crate::terminal::{CliError, SourceTexts};
-use quorate_lab::plan::Plan;
-use quorate_lab::sweep::Manifest;
-use quorate_lab::text::Files;
+use quorate_lab_core::sweep::Manifest;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Files;
 use std::path::{Path, PathBuf};
 
 const TOML_FILE: &str = "scenario.toml";

@@ -6,8 +6,9 @@ use super::read::Results;
 use crate::flags::{SweepFlags, TableFormat};
 use crate::loading::Loader;
 use crate::terminal::{CliError, Status, print, print_json};
-use quorate_lab::internal::{ComparisonVerdict, sweep_table};
-use quorate_lab::sweep::Sweep;
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::internal::sweep_table;
+use quorate_lab_core::sweep::Sweep;
 use std::path::Path;
 
 /// With more points, the text has a table only if its columns are chosen.

@@ -3,8 +3,8 @@
 #[cfg(feature = "frames")]
 mod frames;
 
-use quorate_lab::report::escape::escape_hidden;
-use quorate_lab::text::{Errors, Files, Origin, Problem, Source, line_column};
+use quorate_scenario::escape::escape_hidden;
+use quorate_scenario::text::{Errors, Files, Origin, Problem, Source, line_column};
 
 /// Source lines longer than this are not quoted, because generated JSON may be one huge line.
 const LINE_LENGTH_MAX: usize = 200;

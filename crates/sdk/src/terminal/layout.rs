@@ -1,7 +1,7 @@
 //! Wraps lists and descriptions to 80 columns. Invisible characters are shown as escape codes.
 
 use quorate_figure::wrap;
-use quorate_lab::report::escape::{escape_hidden, one_line};
+use quorate_scenario::escape::{escape_hidden, one_line};
 
 /// Maximum line length. Only a single long word may exceed it.
 const WIDTH: usize = 80;

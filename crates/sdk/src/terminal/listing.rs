@@ -1,7 +1,7 @@
 //! Prints a list of names with descriptions: filtered by words, and on a terminal cut to one screen.
 
 use super::{CliError, Format, Status, append_rows, append_wrapped, print_as, print_to_stderr, program, shell_quoted};
-use quorate_lab::report::escape::one_line;
+use quorate_scenario::escape::one_line;
 use serde_json::Value;
 use terminal_size::{Height, Width, terminal_size_of};
 

@@ -2,7 +2,7 @@
 
 use super::shell_syntax::{Syntax, windows_quoted};
 use quorate_figure::wrap;
-use quorate_lab::report::escape;
+use quorate_scenario::escape;
 use std::path::Path;
 
 /// Returns the command that the user types to start this program.

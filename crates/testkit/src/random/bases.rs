@@ -5,8 +5,8 @@ use crate::{Suite, scenarios};
 use quorate_engine::time::Nanos;
 use quorate_harness::options::OptionType;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::simulate;
+use quorate_run::run::simulate;
+use quorate_scenario::plan::Plan;
 use serde_json::json;
 use std::cell::OnceCell;
 

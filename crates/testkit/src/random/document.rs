@@ -3,10 +3,11 @@
 use super::dice::time;
 use quorate_engine::time::{Nanos, format_duration};
 use quorate_harness::registry::Registry;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::check_with_protocol;
-use quorate_lab::text::{Files, Source, parse_with, parse_with_warnings};
-use quorate_lab::units::parse_duration;
+use quorate_run::run::check_with_protocol;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::{parse_with, parse_with_warnings};
+use quorate_scenario::text::{Files, Source};
+use quorate_scenario::units::parse_duration;
 use serde_json::Value;
 
 /// The most operations of one client, and of one entry of planned operations.

@@ -6,7 +6,7 @@ use super::model::Tolerance;
 use quorate_engine::nemesis::FaultClass::{ClockJumps, Crashes, Delays, Duplicates, Loss};
 use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_harness::registry::Protocol;
-use quorate_lab::units::format_signed_duration;
+use quorate_scenario::units::format_signed_duration;
 use serde_json::{Value, json};
 
 /// Draws everything around the protocol. `faults` has the faults.

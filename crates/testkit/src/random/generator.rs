@@ -10,7 +10,7 @@ use quorate_engine::nemesis::ReactiveNemesis;
 use quorate_engine::time::{Nanos, format_duration};
 use quorate_harness::options::{self, OptionType, OptionValue};
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::plan::Plan;
+use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
 
 /// The generator does not know all that the parser and the protocols refuse, so it tries again.

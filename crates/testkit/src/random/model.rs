@@ -4,7 +4,7 @@
 use quorate_engine::fault::Fault;
 use quorate_engine::nemesis::{FaultClass, ReactiveNemesis};
 use quorate_engine::setup::Setup;
-use quorate_lab::plan::Plan;
+use quorate_scenario::plan::Plan;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// The faults that the generator may inject.

@@ -8,11 +8,11 @@ use quorate_engine::fault::Fault;
 use quorate_engine::{NodeId, Time};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::registry::Registry;
-use quorate_lab::draw::broken_promises;
-use quorate_lab::plan::Plan;
-use quorate_lab::report::text::Style;
-use quorate_lab::run::{RunReport, Verify, run_seed, simulate};
-use quorate_lab::text::{warnings, with_defaults};
+use quorate_run::report::text::Style;
+use quorate_run::run::{RunReport, Verify, run_seed, simulate};
+use quorate_scenario::draw::broken_promises;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::{warnings, with_defaults};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,13 +2,13 @@
 //! arrow. Roles appear as bands, long gaps are compressed, and the legend counts messages by kind.
 
 pub(crate) mod contents;
-pub(crate) mod emphasis;
+pub mod emphasis;
 mod faults;
 mod labels;
 mod legend;
 mod messages;
 mod nodes;
-pub(crate) mod operations;
+pub mod operations;
 mod overview;
 mod time;
 pub(crate) mod variables;

@@ -7,7 +7,7 @@ use crate::node_states::{changes, describe_change, known_until, states_at};
 use crate::states::state_intervals;
 use crate::svg::{Anchor, text_width, wrap_to_width};
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::StateChange;
+use quorate_engine::state::log::StateChange;
 use quorate_engine::state::{Datum, State};
 use quorate_engine::time::format_duration;
 

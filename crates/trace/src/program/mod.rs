@@ -10,8 +10,8 @@ use crate::node_name;
 use quorate_check::visible::{is_hidden, one_line};
 use quorate_engine::NodeId;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::ProgramDetails;
 use quorate_engine::time::{MICROSECOND, Nanos};
+use quorate_engine::trace::programs::ProgramDetails;
 use quorate_engine::trace::{Trace, TraceEvent, TraceEventKind};
 
 pub(crate) fn has_programs(trace: &Trace) -> bool {

@@ -9,7 +9,7 @@ mod overview;
 mod program_messages;
 mod programs;
 mod states;
-pub(crate) mod steps;
+pub mod steps;
 
 use crate::describe::{describe_answer, describe_request};
 use crate::program::has_programs;
@@ -21,8 +21,8 @@ use faults::fault_sentence;
 #[doc(hidden)]
 pub use overview::narrate_overview;
 use programs::program_clauses;
-use quorate_check::internal::join_with_and;
 use quorate_check::visible::one_line;
+use quorate_check::wording::join_with_and;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::internal::events_before_fault;
 use quorate_engine::outcome::OperationStatus;

@@ -6,9 +6,9 @@
 //! An [`Exploration`] in the setup's settings adds further bounds, reductions, and the checks of whole runs.
 
 mod exploration;
-pub(crate) mod moments;
+pub mod moments;
 mod moves;
-pub(crate) mod outcomes;
+pub mod outcomes;
 mod parts;
 mod search;
 mod space;

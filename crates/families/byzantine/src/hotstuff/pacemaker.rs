@@ -8,7 +8,7 @@ use crate::monitor::Fact;
 use crate::service::Timer;
 use crate::vote::highest_view_reached_by;
 use quorate::prelude::NodeId;
-use quorate_engine::internal::{hand_over, stand_aside};
+use quorate_engine::compat::stand_aside::{hand_over, stand_aside};
 
 impl Replica {
     /// Leaders rotate in node order. Views count from 1.

@@ -7,12 +7,12 @@ use crate::options::{Mistake, Options};
 use crate::service::{BftReplica, RequestService, Timer};
 use crate::shared_actor_methods;
 use crate::vote::{Digest, VoteTable};
-use quorate::internal::RECLAIM_SPACE;
 use quorate::machine::{Machine, Request, Response};
 use quorate::prelude::{Actor, ChunkMap, Context, NodeId, OpId, Signed};
+use quorate::reclaim_space::RECLAIM_SPACE;
 use quorate_engine::ActionCheck;
 use quorate_engine::disk::Retention;
-use quorate_engine::internal::without_freed;
+use quorate_engine::disk::reclaim::without_freed;
 
 use quorate_engine::{SharedContent, StateSummary};
 

@@ -10,7 +10,7 @@ use crate::options::{AddedMistake, Mistake, Options};
 use crate::service::Timer;
 use crate::vote::{Batch, Phase, Vote, empty_batch, highest_view_reached_by, verify_votes};
 use quorate::prelude::{ChunkSet, NodeId, Signed};
-use quorate_engine::internal::stand_aside;
+use quorate_engine::compat::stand_aside::stand_aside;
 
 impl Replica {
     /// Keeps the view timer running for one pending request until that request is executed, and then times the oldest remaining

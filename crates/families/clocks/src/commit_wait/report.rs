@@ -8,7 +8,7 @@ use super::options::Uncertainty;
 use crate::assumptions::excess_drift;
 use crate::ns::Ns;
 use quorate::history::history;
-use quorate::internal::unless_measuring;
+use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{LINEARIZABLE, byzantine_node, judge_linearizable, lost_disk, truncate_history};
 use quorate::measurements::ratio;
 use quorate::prelude::*;

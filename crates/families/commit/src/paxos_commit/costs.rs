@@ -8,8 +8,8 @@ use super::options::Options;
 use crate::costs::sizes::{self, EMPTY_LIST, NODE, TAG};
 use crate::costs::{ANY_NUMBER, Attempt, CostRules, Entry, Kind, MessageLimit, RecordLimit, Tally, View, Wait, only_if};
 use crate::{AbortReason, RetryOptions, TxId};
-use quorate::internal::TOLERATE_REORDERING;
 use quorate::prelude::*;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 
 const BALLOT_BYTES: u64 = 8 + NODE;
 

@@ -7,8 +7,10 @@ use super::message::{Message, Proposals, Vote};
 use super::node::{Ctx, Node};
 use super::options::{Mistake, Waste};
 use crate::{AbortReason, CommitActor, Decision, Fact, Reads, TimerId, Transaction, TxId, Value, Work};
-use quorate::internal::{CandidateBackoff, TOLERATE_REORDERING, is_planted};
+use quorate::candidate_backoff::CandidateBackoff;
+use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
 use quorate_engine::collections::Entry;
 

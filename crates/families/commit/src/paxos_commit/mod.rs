@@ -35,10 +35,12 @@ mod participant;
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
-use quorate::internal::{CANDIDATE_BACKOFF, TOLERATE_REORDERING, enable_in_schema_2};
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();

@@ -9,9 +9,9 @@ use crate::{
     AbortReason, Awaited, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work,
     resend_or_handle,
 };
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
-use quorate_engine::internal::{Delay, begin_wait, end_wait};
+use quorate_engine::waits::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {

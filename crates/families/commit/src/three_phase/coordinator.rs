@@ -5,7 +5,7 @@ use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::{Termination, Waste};
 use crate::{Awaited, CommitActor, Decision, Fact, Reads, TimerId, TxId, Work, resend_or_handle};
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

@@ -48,7 +48,7 @@ pub mod termination;
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use node::Node;
 use options::Options;
-use quorate::internal::CANDIDATE_BACKOFF;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;

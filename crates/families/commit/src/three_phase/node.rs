@@ -12,8 +12,8 @@ use crate::{
     AbortReason, Access, ClientTable, CommitActor, CommitMonitor, Committed, CommonOptions, Fact, ResourceManager, Store, Timer,
     TimerId, TimerQueue, Transaction, TxId, Work, summarize,
 };
+use quorate::candidate_backoff::CandidateBackoff;
 use quorate::costs::CostChecks;
-use quorate::internal::CandidateBackoff;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::prelude::*;
 use quorate_engine::state::{InitialError, State, StateVariable};

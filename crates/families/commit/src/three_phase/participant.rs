@@ -8,7 +8,7 @@ use super::options::Mistake;
 use crate::no_votes::own_objection;
 use crate::{AbortReason, CommitActor, Fact, LockOutcome, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
-use quorate_engine::internal::{Delay, begin_wait, end_wait};
+use quorate_engine::waits::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {

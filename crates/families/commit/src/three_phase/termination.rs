@@ -15,7 +15,7 @@ use super::options::{Mistake, Termination};
 use super::participant::Stage;
 use super::rules::{self, NextStep};
 use crate::{AbortReason, Awaited, CommitActor, Fact, TimerId, TxId, resend_or_handle};
-use quorate::internal::CandidateBackoff;
+use quorate::candidate_backoff::CandidateBackoff;
 use quorate::prelude::*;
 
 /// The leader's state for one attempt to terminate a transaction.

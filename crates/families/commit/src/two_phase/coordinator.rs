@@ -11,7 +11,7 @@ use crate::{
     AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockPolicy, Reads, TimerId, Transaction, TxId, Value, Work,
     resend_or_handle,
 };
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

@@ -9,7 +9,7 @@ use super::node::{Ctx, Node, Task};
 use super::options::{Heuristic, Mistake, Presumption, Topology, Waste};
 use super::participant::Stage;
 use crate::{AbortReason, Awaited, CommitActor, Fact, TimerId, TxId, resend_or_handle};
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::{Nanos, NodeId};
 
 impl Node {

@@ -10,9 +10,9 @@ use crate::{
     AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work,
     participant_of,
 };
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
-use quorate_engine::internal::{Delay, begin_wait, end_wait};
+use quorate_engine::waits::{Delay, begin_wait, end_wait};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct ParticipantState {

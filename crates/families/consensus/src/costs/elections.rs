@@ -3,8 +3,8 @@
 
 use super::Judge;
 use crate::election_timer::KEEP_BACKOFF;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::{Cost, CostEvent, Step};
-use quorate::internal::CANDIDATE_BACKOFF;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::{Actor, Nanos, NodeId, Time};
 

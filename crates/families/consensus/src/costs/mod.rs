@@ -13,9 +13,9 @@ pub(crate) use snapshots::Snapshots;
 pub(crate) use storage::{Need, Storage};
 
 use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Step, at_most, no_longer};
-use quorate::internal::Label;
+use quorate::label::Label;
+pub(crate) use quorate_engine::actions::costs::starts_handler;
 use quorate_engine::collections::ChunkSet;
-pub(crate) use quorate_engine::internal::starts_handler;
 use quorate_engine::time::format_duration;
 use quorate_engine::{Actor, Message, Nanos, NodeId, OpId, Time, Wire};
 use std::fmt::Display;

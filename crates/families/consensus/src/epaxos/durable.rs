@@ -4,7 +4,7 @@ use super::message::{Change, Id, Message, Record};
 use super::options::Settings;
 use super::replica::Replica;
 use crate::ballot::Ballot;
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate::prelude::{DurableState, NodeId, PromiseResult, require_durable};
 
 #[derive(Clone, Default)]

@@ -4,7 +4,7 @@ use super::conflicts::KeyIndex;
 use super::message::{Change, FIRST_BALLOT, Id, Rivals, Value, Vote};
 use super::options::Mistake;
 use crate::ballot::{Ballot, Proposal};
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate::prelude::{ChunkMap, ChunkSet, VersionVector};
 
 /// An instance that the replica has not committed.

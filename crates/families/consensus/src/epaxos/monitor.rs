@@ -6,7 +6,7 @@ use super::options::Settings;
 use super::replica::Replica;
 use super::state::to_datum;
 use crate::{CheckResult, ensure};
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate::machine::Command;
 use quorate::prelude::{ChunkMap, Monitor, NodeId};
 use quorate_derive::Fact;

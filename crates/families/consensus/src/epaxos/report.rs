@@ -1,12 +1,13 @@
 //! The checks of the clients' history, the metrics and the closed form.
 
 use super::replica::Replica;
-use quorate::internal::{counted, describe_leftovers, report_ending, with_exception};
+use quorate::endings::{counted, describe_leftovers, report_ending, with_exception};
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::mean_of;
 use quorate::prelude::*;
-use quorate_engine::internal::{HasAdditions, stalls};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::internal::stalls;
 
 /// The facts with which a round ends.
 pub(super) const COMMITS: &[&str] = &["fast-commit", "slow-commit", "recovered", "aborted"];

@@ -5,12 +5,12 @@ use super::ballot::Ballot;
 use super::initial::{Given, GivenValue, Instances};
 use super::quorums::Quorums;
 use crate::{CheckResult, ensure};
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate_derive::Fact;
 use quorate_engine::NodeId;
 use quorate_engine::RunDescription;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::internal::Initial;
+use quorate_engine::state::initial::Initial;
 
 /// The hash of an encoded value; `None` for a no-op.
 pub type Digest = Option<u64>;

@@ -3,11 +3,11 @@
 
 use super::initial::{Given, Instances};
 use super::options::Waste;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::options::conditions::{custom, is_zero};
 use quorate::options::{Field, OptionError, OptionRules};
 use quorate::registry::Job;
-use quorate_engine::internal::Initial;
+use quorate_engine::state::initial::Initial;
 use quorate_engine::{Actor, Context, RunDescription};
 
 const SIZE_MAX: u64 = 1_000_000;

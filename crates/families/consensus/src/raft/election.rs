@@ -12,7 +12,7 @@ use crate::round_trips::CAMPAIGN;
 use quorate::options::Field;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::internal::report_voters;
+use quorate_engine::leaders::report_voters;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ElectionCause {

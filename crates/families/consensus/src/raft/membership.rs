@@ -11,7 +11,7 @@ use super::options::{Membership, Mistake, Options};
 use super::server::{Ctx, Raft, Role};
 use quorate::machine::Response;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::internal::report_voters;
+use quorate_engine::leaders::report_voters;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, OpId, SharedContent};
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@
 use super::log::{Entries, Index, Term};
 use super::message::{Append, AppendResult, Message};
 use super::server::{Ctx, Raft};
-use quorate::internal::ReorderWindow;
+use quorate::retransmission::reordering::ReorderWindow;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, SharedContent};
 

@@ -10,10 +10,10 @@ use super::message::{Append, AppendReason, AppendResult, Message, Record, Timer}
 use super::monitor::Fact;
 use super::options::{Mistake, Options, Waste};
 use super::server::{AfterSync, Ctx, Raft, Role};
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::machine::{Command, Request};
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::send_first;
+use quorate_engine::context::repeats::send_first;
 use quorate_engine::{NodeId, OpId, SharedContent};
 
 /// The most recently sent batch, as (first index, entries). Cached because the next follower probably needs the same entries.

@@ -10,7 +10,7 @@ use super::monitor::Fact;
 use super::options::Waste;
 use super::server::{AfterSync, Ctx, Raft, Role};
 use crate::log_tail::SNAPSHOT_TAIL;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::disk::Retention;
 use quorate_engine::{NodeId, SharedContent};
 

@@ -13,8 +13,7 @@ use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_consensus::raft;
 use quorate_engine::{Nanos, Time};
-use quorate_epidemic::internal::is_enabled;
-use quorate_epidemic::internal::{Allowance, RepeatAudit, require};
+use quorate_epidemic::costs::{Allowance, RepeatAudit, is_enabled, require};
 
 pub(super) const CHECKS: CostChecks<HybridReplica> = CostChecks::of::<Model>(&[
     (

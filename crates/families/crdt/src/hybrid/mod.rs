@@ -35,7 +35,7 @@ use quorate::options::{Field, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 

@@ -9,12 +9,12 @@ use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
 use quorate::costs::CostChecks;
-use quorate::internal::Serial;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine;
 use quorate::retransmission::{ResendTimer, Resends};
-use quorate_consensus::internal::raft_retention;
+use quorate::serial::Serial;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_consensus::raft::snapshots;
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
@@ -148,7 +148,7 @@ impl HybridReplica {
         // Nodes use disjoint request ids of 31 bits: each is the node's id plus a multiple of the cluster size.
         let request_id = number.saturating_mul(ctx.nodes()).saturating_add(ctx.node().0);
         if request_id > u32::MAX >> 1 {
-            return quorate_engine::internal::exhaust(ctx, counter);
+            return quorate_engine::counters::exhaust(ctx, counter);
         }
         let expected_tally = self.committed.get(self.origin);
         let proposal = Proposal { request_id: OpId(request_id), origin: self.origin, expected_tally, new_tally: self.tally };
@@ -428,6 +428,6 @@ impl Actor for HybridReplica {
     }
 
     fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
+        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
     }
 }

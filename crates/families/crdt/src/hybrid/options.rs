@@ -1,13 +1,13 @@
 //! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
-use quorate::internal::mark_added;
 use quorate::options::join_fields;
+use quorate::options::schemas::mark_added;
 use quorate::options::{Field, OptionError};
 use quorate::registry::Job;
-use quorate_consensus::internal::LogOptions;
 use quorate_consensus::raft;
 use quorate_consensus::raft::embedded;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::time::Nanos;
 

@@ -5,7 +5,7 @@ use super::node::{LEDGER_NODE, PaymentNode};
 use quorate::costs::no_longer;
 use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Repeats, Step};
 use quorate::prelude::*;
-use quorate_epidemic::internal::{Allowance, RepeatAudit, require};
+use quorate_epidemic::costs::{Allowance, RepeatAudit, require};
 use quorate_patterns::sums::Request;
 
 pub(super) const CHECKS: CostChecks<PaymentNode> = CostChecks::of::<Model>(&[

@@ -15,7 +15,7 @@ use super::message::{MerkleNode, MerkleProgress, Message, SharedState, Versioned
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
 use super::states::part_to_merge;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::{NodeId, SharedContent};
 use std::rc::Rc;
 

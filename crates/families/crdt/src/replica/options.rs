@@ -3,11 +3,13 @@
 use super::super::data::CrdtKind;
 use super::super::types::CrdtConfig;
 use super::recording::Recording;
-use quorate::internal::{GROUP_COMMIT, TOLERATE_REORDERING, declare_group_commit, enable_in_schema_2, mark_added};
+use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::options::conditions::{Condition, custom, is, is_not};
+use quorate::options::schemas::{enable_in_schema_2, mark_added};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Values};
 use quorate::registry::{ClientOperation, Job};
 use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_derive::{Choice, Options};
 use quorate_epidemic::gossip::options::{Mode, Rounds};
 use std::rc::Rc;

@@ -6,7 +6,7 @@ use super::costs::Waste;
 use super::message::{Fact, Record, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Options;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::{NodeId, SharedContent};
 use quorate_epidemic::gossip::options::Reply;
 

@@ -7,7 +7,7 @@ use super::super::types::{Clock, Crdt, PrepareContext, PrepareResult, Request};
 use super::message::{Envelope, Fact, Message, Record, Response};
 use super::node::{Ctx, Replica};
 use super::options::{Dissemination, Replication};
-use quorate::internal::uses_group_commit;
+use quorate::group_commit::uses_group_commit;
 use quorate_engine::OpId;
 use std::rc::Rc;
 

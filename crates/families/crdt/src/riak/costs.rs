@@ -7,7 +7,7 @@ use super::node::RiakNode;
 use crate::types::{Origin, PnCounter, Tally};
 use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step};
 use quorate::prelude::*;
-use quorate_epidemic::internal::{RepeatAudit, RoundAudit, require, starts_handler};
+use quorate_epidemic::costs::{RepeatAudit, RoundAudit, require, starts_handler};
 
 pub(super) const CHECKS: CostChecks<RiakNode> = CostChecks::of::<Model>(&[
     (

@@ -40,9 +40,9 @@ use message::{Request, Response};
 use monitor::UNIQUE_ACTORS;
 use node::RiakNode;
 use quorate::history;
-use quorate::internal::enable_in_schema_2;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::custom;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionRules, Options as _, Tuning, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -50,8 +50,8 @@ use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
 use quorate_epidemic::gossip::options::quiet_rounds;
 use quorate_harness::declaration::Declaration;
-use quorate_harness::internal::{declare_narrower_updates, fewer_copies};
 use quorate_harness::objects::Object;
+use quorate_harness::options::reach::{declare_narrower_updates, fewer_copies};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<RiakCounters>();
 

@@ -5,7 +5,7 @@ mod rounds;
 
 use quorate::costs::{CostEvent, Step};
 use quorate::options::Field;
-pub use quorate_engine::internal::starts_handler;
+pub use quorate_engine::actions::costs::starts_handler;
 use quorate_engine::setup::Setup;
 use quorate_engine::topology::Graph;
 use quorate_engine::{Actor, NodeId};

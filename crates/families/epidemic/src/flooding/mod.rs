@@ -14,8 +14,8 @@ mod node;
 pub(crate) mod options;
 
 use node::Node;
-use quorate::internal::enable_in_schema_2;
 use quorate::objects::broadcast::Broadcast;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;

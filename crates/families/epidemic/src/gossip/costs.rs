@@ -5,7 +5,7 @@ use super::message::Message;
 use super::options::{Mode, Partners};
 use crate::costs::{Allowance, Neighbours, RoundAudit, is_enabled};
 use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
-use quorate::internal::GROUP_COMMIT;
+use quorate::group_commit::GROUP_COMMIT;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 

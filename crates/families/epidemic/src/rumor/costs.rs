@@ -8,7 +8,7 @@ use super::options::{Mode, NecessityTest, Options, Removal, Start};
 use crate::costs::{Allowance, RoundAudit, is_enabled, require, starts_handler};
 use crate::newest::{Entry, Timestamp};
 use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
-use quorate::internal::GROUP_COMMIT;
+use quorate::group_commit::GROUP_COMMIT;
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[

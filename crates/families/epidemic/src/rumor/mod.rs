@@ -34,14 +34,15 @@ mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
-use quorate::internal::{GROUP_COMMIT, declare_group_commit, fast_protocol};
+use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
+use quorate::internal::fast_protocol;
 use quorate::objects::register::Register;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 
 pub const PROTOCOL: Protocol = Protocol {
-    run: |job| quorate::internal::run_with_fingerprints(job, quorate::run::run::<RumorMongering>),
+    run: |job| quorate::fingerprint::run_with_fingerprints(job, quorate::run::run::<RumorMongering>),
     ..fast_protocol::<RumorMongering>()
 };
 

@@ -6,12 +6,12 @@ use super::node::Node;
 use super::options::Options;
 use super::{NO_FABRICATION, NO_FORGETTING};
 use crate::newest::Entry;
-use quorate::internal::omitting;
 use quorate::measurements::mean;
+use quorate::measurements::measured::omitting;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 use quorate_check::register;
-use quorate_engine::internal::Omission;
+use quorate_engine::omissions::Omission;
 use quorate_engine::outcome::OperationStatus;
 use serde_json::{Value, json};
 

@@ -3,12 +3,12 @@
 use super::monitor::GROWTH_DIVISOR;
 use super::{Block, ChainMonitor, ChainOptions};
 use crate::common::{BlockFate, CONFIRMATION_TIME, Conditions, confirmation_time};
-use quorate::internal::note_omission;
 use quorate::judge::FALSE_ALARM_RATE;
 use quorate::liveness::UNANSWERED_OPERATIONS;
+use quorate::measurements::measured::note_omission;
 use quorate::measurements::{mean, ratio};
 use quorate::prelude::*;
-use quorate_engine::internal::{Limit, Omission};
+use quorate_engine::omissions::{Limit, Omission};
 use quorate_engine::outcome::Outcome;
 
 pub(crate) const COMMON_PREFIX: CheckInfo =

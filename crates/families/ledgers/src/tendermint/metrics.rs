@@ -2,9 +2,9 @@
 
 use super::checks::Run;
 use super::monitor::Event;
-use quorate::internal::without_repairs;
 use quorate::liveness::{UNANSWERED_OPERATIONS, unanswered_metric};
 use quorate::measurements::ratio;
+use quorate::measurements::units::without_repairs;
 use quorate::options::metric_of_table;
 use quorate::prelude::*;
 

@@ -25,7 +25,7 @@ use quorate::options::OptionRules;
 use quorate::options::conditions::Scope;
 use quorate::options::conditions::custom;
 use quorate::prelude::*;
-use quorate_engine::internal::Bottlenecks;
+use quorate_engine::bottlenecks::Bottlenecks;
 
 /// The protocol `allocator`.
 pub const ALLOCATOR: Protocol = Protocol::on_shared_engine::<Node>();

@@ -11,7 +11,7 @@ use super::server::Server;
 use super::shutdown::{self, Phase};
 use quorate::objects::job::{Request, Response};
 use quorate::prelude::*;
-use quorate_engine::internal::name_timeout;
+use quorate_engine::waits::name_timeout;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Replica {

@@ -247,7 +247,7 @@ impl LeaderState {
     fn take_operation_id(&mut self, ctx: &mut Ctx<'_>) -> Option<OpId> {
         let id = self.next_operation_id();
         if id.is_none() {
-            quorate_engine::internal::exhaust(ctx, "ids for proposals");
+            quorate_engine::counters::exhaust(ctx, "ids for proposals");
         }
         id
     }

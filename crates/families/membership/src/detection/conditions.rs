@@ -3,7 +3,7 @@
 use crate::timing::describe_drift;
 use quorate::liveness::drift_ppb_max;
 use quorate::prelude::*;
-use quorate_engine::internal::Bottlenecks;
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::{Link, Setup};
 use quorate_engine::time::format_duration;

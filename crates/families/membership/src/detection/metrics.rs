@@ -1,7 +1,7 @@
 //! The speed, the errors and the cost of a failure detector.
 
 use super::timeline::{Crash, FalseSuspicion, Findings, Timeline};
-use quorate::internal::since_last_fault;
+use quorate::measurements::limits::since_last_fault;
 use quorate::measurements::sent_counts_as_json;
 use quorate::prelude::*;
 use quorate_engine::outcome::Outcome;

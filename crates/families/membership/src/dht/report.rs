@@ -2,7 +2,7 @@
 
 use super::{Contact, Find, IdSpace, Key, Owner};
 use crate::conditions::{Answered, Conditions, Period, Suspicion, answered};
-use quorate::internal::since_last_fault;
+use quorate::measurements::limits::since_last_fault;
 use quorate::measurements::mean_of;
 use quorate::prelude::*;
 use quorate_engine::outcome::{OperationStatus, Outcome};

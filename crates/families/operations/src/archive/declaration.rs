@@ -6,7 +6,7 @@ use super::messages::{Fact, Request};
 use super::options::{self, Options};
 use super::storage::{ItemId, Version};
 use crate::verdicts::WRITES_KEPT;
-use quorate::internal::loss;
+use quorate::measurements::limits::loss;
 use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{above, is_zero};

@@ -10,7 +10,7 @@ use crate::verdicts::bounded_drift;
 use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_engine::time::seconds;
 
 /// Policies that are agreed by Raft, cached, rolled out in stages and rolled back.

@@ -6,7 +6,7 @@ use quorate::options::Value as Setting;
 use quorate::options::conditions::{Condition, above, custom};
 use quorate::prelude::*;
 use quorate::settings::check_first_leader;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::{self, embedded};
 use quorate_engine::random::{Probability, StreamKey};
 use quorate_engine::workload::LoadModel;

@@ -10,7 +10,7 @@ use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
 use crate::resending::is_adaptive;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// Adds a delivery to a digest. Only under total order (nonzero timestamps) does the digest depend on the order of deliveries.

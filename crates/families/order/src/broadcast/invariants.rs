@@ -5,7 +5,7 @@ use super::node::Process;
 use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate::invariants::{Input, NeverFalls, Reply, Step};
 use quorate::prelude::*;
 

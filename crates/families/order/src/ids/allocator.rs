@@ -6,7 +6,7 @@ use super::limits::Waste;
 use super::message::AllocationRequest;
 use super::node::Ctx;
 use super::options::{Mistake, Options, Scheme};
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
 use std::collections::VecDeque;

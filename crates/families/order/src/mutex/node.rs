@@ -4,11 +4,12 @@ use super::limits::Waste;
 use super::monitor::{Fact, MutualExclusionMonitor};
 use super::options::{self, Options};
 use super::{AlgorithmContext, MutexAlgorithm};
+use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
-use quorate::internal::{early_arrivals, is_planted};
+use quorate::links::inspection::early_arrivals;
 use quorate::prelude::*;
-use quorate_engine::internal::{Delay, begin_wait, end_wait};
 use quorate_engine::state::{Datum, State, StateVariable};
+use quorate_engine::waits::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 
 type Ctx<'a, A> = Context<'a, Node<A>>;

@@ -4,7 +4,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::Links;
 use super::{MutexAlgorithm, NO_STARVATION, SECTIONS_DISJOINT};
-use quorate::internal::without_repairs;
+use quorate::measurements::units::without_repairs;
 use quorate::prelude::*;
 use quorate_check::exclusion::{self, Section};
 use quorate_engine::outcome::StopReason;

@@ -9,10 +9,11 @@ use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
+use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
-use quorate::internal::{Serial, is_planted};
 use quorate::prelude::*;
 use quorate::retransmission::{ResendTimer, Resends};
+use quorate::serial::Serial;
 use quorate_engine::state::{Datum, State, StateVariable};
 
 type Ctx<'a> = Context<'a, Node>;

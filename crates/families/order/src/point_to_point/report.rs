@@ -6,7 +6,7 @@ use super::node::Node;
 use super::options::Guarantee;
 use crate::MessageId;
 use crate::{checks, costs};
-use quorate::internal::loss;
+use quorate::measurements::limits::loss;
 use quorate::measurements::{mean_of, metrics_as_json};
 use quorate::prelude::*;
 use serde_json::{Value, json};

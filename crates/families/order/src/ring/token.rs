@@ -10,7 +10,7 @@ use super::node::{AfterSync, Ctx, Process};
 use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
 use crate::epoch::Epoch;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 
 /// Maximum number of retransmission requests that a process adds per token visit. Totem also keeps this list short.
@@ -309,7 +309,7 @@ impl Process {
         let successor = token.ring.iter().find(|member| member.node > ctx.node()).or(token.ring.first());
         let Some(to) = successor.map(|member| member.node) else { return };
         ctx.send(to, Message::Token(token.clone()));
-        quorate_engine::internal::hand_over(ctx, to);
+        quorate_engine::compat::stand_aside::hand_over(ctx, to);
         let least = ctx.options().ack_timeout;
         self.hand_overs.retain(|_, _| false);
         self.hand_overs.sent(ctx, to, token.position, least);

@@ -5,7 +5,7 @@ use super::message::{Envelope, Message, Record};
 use super::node::Process;
 use super::options::Options;
 use crate::stored_by_majority::{self, Logged, Sequencing};
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, PromiseResult, require_durable};
 

@@ -5,7 +5,7 @@ use super::epoch::{Epoch, OnGap};
 use super::message::{Entry, Envelope, Progress};
 use super::waits::Waits;
 use crate::MessageId;
-use quorate::internal::CandidateBackoff;
+use quorate::candidate_backoff::CandidateBackoff;
 use quorate::prelude::*;
 
 /// One process's view of a channel.

@@ -9,8 +9,8 @@ use super::options::Options;
 use crate::MessageId;
 use crate::limits::{self, Judge, Limits, PerNode};
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
-use quorate::internal::TOLERATE_REORDERING;
 use quorate::prelude::*;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 
 pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed>>(&[
     (

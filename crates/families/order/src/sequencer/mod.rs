@@ -52,15 +52,16 @@ use crate::stored_by_majority::STORED_BY_MAJORITY;
 use node::Process;
 use options::{Options, PerChannelOptions};
 use placement::Placement;
-use quorate::internal::{
-    CANDIDATE_BACKOFF, DeliveryOrder, TOLERATE_REORDERING, declare_candidate_backoff, declare_promised_order, enable_in_schema_2,
-};
+use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionError, OptionRules, Options as _, join_fields};
+use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use std::rc::Rc;
 
 pub const FIXED: Protocol = Protocol::on_shared_engine::<FixedSequencer>();

@@ -8,7 +8,7 @@ use super::message::{Entry, Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Process, first_sequencer};
 use super::options::{MessagePattern, Mistake};
 use crate::MessageId;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 
 /// Maximum number of messages in one retransmission.

@@ -10,11 +10,12 @@ use crate::MessageId;
 use crate::costs::{self, MessageTimelines};
 use crate::stored_by_majority::STORED_BY_MAJORITY;
 use crate::{checks, request};
-use quorate::internal::{DenseMap, note_omission};
+use quorate::dense_map::DenseMap;
+use quorate::measurements::measured::note_omission;
 use quorate::measurements::ratio;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
-use quorate_engine::internal::{Limit, Omission};
+use quorate_engine::omissions::{Limit, Omission};
 use quorate_engine::time::seconds;
 use serde_json::{Value, json};
 

@@ -9,9 +9,9 @@ use super::fact::Fact;
 use super::message::{Entry, Message, Record};
 use super::node::{AfterSync, Ctx, Process};
 use super::options::Mistake;
-use quorate::internal::CandidateBackoff;
+use quorate::candidate_backoff::CandidateBackoff;
 use quorate::prelude::*;
-use quorate_engine::internal::stand_aside;
+use quorate_engine::compat::stand_aside::stand_aside;
 
 /// Maximum number of recovered entries in one `Sequenced` message at the start of an epoch.
 const RECOVERED_BATCH_MAX: usize = 64;

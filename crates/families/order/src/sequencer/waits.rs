@@ -4,8 +4,8 @@
 use super::node::Ctx;
 use super::options::MessagePattern;
 use crate::resending::is_adaptive;
-use quorate::internal::ReorderWindow;
 use quorate::retransmission::Resends;
+use quorate::retransmission::reordering::ReorderWindow;
 
 /// What a process awaits in one channel, by sequence number.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

@@ -24,11 +24,11 @@ use crate::costs::{self, MessageTimelines};
 use crate::promises;
 use crate::request::{self, ChannelBroadcast};
 use node::Process;
-use quorate::internal::{DeliveryOrder, declare_promised_order};
 use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
+use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use serde_json::json;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Process>();

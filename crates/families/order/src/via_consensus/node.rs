@@ -10,13 +10,13 @@ use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use crate::state;
+use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
-use quorate::internal::is_planted;
 use quorate::machine;
 use quorate::prelude::*;
 use quorate::retransmission::{ResendTimer, Resends};
-use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_consensus::raft::snapshots;
 use quorate_engine::disk::Retention;
 use quorate_engine::state::{Datum, State, StateVariable};
 
@@ -336,6 +336,6 @@ impl Actor for Process {
     }
 
     fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
+        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
     }
 }

@@ -4,9 +4,9 @@ use crate::checks::ORDERED;
 use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::{embedded, options as raft};
-use quorate_engine::internal::Writes;
+use quorate_engine::workload::writes::Writes;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {

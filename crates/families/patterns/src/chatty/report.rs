@@ -3,7 +3,7 @@
 use super::node::Node;
 use super::options::Mode;
 use crate::sums::Request;
-use quorate::internal::without_repairs;
+use quorate::measurements::units::without_repairs;
 use quorate::measurements::{count_sent, metrics_as_json, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate_engine::outcome::{OperationStatus, Outcome};

@@ -5,7 +5,7 @@ use super::monitor::Fact;
 use super::node::Node;
 use super::options::{Options, Pattern};
 use crate::sums::{Request, Response};
-use quorate::internal::without_repairs;
+use quorate::measurements::units::without_repairs;
 use quorate::measurements::{count_sent, mean, metrics_as_json, sent_counts_as_json};
 use quorate::prelude::*;
 use quorate::run::CONVERGES;

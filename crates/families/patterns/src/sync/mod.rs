@@ -24,7 +24,7 @@ mod report;
 
 use node::Node;
 use options::{AnnounceTo, Options};
-use quorate::internal::{GROUP_COMMIT, declare_group_commit};
+use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::objects::register::Register;
 use quorate::options::conditions::is_not;
 use quorate::options::{OptionRules, Options as _, join_fields};

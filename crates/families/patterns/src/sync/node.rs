@@ -5,7 +5,7 @@ use super::message::{AnnounceVersion, Message, Record, State};
 use super::monitor::Fact;
 use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
 use crate::coordination::tree::Tree;
-use quorate::internal::uses_group_commit;
+use quorate::group_commit::uses_group_commit;
 use quorate::journal::Journal;
 use quorate::objects::register::{Request, Response};
 use quorate::prelude::*;

@@ -3,7 +3,7 @@
 use super::monitor::Fact;
 use super::node::Node;
 use super::options::{AnnounceTo, OnUpdate};
-use quorate::internal::until_last_event;
+use quorate::measurements::limits::until_last_event;
 use quorate::measurements::{count_sent, metrics_as_json, sent_counts_as_json};
 use quorate::objects::register::Request;
 use quorate::prelude::*;

@@ -1,8 +1,8 @@
 //! Builds the report of a single-node register run: checks the client history, and measures the effect of group commit.
 
 use super::actor::{RECOVERS_ACKED_WRITES, RegisterNode};
-use quorate::internal::unless_measuring;
 use quorate::judge;
+use quorate::judge::measuring::unless_measuring;
 use quorate::machine::Object;
 use quorate::measurements::{Measurements, ratio};
 use quorate::registry::Report;

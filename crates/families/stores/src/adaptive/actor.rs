@@ -11,8 +11,8 @@ use quorate::lost_disk::is_disk_lost;
 use quorate::machine::{Request, Response};
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
-use quorate_consensus::internal::raft_retention;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
+use quorate_consensus::raft::snapshots;
 use quorate_engine::disk::Retention;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
@@ -296,6 +296,6 @@ impl Actor for Node {
     }
 
     fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { raft_retention(inner) } else { Retention::Forever }
+        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
     }
 }

@@ -26,7 +26,7 @@ use quorate::machine::Request;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{above, custom};
 use quorate::prelude::*;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
 

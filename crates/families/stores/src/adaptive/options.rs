@@ -6,7 +6,7 @@ use quorate::machine::Request;
 use quorate::options::Value;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::{self, embedded};
 
 #[derive(Clone, Debug, Options)]

@@ -3,8 +3,8 @@
 use super::audit::{Access, Audit};
 use super::{CachingActor, Tier};
 use crate::staleness;
-use quorate::internal::after_last_fault;
 use quorate::liveness::count_unanswered;
+use quorate::measurements::limits::after_last_fault;
 use quorate::measurements::{mean, ratio};
 use quorate::objects::register::Request;
 use quorate::prelude::*;

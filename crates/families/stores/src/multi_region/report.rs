@@ -8,7 +8,7 @@ use super::write_order::{Scope, Write, WriteOrder};
 use crate::client_calls::ClientCall;
 use crate::staleness;
 use crate::sums::{COUNTED_ONCE, Stage, Sums};
-use quorate::internal::unless_measuring;
+use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{self, LINEARIZABLE};
 use quorate::machine::Response;
 use quorate::measurements::{mean, mean_of};

@@ -6,7 +6,7 @@ use super::key_history::{KeyHistory, NEVER};
 use super::options::{Settings, Versioning};
 use super::promises::{Excuse, Excuses};
 use super::serial_reads::{self, SERIAL_READS_SETTLE};
-use quorate::internal::unless_measuring;
+use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN, judge_linearizable, without_promise};
 use quorate::prelude::*;
 use quorate_check::history::History;

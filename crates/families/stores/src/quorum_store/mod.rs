@@ -41,7 +41,7 @@ pub(crate) use options::Mistake;
 use options::{Settings, Versioning};
 use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate_harness::internal::{declare_narrower_updates, fewer_copies};
+use quorate_harness::options::reach::{declare_narrower_updates, fewer_copies};
 
 /// The registry entry of `quorum-store`.
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();

@@ -14,7 +14,7 @@ use super::replica::Replica;
 use super::round::{Reply, Round};
 use super::row::Row;
 use quorate::prelude::*;
-use quorate_engine::internal::{Delay, begin_wait, end_wait};
+use quorate_engine::waits::{Delay, begin_wait, end_wait};
 use std::collections::VecDeque;
 use std::fmt;
 use std::rc::Rc;

@@ -6,7 +6,7 @@ use super::controller::{CONTROLLER, Controller};
 use super::message::{Fact, keys_of, writes_of};
 use crate::client_calls::ClientCall;
 use crate::staleness;
-use quorate::internal::unless_measuring;
+use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{self, LINEARIZABLE};
 use quorate::machine::{Object, Request};
 use quorate::measurements::{mean, ratio, sent_counts_as_json};

@@ -6,7 +6,7 @@ use super::proofs::Scheme;
 use crate::streams::stream;
 use quorate::options::Value as Setting;
 use quorate::prelude::*;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::{self, embedded};
 
 const DEFAULT_COORDINATORS: u32 = 3;

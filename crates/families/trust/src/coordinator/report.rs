@@ -12,7 +12,7 @@ use quorate::measurements::mean_of;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is_zero};
 use quorate::prelude::*;
-use quorate_consensus::internal::LogOptions;
+use quorate_consensus::raft::host_options::LogOptions;
 
 /// The number of participants whose shares the evidence lists.
 const HOLDERS_SHOWN_MAX: usize = 20;

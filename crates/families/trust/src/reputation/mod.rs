@@ -16,7 +16,7 @@ mod view;
 use crate::requests::{Request, Response};
 pub(crate) use options::Mistake;
 use options::{Attack, INITIAL_POINTS, Settings};
-use quorate::internal::uses_group_commit;
+use quorate::group_commit::uses_group_commit;
 use quorate::journal::Journal;
 use quorate::prelude::*;
 use std::collections::VecDeque;

@@ -6,7 +6,7 @@ use super::view::{Ratings, Standing};
 use super::{Fact, Peer, metrics};
 use crate::judging::{NO_LEADER, dishonesty, slowest_latency};
 use crate::requests::Requests;
-use quorate::internal::{GROUP_COMMIT, declare_group_commit};
+use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::judge::{FALSE_ALARM_RATE, overdue, require};
 use quorate::options::conditions::{Scope, above, custom, is_any, is_not, is_on};
 use quorate::options::{OptionRules, join_fields};

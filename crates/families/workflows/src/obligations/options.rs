@@ -1,7 +1,7 @@
 //! The options and planted mistakes of `obligations`.
 
 use super::checks::{DONE_ONCE, HISTORY_IMMUTABLE, HONOURED, MISSED_ESCALATES, NEVER_EARLY, ONE_WORKER};
-use quorate::internal::planned_drift_ppb_max;
+use quorate::assumptions::planned_drift_ppb_max;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
 

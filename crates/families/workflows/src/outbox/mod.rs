@@ -20,7 +20,7 @@ mod report;
 use crate::assumptions::intact_disks;
 use actor::OutboxNode;
 pub(crate) use options::Mistake;
-use quorate::internal::long_messages;
+use quorate::assumptions::long_messages;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{below, is_on};
 use quorate::prelude::*;

@@ -5,7 +5,7 @@ use super::audit::Audit;
 use super::message::{Event, Write};
 use super::options::DATABASE;
 use crate::service::verdicts::{first_down, unfinished};
-use quorate::internal::loss;
+use quorate::measurements::limits::loss;
 use quorate::measurements::sent_counts_as_json;
 use quorate::prelude::*;
 

@@ -6,7 +6,7 @@ use super::message::{Change, Event};
 use super::options::Content;
 use super::progress::Phase;
 use quorate::history::history;
-use quorate::internal::unless_measuring;
+use quorate::judge::measuring::unless_measuring;
 use quorate::judge::{STRICT_SERIALIZABLE, Status, judge_history};
 use quorate::measurements::{ratio, sent_counts_as_json};
 use quorate::prelude::*;

@@ -23,7 +23,7 @@ mod worker;
 use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
-use quorate::internal::enable_in_schema_2;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;

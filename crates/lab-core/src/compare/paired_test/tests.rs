@@ -25,7 +25,7 @@ fn decide(statistic: Statistic, shape: Shape, correlation: f64, factor: f64, see
         let [shared, own] = [0, 1].map(|side| normal(block, 2 * seed + side));
         [shape.1(shared), factor * shape.1(correlation * shared + libm::sqrt(1.0 - correlation * correlation) * own)]
     };
-    MARGIN.decide(contrast_of(statistic, &(0..seeds).map(pair).collect::<Vec<_>>(), MARGIN.level), seeds, false, None)
+    super::decide(&MARGIN, contrast_of(statistic, &(0..seeds).map(pair).collect::<Vec<_>>(), MARGIN.level), seeds, false, None)
 }
 
 /// The shares of the blocks that hold, and that fail.
@@ -97,7 +97,7 @@ fn constants_need_six_seeds_and_may_lie_on_the_bound() {
         (Comparator::Greater, 34.0, 6, (Held, None)),
     ] {
         let contrast = contrast_of(P90, &vec![[30.0, after]; seeds], 0.95);
-        let decision = Rule { comparator, ..MARGIN }.decide(contrast, seeds as u64, true, Some(Quantile::P90));
+        let decision = super::decide(&Rule { comparator, ..MARGIN }, contrast, seeds as u64, true, Some(Quantile::P90));
         assert_eq!((decision.verdict, decision.pairs_needed), expected, "{after} {comparator} 33");
     }
 }

@@ -3,10 +3,10 @@
 use super::layout::Layout;
 use super::source::SweepSource;
 use super::{SweepFigureOptions, SweepMeasure, describe_point};
-use crate::expect::Statistic;
 use crate::figures::Figure;
 use crate::figures::distribution::{DistributionFigure, NO_STATISTIC};
 use quorate_harness::hosted::intern;
+use quorate_scenario::expect::Statistic;
 
 const CURVES_MAX: usize = 6;
 

@@ -1,12 +1,12 @@
 //! A measure that is computed from the stored rows of a sweep, such as `messages.total / nodes`.
 
 use super::keys::{Amount, amounts};
-use crate::expect::{Infinite, MetricRef, RunResults, dimension_of, dimension_per_second};
-use crate::measure::{Measure, Refusal, RunRow, StoredNames};
-use crate::metrics::Unit;
-use crate::plan::Plan;
 use crate::sweep::{Cells, Manifest, Rows};
 use quorate_harness::hosted::intern;
+use quorate_run::measure::{Measure, Refusal, RunRow, StoredNames};
+use quorate_scenario::expect::{Infinite, MetricRef, RunResults, dimension_of, dimension_per_second};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::plan::Plan;
 
 /// Returns the scenario at a point of a sweep, if it is at hand.
 pub(super) type PlanAt<'a> = &'a dyn Fn(u64) -> Option<Plan>;

@@ -1,12 +1,11 @@
 //! Reads the values of varied keys as numbers with a unit, and turns them into names and axes.
 
-use crate::arithmetic::{Dimension, Quantity, Rational};
 use crate::figures::labels;
-use crate::methods::*;
 use crate::sweep;
-use crate::units::parse_any_quantity;
 use quorate_engine::time::SECOND;
 use quorate_figure::{Axis, PlotAxis, Scale, Unit};
+use quorate_scenario::arithmetic::{Dimension, Quantity, Rational};
+use quorate_scenario::units::parse_any_quantity;
 
 /// With more values than this, the ticks of an axis are at round numbers instead of at the values.
 const TICKS_MAX: usize = 10;

@@ -6,15 +6,15 @@ use super::point_table::PointTable;
 use super::shown::Shown;
 use super::source::ADDED_MEASURE;
 use super::verdicts::culprits;
-use crate::expect::VerdictStatus;
 use crate::figures::{format_seed_count, labels};
-use crate::measure::{Estimate, MARK};
-use crate::metrics::Unit;
-use crate::numbers::time_unit;
-use crate::report::latex::{Column, Document, Tabular, Text};
-use crate::run::Unanswered;
 use crate::sweep::{PointVerdict, missing_evidence_note};
 use quorate_engine::collections::{ChunkSet, CompactSort};
+use quorate_run::measure::{Estimate, MARK};
+use quorate_run::report::latex::{Column, Document, Tabular, Text};
+use quorate_run::run::Unanswered;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::time_unit;
 
 impl PointTable {
     pub fn to_latex(&self) -> String {

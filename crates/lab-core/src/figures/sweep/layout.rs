@@ -2,9 +2,9 @@
 
 use super::SweepFigureOptions;
 use super::keys::{amounts, unquoted};
-use crate::suggest::did_you_mean;
 use crate::sweep::{self, Axis};
 use quorate_engine::collections::CompactSort;
+use quorate_scenario::suggest::did_you_mean;
 
 /// More lines than this are hard to tell apart.
 const LINES_MAX: u64 = 8;

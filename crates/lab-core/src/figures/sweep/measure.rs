@@ -1,14 +1,13 @@
 //! A measure is one number for each point of a sweep: a statistic of a metric, or of an expression, over the point's runs.
 
 use super::expression::{Expression, PlanAt};
-use crate::expect::{Aggregate, MetricRef, Statistic};
 use crate::figures::labels;
-use crate::measure::{Estimate, Measure, Refusal, Statistics};
-use crate::methods::*;
-use crate::metrics::{self, Unit};
-use crate::statistics::{MeanMethod, Quantile, Support, share_interval};
 use crate::sweep::point_measures::{FAILED, PointMeasures};
 use crate::sweep::{Column, Manifest, PointSummariser, PointSummary, Rows};
+use quorate_run::measure::{Estimate, Measure, Refusal, Statistics};
+use quorate_scenario::expect::{Aggregate, MetricRef, Statistic};
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::statistics::{MeanMethod, Quantile, Support, share_interval};
 
 /// A statistic of one metric of a sweep, with what the caller needs to summarise it.
 #[derive(Clone, PartialEq, Debug)]

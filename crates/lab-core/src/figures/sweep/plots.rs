@@ -4,14 +4,14 @@ use super::SweepChart;
 use super::keys::{amounts, describe_briefly, describe_point};
 use super::shown::{Shown, bounded_metric, comparison, finding};
 use super::verdicts::{culprits, verdict_marks};
-use crate::escape::one_line;
 use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
-use crate::measure::Estimate;
-use crate::metrics::Unit;
-use crate::reading::Reading;
 use crate::sweep::PointVerdict;
 use quorate_figure::{Axis, Basis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
+use quorate_run::measure::Estimate;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::reading::Reading;
 
 /// Times that differ by more than this factor may get a logarithmic axis.
 const LINEAR_RATIO_MAX: f64 = 12.0;

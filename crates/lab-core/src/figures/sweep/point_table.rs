@@ -5,16 +5,16 @@ use super::measure::describe_methods;
 use super::shown::Shown;
 use super::unlike::selects_protocol;
 use super::verdicts::culprits;
-use crate::expect::VerdictStatus;
-use crate::measure::Estimate;
-use crate::metrics::Unit;
-use crate::metrics::headlines::{Twin, twin_of};
-use crate::report::grid::{Footnotes, Grid};
-use crate::report::json::number_json;
-use crate::run::Unanswered;
-use crate::run::reservations::STARTS_AT_REPLICA;
 use crate::sweep::print::place_of;
 use crate::sweep::{Manifest, PointVerdict, missing_evidence_note};
+use quorate_run::measure::Estimate;
+use quorate_run::report::grid::{Footnotes, Grid};
+use quorate_run::report::json::number_json;
+use quorate_run::run::Unanswered;
+use quorate_run::run::reservations::STARTS_AT_REPLICA;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::headlines::{Twin, twin_of};
 use serde_json::{Map, Value, json};
 
 /// With more footnotes, those of all points are pooled.

@@ -2,15 +2,13 @@
 //! judges.
 
 use super::measure::{SweepMeasure, statistic_name};
-use crate::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
 use crate::figures::labels;
-use crate::methods::*;
-use crate::metrics::Trait;
-use crate::metrics::Unit;
-use crate::run::Unanswered;
-use crate::statistics::Quantile;
 use crate::sweep::point_measures::FAILED;
 use crate::sweep::{Finding, Manifest, PointVerdict};
+use quorate_run::run::Unanswered;
+use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Statistic, Subject};
+use quorate_scenario::metrics::{Trait, Unit};
+use quorate_scenario::statistics::Quantile;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Shown {

@@ -3,13 +3,14 @@
 use super::expression::PlanAt;
 use super::measure::{SweepMeasure, without_spaces};
 use super::shown::{Shown, find_expectation, subject_text};
-use crate::arithmetic::list::split_list;
-use crate::escape::one_line;
-use crate::expect::{Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, RelativeBound, Statistic, Subject};
-use crate::measure::Refusal;
-use crate::methods::*;
 use crate::sweep::Manifest;
-use crate::text::cases::CASE;
+use quorate_run::measure::Refusal;
+use quorate_scenario::arithmetic::list::split_list;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::{
+    Aggregate, Claim, Comparator, Comparison, Expectation, MetricRef, RelativeBound, Statistic, Subject,
+};
+use quorate_scenario::text::cases::CASE;
 
 /// The start of the names of the measures that a flag has added to a scenario.
 pub(super) const ADDED_MEASURE: &str = "measures.column_";

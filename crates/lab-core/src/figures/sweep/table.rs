@@ -6,12 +6,12 @@ use super::shown::{Shown, comparison};
 use super::source::SweepSource;
 use super::unlike;
 use super::values::Values;
-use crate::expect::Expectation;
-use crate::measure::Estimate;
-use crate::metrics::LOAD_OPERATIONS_MIN;
-use crate::metrics::headlines::{COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50};
 use crate::sweep::{Manifest, PointSummary, PointVerdict};
 use quorate_engine::collections::CompactSort;
+use quorate_run::measure::Estimate;
+use quorate_scenario::expect::Expectation;
+use quorate_scenario::metrics::LOAD_OPERATIONS_MIN;
+use quorate_scenario::metrics::headlines::{COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50};
 
 /// More columns with intervals rarely fit beside each other.
 const DEFAULT_COLUMNS_MAX: usize = 3;

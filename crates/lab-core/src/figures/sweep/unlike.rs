@@ -2,15 +2,14 @@
 
 use super::keys::unquoted;
 use super::source::SweepSource;
-use crate::describe::option_text;
-use crate::methods::*;
-use crate::plan::Plan;
 use crate::sweep::Manifest;
 use crate::sweep::print::place_of;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{Access, OperationMix};
-use quorate_harness::internal::narrower_updates;
+use quorate_harness::options::reach::narrower_updates;
 use quorate_harness::options::{OptionValue, Value};
+use quorate_run::describe::option_text;
+use quorate_scenario::plan::Plan;
 
 /// Reading a plan takes a while, so a larger sweep is judged by the first points alone.
 const POINTS_MAX: u64 = 64;

@@ -3,11 +3,10 @@
 use super::measure::{Read, SweepMeasure, share_of_runs};
 use super::shown::{Shown, comparison, finding};
 use crate::figures::{OVERLOADED_METRIC, is_overloaded};
-use crate::measure::{Concern, Estimate, Statistics, Unanswered};
-use crate::methods::*;
-use crate::run::refused_percent;
-use crate::statistics::{LatencyScope, Support};
 use crate::sweep::{Manifest, PointVerdict};
+use quorate_run::measure::{Concern, Estimate, Statistics, Unanswered};
+use quorate_run::run::refused_percent;
+use quorate_scenario::statistics::{LatencyScope, Support};
 
 /// Each list has an entry for every point.
 pub(super) struct Values {

@@ -1,9 +1,9 @@
 //! Shows verdicts in the figure of a sweep: marks the points that did not hold, and counts them in the note.
 
-use crate::escape::one_line;
-use crate::expect::VerdictStatus;
 use crate::sweep::{Finding, PointVerdict, not_applied_note};
 use quorate_figure::{Curve, Mark, NEUTRAL, Point, Sample};
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::VerdictStatus;
 
 /// With more kinds of marks than this, the legend does not name the expectations.
 const MARK_KINDS_MAX: usize = 4;

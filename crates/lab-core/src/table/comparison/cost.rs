@@ -6,10 +6,6 @@
 
 use super::probe::WINDOW_MS;
 use super::{Mechanism, QuantityKind, TRAFFIC_CLASSES};
-use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
 use crate::table::counted::{CountedMessages, MeasuredPart};
 use crate::why::bill::{BillSubject, ConvergenceStart};
 use quorate_engine::OpId;
@@ -17,6 +13,9 @@ use quorate_engine::actor::MessagePurpose;
 use quorate_engine::ledger::Ledger;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{MILLISECOND, Nanos, Time, seconds};
+use quorate_run::measure::RunRow;
+use quorate_run::run::{ReportDetail, RunFailure, Verify, run_seed_with_detail, simulate};
+use quorate_scenario::plan::Plan;
 
 /// One metric name for each of the [`TRAFFIC_CLASSES`].
 type ClassMetrics = [&'static str; TRAFFIC_CLASSES.len()];

@@ -4,11 +4,6 @@
 use super::probe::{Cluster, OBSERVED_MS, Probe};
 use super::quantity::ClientGroup;
 use super::{Guarantee, QuantityKind};
-use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::Plan;
-use crate::run::sides::{Reachability, Sides};
-use crate::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
 use quorate_check::Verdict;
 use quorate_check::budget::Budget;
 use quorate_check::checks::find_check;
@@ -17,6 +12,10 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::{MILLISECOND, Nanos};
 use quorate_engine::workload::Access;
 use quorate_harness::registry::{ClientOperation, Protocol};
+use quorate_run::measure::RunRow;
+use quorate_run::run::sides::{Reachability, Sides};
+use quorate_run::run::{ReportDetail, RunFailure, RunReport, Verify, run_seed_with_detail};
+use quorate_scenario::plan::Plan;
 
 /// The levels of availability, from best to worst: all operations succeed, some succeed, all are refused, or none succeeds and
 /// some get no answer. A run's metric is an index into this list.

@@ -2,9 +2,9 @@
 
 use super::report::Cells;
 use super::{Comparison, QuantityKind};
-use crate::metrics::Unit;
-use crate::numbers::{format_count, format_value};
 use crate::table::Cell;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{format_count, format_value};
 
 /// A group of columns with a common heading.
 #[derive(Clone, PartialEq, Debug)]

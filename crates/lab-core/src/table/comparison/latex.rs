@@ -3,8 +3,8 @@
 use super::ComparisonReport;
 use super::grid::{Block, TextColumn};
 use super::print::{claim_text, notes};
-use crate::report::latex::{Column, Tabular, Text};
 use crate::table::TableReport;
+use quorate_run::report::latex::{Column, Tabular, Text};
 
 impl ComparisonReport {
     pub(in crate::table) fn tabulars(&self, report: &TableReport) -> Vec<Tabular> {

@@ -26,12 +26,11 @@ pub(crate) use report::NOT_DOMINATED;
 pub use report::{ComparisonReport, QuantityReport};
 
 use super::RunSettings;
-use crate::methods::*;
-use crate::suggest::did_you_mean;
 use crate::table::parse::UnparsedValue;
-use crate::text::Errors;
-use crate::units::quoted;
 use quorate_engine::collections::ChunkMap;
+use quorate_scenario::suggest::did_you_mean;
+use quorate_scenario::text::Errors;
+use quorate_scenario::units::quoted;
 
 /// The parts of a table file that only comparisons have.
 #[derive(Clone, Debug)]

@@ -3,22 +3,21 @@
 
 use super::probe::{Cluster, Probe};
 use super::{ClaimTest, Comparison, NODES_MAX, NODES_MIN, QuantityColumn, QuantityKind, cost, faults, find_declared};
-use crate::expect::{dimension_of, in_unit};
-use crate::measure::RunRow;
-use crate::methods::*;
-use crate::plan::{Plan, PlanScope};
-use crate::run::RunFailure;
-use crate::suggest::did_you_mean;
 use crate::table::counted::MeasuredPart;
 use crate::table::parse::UnparsedValue;
 use crate::table::plan::PlannedScenario;
 use crate::table::scenarios::CellRuns;
 use crate::table::{Job, RunSettings, ScenarioChange, Table, TableScenario, closed_form};
-use crate::text::{Origin, Override, Problem};
-use crate::units::quoted;
 use quorate_check::checks::find_check;
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::registry::Registry;
+use quorate_run::measure::RunRow;
+use quorate_run::run::RunFailure;
+use quorate_scenario::expect::{dimension_of, in_unit};
+use quorate_scenario::plan::{Plan, PlanScope};
+use quorate_scenario::suggest::did_you_mean;
+use quorate_scenario::text::{Origin, Override, Problem};
+use quorate_scenario::units::quoted;
 
 /// `(mechanism index, column index)`.
 pub(super) type CellIndex = (usize, usize);

@@ -1,7 +1,7 @@
 //! Computes the price of network traffic from a price list with tiers by monthly volume.
 
 use crate::table::parse::parse_price_file;
-use crate::text::{Errors, Source};
+use quorate_scenario::text::{Errors, Source};
 
 /// The kinds of link that have a price, under the names that the engine's message counts use.
 pub(crate) const TRAFFIC_CLASSES: [&str; 3] = ["in-zone", "in-region", "between-regions"];

@@ -3,12 +3,12 @@
 use super::claims::ClaimVerdict;
 use super::grid::{TextColumn, format_cell};
 use super::{ComparisonReport, QuantityReport};
-use crate::escape::{markdown, one_line};
-use crate::numbers::count_with_noun;
-use crate::report::grid::Grid;
-use crate::report::html::escape_markup;
-use crate::report::text::layout::{WIDTH, paragraph};
 use crate::table::{Basis, TableReport};
+use quorate_run::report::grid::Grid;
+use quorate_run::report::html::escape_markup;
+use quorate_run::report::text::layout::{WIDTH, paragraph};
+use quorate_scenario::escape::{markdown, one_line};
+use quorate_scenario::numbers::count_with_noun;
 use serde_json::{Value, json};
 
 const GAP: &str = "  ";

@@ -2,8 +2,8 @@
 //! each. A *change* is one client operation that modifies the replicated state.
 
 use super::probe::Probe;
-use crate::metrics::Unit;
 use quorate_engine::workload::Access;
+use quorate_scenario::metrics::Unit;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum QuantityKind {

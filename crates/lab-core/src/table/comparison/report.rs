@@ -8,14 +8,14 @@ use super::grid::{Block, format_cell};
 use super::plan::CellIndex;
 use super::probe::Probe;
 use super::{Comparison, QuantityColumn, QuantityKind};
-use crate::expect::RunResults;
-use crate::measure::RunRow;
-use crate::numbers::count_with_noun;
-use crate::statistics::{Interval, Moments, Support, mean};
 use crate::table::plan::Margin;
 use crate::table::report::provenance_cell;
 use crate::table::{Cell, CellVerdict, RowReport, TablePlan, TableReport};
 use quorate_engine::collections::ChunkMap;
+use quorate_run::measure::RunRow;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::statistics::{Interval, Moments, Support, mean};
 
 const SECONDS_PER_MONTH: f64 = 30.0 * 86_400.0;
 

@@ -8,11 +8,11 @@ use crate::table::{
     Claim, ClaimTest, Comparison, Guarantee, Mechanism, NODES_MAX, NODES_MIN, Network, QUANTITIES, QuantityColumn, QuantityKind,
     ScenarioChange,
 };
-use crate::text::Override;
-use crate::text::error::{ParseResult, Problems};
-use crate::text::spanned_value::SpannedValue;
-use crate::text::tree::Content;
-use crate::units::quoted;
+use quorate_scenario::text::Override;
+use quorate_scenario::text::error::{ParseResult, Problems};
+use quorate_scenario::text::spanned_value::SpannedValue;
+use quorate_scenario::text::tree::Content;
+use quorate_scenario::units::quoted;
 
 /// Every network needs a region: without regions, a partition would not cut clients off from the replicas on the other side.
 const REGION_DEFAULT: &str = "everywhere";

@@ -8,23 +8,22 @@ mod references;
 
 pub(crate) use prices::parse_price_file;
 
-use crate::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
-use crate::methods::*;
 use crate::search::{self, Goal, Method};
 use crate::table::{
     Basis, Bug, ClaimedValue, Column, EXPONENT_COLUMN, GrowthOrder, MUSEUM_COLUMNS, RANK_ROW, Row, RowSearch, RunSettings,
     ScenarioChange, SourceKind, Table, Tolerance,
 };
-use crate::text::error::{Errors, ParseResult, Problem, Problems};
-use crate::text::file_kind::{is_comparison, is_table_syntax};
-use crate::text::scenario::{parse_name, parse_schema};
-use crate::text::schema::{COMPARISON, MUSEUM, TABLE};
-use crate::text::spanned_value::SpannedValue;
-use crate::text::tree::{Content, SyntaxNode};
-use crate::text::{Override, Source, check_keys, parse_document, with_empty_context};
-use crate::units::{self, quoted};
 use comparison::parse_comparison;
 use quorate_engine::collections::ChunkSet;
+use quorate_scenario::arithmetic::{self, ExpressionError, Parameters, Quantity, Rational};
+use quorate_scenario::text::error::{Errors, ParseResult, Problem, Problems};
+use quorate_scenario::text::file_kind::{is_comparison, is_table_syntax};
+use quorate_scenario::text::scenario::{parse_name, parse_schema};
+use quorate_scenario::text::schema::{COMPARISON, MUSEUM, TABLE};
+use quorate_scenario::text::spanned_value::SpannedValue;
+use quorate_scenario::text::tree::{Content, SyntaxNode};
+use quorate_scenario::text::{Override, Source, check_keys, parse_document, with_empty_context};
+use quorate_scenario::units::{self, quoted};
 use references::{CellNames, parse_answer, parse_names, parse_quick};
 
 /// An unevaluated value of a table file. Keeps its location, so that later errors can point at it.

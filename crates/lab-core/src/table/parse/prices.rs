@@ -1,16 +1,15 @@
 //! Parses price files. Each row is a price tier: a traffic class, the monthly volume at which the tier starts, and the price. The
 //! price is in dollars per GB, unless a header states another unit.
 
-use crate::methods::*;
-use crate::suggest::did_you_mean;
 use crate::table::{Prices, TRAFFIC_CLASSES, Tier};
-use crate::text::cells::numbers::{self, NumberFormat, words};
-use crate::text::cells::{self, Cell, Diagnostic, Shape};
-use crate::text::error::{Errors, ParseResult, Problem};
-use crate::text::files::format_warning;
-use crate::text::regions::normalize_region_name;
-use crate::text::{Source, decode_utf8};
-use crate::units::{bytes_per_unit, parse_bytes, quoted};
+use quorate_scenario::suggest::did_you_mean;
+use quorate_scenario::text::cells::numbers::{self, NumberFormat, words};
+use quorate_scenario::text::cells::{self, Cell, Diagnostic, Shape};
+use quorate_scenario::text::error::{Errors, ParseResult, Problem};
+use quorate_scenario::text::files::format_warning;
+use quorate_scenario::text::regions::normalize_region_name;
+use quorate_scenario::text::{Source, decode_utf8};
+use quorate_scenario::units::{bytes_per_unit, parse_bytes, quoted};
 
 const EXAMPLE_ROW: &str = "between-regions, 100GB, 0.09";
 

@@ -1,10 +1,10 @@
 //! Parses the keys of a table file that refer to its rows and columns by name: `answer`, `quick` and `without`.
 
-use crate::suggest::did_you_mean;
 use crate::table::{Answer, AnswerPart, QUICK_SEEDS_DEFAULT, Quick};
-use crate::text::error::{ParseResult, Problems};
-use crate::text::spanned_value::SpannedValue;
-use crate::units::quoted;
+use quorate_scenario::suggest::did_you_mean;
+use quorate_scenario::text::error::{ParseResult, Problems};
+use quorate_scenario::text::spanned_value::SpannedValue;
+use quorate_scenario::units::quoted;
 
 /// The row and column names of a table's report. In a museum, a table of published bugs, each bug is a row.
 pub(super) struct CellNames<'a> {

@@ -1,10 +1,10 @@
 //! Formats a table's report as CSV, with one line per cell. Values are in the unit of their metric; missing values are empty.
 
 use super::verdict_name;
-use crate::measure::Estimate;
-use crate::metrics::unit_name;
-use crate::report::grid::{Grid, finite_cell};
 use crate::table::{Cell, LabelledReport};
+use quorate_run::measure::Estimate;
+use quorate_run::report::grid::{Grid, finite_cell};
+use quorate_scenario::metrics::unit_name;
 
 const HEADER: &str =
     "table,row,column,claimed,closed_form,measured,low,high,unit,tolerance,verdict,seeds,first_seed,digest,note,basis";

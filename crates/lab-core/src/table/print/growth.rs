@@ -1,10 +1,10 @@
 //! Formats each row's claimed order of growth, such as O(n log n), beside the order fitted to its measurements.
 
 use super::verdict_name;
-use crate::escape::one_line;
-use crate::numbers::format_interval;
-use crate::report::text::layout::paragraph;
 use crate::table::{GrowthFit, LabelledReport};
+use quorate_run::report::text::layout::paragraph;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::numbers::format_interval;
 
 /// Leaves room for the values on an 80-character line. A longer name goes on a line of its own.
 const NAME_WIDTH: usize = 27;

@@ -1,8 +1,8 @@
 //! Formats a table's report as HTML: one `<tr>` per cell, grouped by the cell's row, followed by the notes.
 
 use super::{CellText, museum, verdict_name};
-use crate::report::html::escape_markup;
 use crate::table::LabelledReport;
+use quorate_run::report::html::escape_markup;
 
 impl LabelledReport<'_> {
     pub fn to_html(&self) -> String {

@@ -1,9 +1,9 @@
 //! Formats a table's report as JSON.
 
-use crate::metrics::unit_name;
-use crate::report::json::{interval_json, number_json};
 use crate::table::report::RowReport;
 use crate::table::{Cell, CellVerdict, FailedCheck, LabelledReport};
+use quorate_run::report::json::{interval_json, number_json};
+use quorate_scenario::metrics::unit_name;
 use serde_json::{Value, json};
 
 impl LabelledReport<'_> {

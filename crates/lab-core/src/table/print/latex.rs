@@ -1,10 +1,10 @@
 //! Formats a table's report as LaTeX: a line for each cell, grouped by the cell's row, followed by the notes.
 
 use super::{CellText, DisplayUnit, text, verdict_name};
-use crate::numbers::count_with_noun;
-use crate::report::grid::Grid;
-use crate::report::latex::{Column, Document, Tabular, Text};
 use crate::table::{Cell, GrowthFit, GrowthOrder, LabelledReport, RowReport};
+use quorate_run::report::grid::Grid;
+use quorate_run::report::latex::{Column, Document, Tabular, Text};
+use quorate_scenario::numbers::count_with_noun;
 
 impl LabelledReport<'_> {
     pub fn to_latex(&self) -> String {

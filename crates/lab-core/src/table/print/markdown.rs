@@ -1,10 +1,10 @@
 //! Formats a table's report as Markdown: one line per cell, followed by the notes.
 
 use super::{CellText, verdict_name};
-use crate::escape;
-use crate::measure::MARK;
-use crate::report::grid::Grid;
 use crate::table::LabelledReport;
+use quorate_run::measure::MARK;
+use quorate_run::report::grid::Grid;
+use quorate_scenario::escape;
 
 impl LabelledReport<'_> {
     pub fn to_markdown(&self) -> String {

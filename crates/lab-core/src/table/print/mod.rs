@@ -10,11 +10,11 @@ mod museum;
 mod text;
 
 use super::{Cell, LabelledReport, TableReport};
-use crate::measure::Estimate;
-use crate::metrics::Unit;
-use crate::numbers::{format_interval, time_unit};
-use crate::statistics::Interval;
-use crate::units;
+use quorate_run::measure::Estimate;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{format_interval, time_unit};
+use quorate_scenario::statistics::Interval;
+use quorate_scenario::units;
 
 /// A report does not know the `basis` of single rows, so these formats call all its claimed values published or claimed.
 impl TableReport {

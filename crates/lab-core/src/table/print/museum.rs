@@ -1,9 +1,9 @@
 //! Formats a *museum*, a table of published bugs,  with one line per bug.
 
 use super::CellText;
-use crate::numbers::count_with_noun;
-use crate::report::grid::Grid;
 use crate::table::museum::COLUMNS;
+use quorate_run::report::grid::Grid;
+use quorate_scenario::numbers::count_with_noun;
 
 use crate::table::{Cell, TableReport};
 

@@ -1,12 +1,12 @@
 //! Formats a table as text of at most 80 columns. Each row becomes a block with one line per cell.
 
 use super::{CellText, verdict_name};
-use crate::escape::one_line;
-use crate::numbers::{count_with_noun, format_count};
-use crate::report::text::layout::{WIDTH, paragraph};
 use crate::table::report::RowReport;
 use crate::table::{Cell, CellVerdict, LabelledReport};
-use quorate_engine::internal::group_in_order;
+use quorate_engine::groups::group_in_order;
+use quorate_run::report::text::layout::{WIDTH, paragraph};
+use quorate_scenario::escape::one_line;
+use quorate_scenario::numbers::{count_with_noun, format_count};
 
 impl LabelledReport<'_> {
     pub fn to_text(&self) -> String {

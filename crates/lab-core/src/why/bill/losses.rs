@@ -1,11 +1,11 @@
 //! Names the messages that did not reach the nodes of a critical path. The path itself shows only what made up for them.
 
 use super::Bill;
-use crate::numbers::{format_count, format_nanos};
-use crate::run::trace_seed;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
-use quorate_engine::internal::Delay;
 use quorate_engine::trace::{TraceEventKind, TraceSelection};
+use quorate_engine::waits::Delay;
+use quorate_run::run::trace_seed;
+use quorate_scenario::numbers::{format_count, format_nanos};
 
 const SHOWN_MAX: usize = 3;
 const EVENTS_MAX: usize = 200_000;

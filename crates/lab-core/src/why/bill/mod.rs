@@ -11,15 +11,16 @@ pub use print::PathSegment;
 pub use subject::BillSubject;
 pub(crate) use subject::ConvergenceStart;
 
-use crate::measure::CaveatKind;
-use crate::plan::Plan;
-use crate::run::RunFailure;
-use crate::run::logged::{LoggedRun, record_whole_seed};
 use path::{Item, critical_path};
 use quorate_engine::collections::{ChunkMap, CompactSort};
-use quorate_engine::internal::{Delay, WaitGraph, request_wait_graph, wait_graph};
+use quorate_engine::internal::wait_graph;
 use quorate_engine::trace::TracedOperation;
+use quorate_engine::waits::{Delay, WaitGraph, request_wait_graph};
 use quorate_engine::{Nanos, NodeId};
+use quorate_run::measure::CaveatKind;
+use quorate_run::run::RunFailure;
+use quorate_run::run::logged::{LoggedRun, record_whole_seed};
+use quorate_scenario::plan::Plan;
 use std::cmp::Reverse;
 use waits::{Wait, list_waits};
 use words::Words;
@@ -64,7 +65,7 @@ impl<'p> BilledRun<'p> {
     /// `plan` must have drawn the values of this seed.
     ///
     /// # Errors
-    /// Like [`crate::run::run_seed`].
+    /// Like [`quorate_run::run::run_seed`].
     pub fn new(plan: &'p Plan, seed: u64, describe_request: fn(&TracedOperation) -> String) -> Result<BilledRun<'p>, RunFailure> {
         record_whole_seed(plan, seed, request_wait_graph).map(|run| BilledRun { run, describe_request })
     }

@@ -4,8 +4,8 @@
 //! earlier batch, means that the operation had been waiting at some node. The walk then looks for its latest *visit* to a node of
 //! that chain, and continues there. An update visits a replica when the replica gains it.
 
-use quorate_engine::internal::{Awaited, Delay, MessageName, Step, StepId, WaitGraph};
 use quorate_engine::outcome::OperationOutcome;
+use quorate_engine::waits::{Awaited, Delay, MessageName, Step, StepId, WaitGraph};
 use quorate_engine::{Nanos, NodeId, OpId, Time, UpdateId};
 
 /// The steps of other work that one wait follows. Without a limit, each operation in a queue would follow all those before it.

@@ -1,15 +1,14 @@
 //! Chooses the waits that a bill covers: those that the user names, or those behind a missed bound.
 
-use crate::events::EventStatistic;
-use crate::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::metrics::headlines::{CATCHUP_TIME, PROPAGATION_MAX, PROPAGATION_P50};
-use crate::plan::Plan;
-use crate::run::Unanswered;
-use crate::statistics::{LatencyScope, Quantile};
 use quorate_engine::OpId;
-use quorate_engine::internal::Query;
+use quorate_engine::events::Query;
+use quorate_run::run::Unanswered;
+use quorate_scenario::events::EventStatistic;
+use quorate_scenario::expect::{Claim, Comparison, Expectation, MetricRef, Subject};
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::headlines::{CATCHUP_TIME, PROPAGATION_MAX, PROPAGATION_P50};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{LatencyScope, Quantile};
 use std::str::FromStr;
 use std::sync::Arc;
 

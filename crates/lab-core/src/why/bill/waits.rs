@@ -2,15 +2,15 @@
 
 use super::path::Followed;
 use super::subject::{ConvergenceStart, Source};
-use crate::metrics::headlines::CATCHUP_TIME;
-use crate::numbers::count_with_noun;
-use crate::run::logged::LoggedRun;
-use crate::statistics::LatencyScope;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::ChunkMap;
-use quorate_engine::internal::{
-    Awaited, Delay, EventValues, HasAdditions, MeasuredWait, MessageName, Query, StepId, WaitEnd, WaitGraph,
-};
+use quorate_engine::events::{EventValues, MeasuredWait, Query, WaitEnd};
+use quorate_engine::waits::{Awaited, Delay, MessageName, StepId, WaitGraph};
 use quorate_engine::{NodeSet, OpId, Time, UpdateId};
+use quorate_run::run::logged::LoggedRun;
+use quorate_scenario::metrics::headlines::CATCHUP_TIME;
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::statistics::LatencyScope;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wait {

@@ -1,11 +1,11 @@
 //! Names the items of a bill.
 
 use super::path::Item;
-use crate::numbers::{count_with_noun, format_nanos};
-use crate::run::logged::LoggedRun;
-use quorate_engine::internal::{Awaited, Delay, MessageName, Step, WaitGraph};
 use quorate_engine::trace::{TraceEvent, TraceEventKind, TracedOperation};
+use quorate_engine::waits::{Awaited, Delay, MessageName, Step, WaitGraph};
 use quorate_engine::{Nanos, NodeId};
+use quorate_run::run::logged::LoggedRun;
+use quorate_scenario::numbers::{count_with_noun, format_nanos};
 
 /// An item only counts its further lost messages.
 const NAMED_LOSSES_MAX: usize = 3;

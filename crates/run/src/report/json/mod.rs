@@ -4,17 +4,16 @@
 mod monitoring;
 mod single_run;
 
-use crate::expect::{Expectation, ExpectationVerdict, NotApplied};
 use crate::measure::{Estimate, RunRow};
-use crate::methods::*;
-use crate::metrics::{self, Unit};
-use crate::plan::Plan;
 use crate::run::{CheckSummary, MultiRunReport, OperationLatencies, Overloaded, RunSummary, SeedResult};
-use crate::statistics::Summary;
+use quorate_scenario::expect::{Expectation, ExpectationVerdict, NotApplied};
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::Summary;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
-pub use crate::numbers::{interval_json, number_json};
+pub use quorate_scenario::numbers::{interval_json, number_json};
 
 pub const SCHEMA: u32 = 1;
 
@@ -164,7 +163,7 @@ fn summary_json(summary: &Summary) -> Value {
         "min": number_json(summary.min),
         "max": number_json(summary.max),
         "ci95": interval_json(summary.ci95),
-        "ci95_method": summary.method().map(crate::statistics::MeanMethod::name),
+        "ci95_method": summary.method().map(quorate_scenario::statistics::MeanMethod::name),
         "doubtful_below": summary.runs_needed,
     })
 }

@@ -1,8 +1,8 @@
 //! The metrics over time and the alerts of one run. Each list of values has one entry for each of `times`.
 
-use crate::metrics::Unit;
-use crate::monitoring::{Alert, AlertHistory, Dashboard, SampledRun, Signal};
 use quorate_engine::time::seconds;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::monitoring::{Alert, AlertHistory, Dashboard, SampledRun, Signal};
 use serde_json::{Map, Value, json};
 
 /// `None` unless the run is monitored.

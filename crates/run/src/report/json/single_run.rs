@@ -2,28 +2,27 @@
 
 use super::monitoring::monitoring_json;
 use super::{SCHEMA, expectations_json, into_map, metrics_json};
-use crate::draw::DrawnValue;
-use crate::expect::NotApplied;
-use crate::methods::*;
-use crate::plan::Plan;
 use crate::report::access::{self, OperationCounts};
 use crate::report::diagnoses::account_json;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::run::sides::{Period, Requests, Side, Sides};
 use crate::run::{Diagnosis, RunReport, summarise_latencies};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::fault::{ScheduledFault, TargetSelector};
 use quorate_engine::histogram::{Histogram, WaitTimes};
-use quorate_engine::internal::HasAdditions;
-use quorate_engine::internal::retries;
 use quorate_engine::ledger::{DropCause, Ledger, LinkClass, MessageCounts};
 use quorate_engine::outcome::{ClockBound, FaultRecord, OperationOutcome, Outcome};
+use quorate_engine::retries::retries;
 use quorate_engine::time::{Nanos, Time, seconds};
 use quorate_engine::workload::Access;
 use quorate_harness::judge::Finding;
 use quorate_harness::registry::Check;
+use quorate_scenario::draw::DrawnValue;
+use quorate_scenario::expect::NotApplied;
+use quorate_scenario::plan::Plan;
 use serde_json::{Map, Value, json};
 
 /// The maximum length of the lists of updates, operations and clock bounds. The totals also count the unlisted items.

@@ -1,7 +1,7 @@
 //! Turns text and numbers into LaTeX that pdfLaTeX accepts with any font encoding and no package, and estimates their width.
 
-use crate::escape::is_hidden;
 use crate::measure::MARK;
+use quorate_scenario::escape::is_hidden;
 
 /// The letters beyond ASCII that LaTeX can compose in its default font encoding.
 const COMPOSED_LETTERS: &str = "ÀÁÂÃÄÅÆÇÈÉÊËÌÍÎÏÑÒÓÔÕÖØÙÚÛÜÝßàáâãäåæçèéêëìíîïñòóôõöøùúûüýÿ\

@@ -1,23 +1,24 @@
 //! Says what a run did to the system, and what its clients got.
 
 use super::progress::cut_off_by;
-use crate::numbers::{count_with_noun, format_nanos, format_number};
-use crate::plan::Plan;
-use crate::plan::faults::ends_another_fault;
 use crate::report::access::{self, OperationCounts};
 use crate::report::fault_totals::{FaultResult, totals_by_kind};
 use crate::report::text::describe_tested;
 use crate::run::RunReport;
+use quorate_check::wording::join_with_and;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::clock::Spread;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::{Episode, Impairment};
 use quorate_engine::fault::{Fault, Partition};
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::StopCondition;
 use quorate_engine::workload::Access;
 use quorate_engine::{NodeSet, Time};
-use quorate_harness::internal::{join_with_and, nodes_with_verb};
+use quorate_harness::endings::nodes_with_verb;
+use quorate_scenario::numbers::{count_with_noun, format_nanos, format_number};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::plan::faults::ends_another_fault;
 
 const LISTED_FAULTS_MAX: usize = 2;
 

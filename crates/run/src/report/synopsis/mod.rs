@@ -6,13 +6,15 @@ mod progress;
 
 pub use course::describe_world;
 
-use crate::expect::VerdictStatus;
-use crate::expect::checks::SHARED;
 use crate::run::RunReport;
 use quorate_engine::Time;
-use quorate_engine::internal::{HasAdditions, abridge, is_cost_name};
+use quorate_engine::abridge::abridge;
+use quorate_engine::actions::costs::is_cost_name;
+use quorate_engine::additions::HasAdditions;
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::run::CONVERGES;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::expect::checks::SHARED;
 
 const EVIDENCE_CHARS_MAX: usize = 160;
 

@@ -1,18 +1,19 @@
 //! Says who still waits at the end of a run, and what was achieved. The present tense is about the end.
 
 use super::{Grade, Statement, describe_finding, is_about_progress, moment_of};
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count, format_nanos};
 use crate::report::access::OperationCounts;
 use crate::run::RunReport;
+use quorate_check::wording::join_with_and;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::Partition;
 use quorate_engine::fault::timeline::{FaultTimeline, Impairment};
-use quorate_engine::internal::{Doubt, HasAdditions, Lag, is_long_wait};
 use quorate_engine::outcome::{OperationStatus, Outcome, StopReason};
+use quorate_engine::waiting::{Doubt, Lag, is_long_wait};
 use quorate_engine::{NodeSet, Time};
-use quorate_harness::internal::{join_with_and, name_nodes, nodes_with_verb};
+use quorate_harness::endings::{name_nodes, nodes_with_verb};
 use quorate_harness::judge::{Finding, Status};
 use quorate_harness::run::CONVERGES;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_nanos};
 
 const CLAUSES_MAX: usize = 3;
 
@@ -23,7 +24,10 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
         return (Statement::new(Grade::NotJudged, format!("the violation of {check} ended the run"), Some(ending.at)), None);
     }
     if ending.cut_short.is_some() {
-        return (Statement::new(Grade::NotJudged, crate::expect::checks::CUT_SHORT.to_string(), Some(ending.at)), None);
+        return (
+            Statement::new(Grade::NotJudged, quorate_scenario::expect::checks::CUT_SHORT.to_string(), Some(ending.at)),
+            None,
+        );
     }
     if down_nodes(outcome.faults()).len() == u64::from(outcome.faults().node_count()) {
         let last_crash = outcome.faults().lasting(Impairment::DOWN).map(|episode| episode.period.from).max();

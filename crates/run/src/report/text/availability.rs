@@ -1,12 +1,12 @@
 //! Formats availability over time and for each *side*: a group of nodes that can reach each other, or that are down.
 
-use crate::numbers::{count_with_noun, format_count, format_nanos, list_counts};
 use crate::report::access::OperationCounts;
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::Part;
 use crate::run::sides::{Period, Requests, Side, Sides};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::time::format_duration;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_nanos, list_counts};
 
 const PERIODS_MAX: usize = 6;
 /// Finding the sides of a period takes time in proportion to the nodes that are down.

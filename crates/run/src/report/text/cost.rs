@@ -1,16 +1,17 @@
 //! Builds the "Cost" section of a report: messages, queueing times and disk writes. The counts come from the run's ledger.
 
 use super::summary::headlines::HeadlineText;
-use crate::expect::RunResults;
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::numbers::{count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts};
 use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
 use crate::run::RunReport;
 use quorate_engine::histogram::WaitTimes;
 use quorate_engine::ledger::{DropCause, MessageCounts};
 use quorate_engine::outcome::Outcome;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{
+    count_with_noun, format_count, format_nanos, format_number, format_seconds, format_value, list_counts,
+};
 
 pub(super) fn section(run: &RunReport<'_>) -> Section {
     let (outcome, ledger) = (&run.outcome, &run.outcome.ledger);

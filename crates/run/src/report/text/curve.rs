@@ -1,8 +1,8 @@
 //! Draws a bar chart of how an update spreads: the number of replicas that hold it ("holders") after each round of time.
 
-use crate::numbers::{format_count, format_nanos};
 use quorate_engine::convergence::{ConvergenceOutcome, UpdateCoverage};
 use quorate_engine::time::Nanos;
+use quorate_scenario::numbers::{format_count, format_nanos};
 
 const BAR_COLUMNS: u64 = 44;
 const ROWS_MAX: usize = 20;

@@ -1,11 +1,10 @@
 //! Describes the values that seeds have drawn.
 
-use crate::draw::{DrawnValue, assignment, comparison, format_value, short_key};
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count};
-use crate::plan::Plan;
 use crate::report::section::{Part, Section};
 use crate::run::plan_runs::RunSummary;
+use quorate_scenario::draw::{DrawnValue, assignment, comparison, format_value, short_key};
+use quorate_scenario::numbers::{count_with_noun, format_count};
+use quorate_scenario::plan::Plan;
 use std::borrow::Cow;
 
 /// The short report names values up to this length in all.

@@ -1,20 +1,20 @@
 //! Builds the fault sections of a report. Faults are listed individually, or grouped by kind if there are many. A *repair* is an
 //! event that ends a fault: a restart, a heal (of a partition) or a mend (of a degraded link).
 
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count, format_seconds};
-use crate::plan::Plan;
-use crate::plan::faults::ends_another_fault;
 use crate::report::fault_text;
 use crate::report::fault_totals::{FaultResult, FaultTotals, totals_by_kind};
 use crate::report::section::{Part, Section};
-use crate::units::format_nanos;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::{ChunkMap, ChunkSet, CompactSort};
 use quorate_engine::fault::{Fault, ScheduledFault};
-use quorate_engine::internal::{HasAdditions, group_in_order};
+use quorate_engine::groups::group_in_order;
 use quorate_engine::outcome::{FaultRecord, Outcome};
 use quorate_engine::time::format_duration;
 use quorate_engine::{FactKind, Time};
+use quorate_scenario::numbers::{count_with_noun, format_count, format_seconds};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::plan::faults::ends_another_fault;
+use quorate_scenario::units::format_nanos;
 
 /// The maximum number of faults that a section lists one by one.
 const FAULTS_LISTED_MAX: usize = 24;

@@ -1,9 +1,9 @@
 //! Marks the values of one run that leave something out, and explains the marks.
 
 use crate::measure::MARK;
-use crate::omissions::note_on;
 use crate::report::grid::Footnotes;
 use crate::run::RunReport;
+use quorate_scenario::omissions::note_on;
 use std::sync::Arc;
 
 /// The notes on the marked metrics.

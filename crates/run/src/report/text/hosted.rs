@@ -1,16 +1,15 @@
 //! The lines of the short report that only runs of real programs have: the figures that Maelstrom reports.
 
-use crate::escape::one_line;
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::numbers::{count_with_noun, format_nanos, format_number, format_value};
-use crate::plan::{FaultAction, FaultEntry, Plan};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::fault::{Fault, UnsyncedTail};
 use quorate_engine::outcome::Outcome;
 use quorate_engine::workload::{LoadModel, Population};
 use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD};
 use quorate_harness::options::OptionValue;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::numbers::{count_with_noun, format_nanos, format_number, format_value};
+use quorate_scenario::plan::{FaultAction, FaultEntry, Plan};
 
 /// Names the servers, the command and the workload.
 pub(super) fn describe_program(plan: &Plan) -> String {

@@ -1,17 +1,15 @@
 //! Selects the metrics for the short report: metrics referenced by expectations, a few protocol-specific metrics, and the common
 //! metrics that are informative for this run.
 
-use crate::expect::MetricRef;
-use crate::methods::*;
-use crate::metrics::Trait;
-use crate::metrics::headlines::{
+use crate::report::parts::PartTables;
+use quorate_scenario::compat::metric_names::{follows_window, suffix_of_statistic};
+use quorate_scenario::expect::MetricRef;
+use quorate_scenario::metrics::headlines::{
     self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
 };
-use crate::metrics::{COMMON, LEADERS, Unit};
-use crate::numbers;
-use crate::plan::Plan;
-use crate::report::parts::PartTables;
-use quorate_scenario::internal::{follows_window, suffix_of_statistic};
+use quorate_scenario::metrics::{COMMON, LEADERS, Trait, Unit};
+use quorate_scenario::numbers;
+use quorate_scenario::plan::Plan;
 
 /// A metric selected for the short report. `value` is the run's value, or the median if there are several runs.
 #[derive(Clone, PartialEq, Debug)]

@@ -1,9 +1,9 @@
 //! Lays out tables and wrapped paragraphs in at most [`WIDTH`] columns. Control and invisible characters in the input are
 //! escaped, so only [`Style`] can emit ANSI sequences.
 
-use crate::escape::{escape_hidden, one_line};
-use crate::expect::VerdictStatus;
 use quorate_figure::wrap;
+use quorate_scenario::escape::{escape_hidden, one_line};
+use quorate_scenario::expect::VerdictStatus;
 use std::borrow::Cow;
 
 /// Maximum line length. Only a single long word may exceed it.

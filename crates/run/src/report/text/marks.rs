@@ -1,17 +1,16 @@
 //! Shows which marks the runs have reached.
 
-use crate::numbers::{count_with_noun, format_count};
 use crate::report::section::{Part, Section};
 use crate::run::MarkTally;
 use quorate_engine::collections::CompactSort;
+use quorate_scenario::numbers::{count_with_noun, format_count};
 
 /// The short report names only this many marks.
 const NAMED_MARKS_MAX: usize = 2;
 
-#[easy_ext::ext(MarkTallyMarksExt)]
-pub impl MarkTally {
+impl MarkTally {
     /// The line of a short report, as (label, sentence). `None` if every mark was reached.
-    fn fact(&self) -> Option<(&'static str, String)> {
+    pub fn fact(&self) -> Option<(&'static str, String)> {
         let missed: Vec<String> = self.0.iter().filter(|(_, runs)| **runs == 0).map(|(mark, _)| format!("\"{mark}\"")).collect();
         let sentence = match missed.len() {
             0 => return None,
@@ -22,7 +21,7 @@ pub impl MarkTally {
     }
 
     /// The section of a full report, with the rarest mark first. `None` if the protocol has no marks.
-    fn section(&self) -> Option<Section> {
+    pub fn section(&self) -> Option<Section> {
         let mut marks: Vec<_> = self.0.iter().collect();
         marks.compact_sort_by_key(|(_, runs)| **runs);
         let line = |(mark, runs): (&&str, &u64)| {

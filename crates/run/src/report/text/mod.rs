@@ -17,23 +17,22 @@ mod single_run;
 mod summary;
 pub mod window;
 
-pub use crate::numbers::format_value;
 pub use key_metrics::KeyMetric;
 pub use layout::Style;
+pub use quorate_scenario::numbers::format_value;
 pub use summary::Overview;
 pub(crate) use summary::describe_tested;
 pub use summary::{describe_protocol, paragraph_with_label};
 
-use crate::escape::{escape_hidden, one_line};
-use crate::expect::{Expectation, ExpectationVerdict, NotApplied, VerdictStatus, describe_unjudged};
-use crate::methods::*;
-use crate::numbers::count_with_noun;
-use crate::plan::Plan;
 use layout::{WIDTH, heading, indent_lines, paragraph, wrap_after};
 use quorate_engine::setup::StopCondition;
 use quorate_engine::time::format_duration;
 use quorate_harness::judge::Finding;
 use quorate_harness::options::{OptionValue, table_keys};
+use quorate_scenario::escape::{escape_hidden, one_line};
+use quorate_scenario::expect::{Expectation, ExpectationVerdict, NotApplied, VerdictStatus, describe_unjudged};
+use quorate_scenario::numbers::count_with_noun;
+use quorate_scenario::plan::Plan;
 
 /// Formats the first line of a report: the verdict, the scenario and seeds, and the reason for the verdict.
 pub fn headline(style: Style, status: VerdictStatus, subject: &str, reason: &str) -> String {
@@ -73,7 +72,7 @@ fn preset_lines(plan: &Plan, seed: Option<u64>) -> String {
 /// Formats the value of an option. A long distribution, such as a list of samples, is described by its median.
 fn brief_option(value: &OptionValue) -> String {
     const LENGTH_MAX: usize = 80;
-    let text = crate::resolved::layout::option_text(value);
+    let text = quorate_scenario::resolved::layout::option_text(value);
     match value {
         OptionValue::Distribution(duration) if text.len() > LENGTH_MAX => {
             format!("with median {}", format_duration(duration.distribution().quantile(0.5) as u64))

@@ -1,12 +1,11 @@
 //! Describes the alerts and the metrics over time of monitored runs.
 
 use super::availability::SHADES;
-use crate::methods::*;
-use crate::monitoring::{AlertHistory, Dashboard, SampledRun, Signal};
-use crate::numbers::{count_with_noun, format_nanos, format_number, format_seconds};
 use crate::report::section::{Part, Section};
 use crate::run::MultiRunReport;
 use quorate_engine::time::format_duration;
+use quorate_scenario::monitoring::{AlertHistory, Dashboard, SampledRun, Signal};
+use quorate_scenario::numbers::{count_with_noun, format_nanos, format_number, format_seconds};
 
 /// The short report has room for this many alerts.
 const ALERTS_MAX: usize = 4;
@@ -105,7 +104,8 @@ fn metrics_section(dashboard: &Dashboard, run: SampledRun<'_>) -> Section {
 }
 
 fn with_roles(name: &str, signal: &Signal, run: SampledRun<'_>) -> Vec<(String, Signal)> {
-    let parts = signal.by_role(run).into_iter().map(|(role, part)| (format!("  {}", crate::escape::one_line(&role)), part));
+    let parts =
+        signal.by_role(run).into_iter().map(|(role, part)| (format!("  {}", quorate_scenario::escape::one_line(&role)), part));
     [(name.to_string(), signal.clone())].into_iter().chain(parts).collect()
 }
 

@@ -6,18 +6,17 @@ use super::{
     CheckResult, describe_causes, describe_held, describe_held_counts, headline, not_applied_lines, replay_line, scenario_lines,
     unjudged_line, verdict_line, verdict_section, window,
 };
-use crate::escape::one_line;
-use crate::expect::VerdictStatus;
 use crate::measure::{Concern, Distribution, MARK};
-use crate::methods::*;
-use crate::metrics::headlines::is_headline;
-use crate::metrics::{self, Unit};
-use crate::numbers::{self, count_with_noun, format_count};
 use crate::report::diagnoses::describe_split;
 use crate::report::section::{Part, Section};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary};
-use crate::statistics::{Interval, MeanMethod, Summary};
 use quorate_engine::collections::CompactSort;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::numbers::{self, count_with_noun, format_count};
+use quorate_scenario::statistics::{Interval, MeanMethod, Summary};
 
 impl MultiRunReport<'_> {
     /// Renders the full report. `replay_command` returns the command line that replays a given seed.

@@ -8,14 +8,7 @@ use super::{
     faults, headline, marked_line, monitoring, not_applied_lines, replay_line, scenario_lines, unjudged_line, verdict_line,
     verdict_section, window,
 };
-use crate::escape::one_line;
-use crate::expect::checks::has_status;
-use crate::expect::{RunResults, VerdictStatus};
 use crate::measure::MARK;
-use crate::methods::*;
-use crate::metrics::headlines::is_headline;
-use crate::metrics::{self, Unit};
-use crate::numbers::{self, count_with_noun, format_count, format_nanos};
 use crate::report::access::{self, OperationCounts};
 use crate::report::operations_over_time::OperationsOverTime;
 use crate::report::section::{Part, Section};
@@ -24,13 +17,19 @@ use crate::run::is_required;
 use crate::run::sides::Sides;
 use crate::run::{RunReport, status_of_check, summarise_latencies};
 use quorate_check::Verdict;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::{OperationOutcome, OperationStatus};
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::Access;
 use quorate_harness::judge::Status;
 use quorate_harness::registry::Check;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::checks::has_status;
+use quorate_scenario::expect::{RunResults, VerdictStatus};
+use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::metrics::{self, Unit};
+use quorate_scenario::numbers::{self, count_with_noun, format_count, format_nanos};
 use serde_json::Value;
 
 impl RunReport<'_> {

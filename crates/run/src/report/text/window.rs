@@ -1,14 +1,16 @@
 //! Describes the measurement window and an overload, as `(label, sentence)` pairs for the short and the full report.
 
-use crate::expect::RunResults;
-use crate::methods::*;
-use crate::metrics::Trait;
-use crate::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
-use crate::plan::Plan;
 use crate::run::{MultiRunReport, OperationLatencies, OverloadSign, RunReport, Unanswered, WindowedRun, busiest_queue};
-use crate::statistics::{Interval, LatencyScope, Quantile};
-use quorate_engine::internal::{Bottlenecks, HasAdditions, InboundQueue, inbound_queue};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::bottlenecks::Bottlenecks;
+use quorate_engine::internal::inbound_queue;
 use quorate_engine::meter::{MeteredLoad, QueueLoad};
+use quorate_engine::network::inbound::InboundQueue;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::Trait;
+use quorate_scenario::numbers::{count_with_noun, format_interval, format_nanos, format_number, format_seconds};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::statistics::{Interval, LatencyScope, Quantile};
 
 const CONSEQUENCE: &str = "latencies are not those of a steady state";
 const EMPTY_WINDOW: &str = "empty: the clients stopped too soon for the warm-up and the cool-down";

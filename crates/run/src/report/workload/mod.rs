@@ -3,9 +3,8 @@
 mod summary;
 
 use super::json::number_json;
-use crate::methods::*;
-use crate::numbers::{count_with_noun, format_count, format_nanos, format_number};
-use crate::plan::Plan;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_nanos, format_number};
+use quorate_scenario::plan::Plan;
 use serde_json::{Map, Value, json};
 use summary::{KINDS, Summary};
 

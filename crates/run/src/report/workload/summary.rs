@@ -1,11 +1,10 @@
 //! Sums up a workload without running it.
 
-use crate::methods::*;
-use crate::plan::Plan;
 use quorate_engine::collections::HashSet;
-use quorate_engine::internal::Writes;
 use quorate_engine::time::{Time, seconds};
+use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{ClientOperation, KeyDistribution, LoadModel, Population, ReplicaChoice};
+use quorate_scenario::plan::Plan;
 
 /// Begins like the weights of a mix, whose last three are all commands.
 pub(super) const KINDS: [&str; 10] =

@@ -2,14 +2,16 @@
 
 use super::options::{TunedOptions, list_waits};
 use super::{Diagnosis, Symptom, has_faults};
-use crate::expect::RunResults;
-use crate::numbers::{count_with_noun, format_nanos};
 use crate::run::RunReport;
 use quorate_engine::Nanos;
-use quorate_engine::internal::{HasAdditions, Stall, stalls};
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::internal::stalls;
 use quorate_engine::outcome::{OperationOutcome, Outcome};
+use quorate_engine::stalls::Stall;
 use quorate_engine::time::seconds;
 use quorate_harness::options::Tuning;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::numbers::{count_with_noun, format_nanos};
 
 /// Waits count from this share of the time that all operations took.
 const NOTABLE_PERCENT: u128 = 10;

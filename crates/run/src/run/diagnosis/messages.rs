@@ -3,15 +3,15 @@
 use super::options::{TunedOptions, list_waits};
 use super::timeouts::RoundTrip;
 use super::{Diagnosis, Symptom, has_faults};
-use crate::expect::RunResults;
-use crate::numbers::{count_with_noun, format_count, format_number};
 use crate::run::{MessageAccount, RunReport};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{ClosedForm, MessagePurpose, Nanos};
 use quorate_harness::options::Tuning;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::numbers::{count_with_noun, format_count, format_number};
 use std::cmp::Reverse;
 
 /// A cost up to this share above its ideal gets no line.

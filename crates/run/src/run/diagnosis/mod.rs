@@ -32,11 +32,10 @@ mod resources;
 mod timeouts;
 
 use super::RunReport;
-use crate::expect::RunResults;
 use crate::measure::CaveatKind;
-use crate::methods::*;
 use options::TunedOptions;
 use quorate_engine::outcome::Outcome;
+use quorate_scenario::expect::RunResults;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Symptom {

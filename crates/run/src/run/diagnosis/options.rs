@@ -1,13 +1,13 @@
 //! The options that a protocol has declared with a [`Tuning`], with their values in one run.
 
 use super::Diagnosis;
-use crate::methods::*;
-use crate::numbers::format_nanos;
-use crate::plan::Plan;
-use crate::resolved::layout::option_text;
 use quorate_engine::Nanos;
-use quorate_harness::internal::{Schema, tunings};
+use quorate_harness::options::schemas::Schema;
+use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{IdleOption, OptionValue, Tuning, Value, Values};
+use quorate_scenario::numbers::format_nanos;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::resolved::layout::option_text;
 use std::cell::OnceCell;
 
 pub(super) struct TunedOptions<'p> {

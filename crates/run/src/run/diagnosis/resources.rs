@@ -2,15 +2,18 @@
 
 use super::options::TunedOptions;
 use super::{Diagnosis, Symptom, fails_without_faults, has_faults};
-use crate::expect::RunResults;
-use crate::numbers::{format_count, format_nanos};
 use crate::run::{Overloaded, RunReport, busiest_queue};
 use quorate_engine::NodeId;
+use quorate_engine::additions::HasAdditions;
+use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::internal::{Bottlenecks, HasAdditions, InboundQueue, inbound_queue};
+use quorate_engine::internal::inbound_queue;
+use quorate_engine::network::inbound::InboundQueue;
 use quorate_engine::time::{Nanos, seconds};
 use quorate_harness::options::Tuning;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::numbers::{format_count, format_nanos};
 
 const NODES_LISTED_MAX: usize = 3;
 const UTILISATION_MIN: f64 = 0.9;

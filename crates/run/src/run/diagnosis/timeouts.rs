@@ -2,16 +2,16 @@
 
 use super::options::{TunedOptions, Wait, list_waits};
 use super::{Diagnosis, Symptom, fails_without_faults};
-use crate::expect::RunResults;
-use crate::numbers::format_nanos;
 use crate::run::RunReport;
 use quorate_engine::Nanos;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
 use quorate_engine::histogram::Histogram;
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::ledger::DropCause;
 use quorate_engine::outcome::Outcome;
 use quorate_harness::options::Tuning;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::numbers::format_nanos;
 
 /// Healthy elections take at most this many of the longest timeouts.
 const TIMEOUTS_PER_ELECTION_MAX: u64 = 5;

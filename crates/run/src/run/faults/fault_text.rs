@@ -2,13 +2,13 @@
 //! role, such as "the leader". A *repair* is an event that ends a fault, such as a restart.
 
 use super::fault_totals::ends_another_fault;
-use crate::plan::{FaultAction, FaultEntry};
-use crate::units::format_signed_duration;
 use quorate_engine::FactKind;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::fault::{DynamicTarget, Fault, Partition, ScheduledFault, TargetSelector, UnsyncedTail};
 use quorate_engine::id::NodeSet;
 use quorate_engine::outcome::FaultRecord;
+use quorate_scenario::plan::{FaultAction, FaultEntry};
+use quorate_scenario::units::format_signed_duration;
 
 /// Describes an injected fault and the nodes that it hit. `facts` lists the statements that the protocol's nodes can make about
 /// themselves, such as "elected"; a fault can select its target by such a statement.

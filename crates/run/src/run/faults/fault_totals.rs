@@ -1,10 +1,10 @@
 //! Determines whether each fault of a run had an effect (and if not, why), and sums the effects by kind of fault.
 
-pub use crate::plan::faults::ends_another_fault;
 use quorate_engine::fault::{Fault, ScheduledFault, TargetSelector};
 use quorate_engine::id::NodeSetUnion;
 use quorate_engine::outcome::FaultRecord;
 use quorate_engine::time::Time;
+pub use quorate_scenario::plan::faults::ends_another_fault;
 
 /// Whether a planned fault had an effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

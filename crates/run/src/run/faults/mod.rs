@@ -3,8 +3,8 @@
 pub mod fault_text;
 pub mod fault_totals;
 
-use crate::numbers::count_with_noun;
-use quorate_engine::internal::{NamedStep, StepAction, StepEffect};
+use quorate_engine::named_steps::{NamedStep, StepAction, StepEffect};
+use quorate_scenario::numbers::count_with_noun;
 
 /// Says what an entry of `[[steps]]` did, or why it did nothing.
 pub(crate) fn describe_step(step: &NamedStep, effect: &StepEffect) -> String {

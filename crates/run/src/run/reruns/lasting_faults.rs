@@ -5,18 +5,17 @@
 
 use super::stranded::{is_explained_by_separation, is_stranded_among_connected};
 use super::{is_of_safety, is_unsettled, suspects, try_longer_runs};
-use crate::expect::checks::ANSWERED;
-use crate::methods::*;
-use crate::plan::Plan;
 use crate::run::has_expectation_on;
 use crate::run::repairs::{Repairs, Scope, describe_outage, has_heavy_loss};
 use quorate_check::Verdict;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::fault::timeline::Impairment;
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::setup::Setup;
 use quorate_harness::judge::{Finding, Status, finding_of};
 use quorate_harness::registry::{Job, Report};
+use quorate_scenario::expect::checks::ANSWERED;
+use quorate_scenario::plan::Plan;
 
 const HOW_TO_DECIDE: &str = "end it with \"for\", or expect the check to demand progress despite it";
 

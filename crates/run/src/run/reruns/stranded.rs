@@ -1,9 +1,9 @@
 //! Compares the replicas that have not converged with the links that still work. A finding without final states says little here.
 
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateCoverage;
 use quorate_engine::fault::timeline::Connectivity;
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::outcome::Outcome;
 use quorate_engine::{NodeId, Time};
 use quorate_harness::judge::Finding;

@@ -13,7 +13,6 @@ use super::schema;
 use super::shares::{parse_share_as_count, share_of};
 use super::spanned_value::SpannedValue;
 use super::tree::Content;
-use crate::methods::*;
 use crate::plan::Region;
 use pattern::parse_pattern;
 use quorate_engine::fault::TargetSelector;

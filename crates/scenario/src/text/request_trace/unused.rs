@@ -1,6 +1,5 @@
 //! Warns about the rows and columns of traces that have no effect in a plan.
 
-use crate::methods::*;
 use crate::plan::Plan;
 use crate::text::other_protocol::counts_values;
 use crate::text::spanned_value::SpannedValue;

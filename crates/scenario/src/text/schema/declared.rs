@@ -3,7 +3,7 @@
 use super::improved::{ImprovedKey, improved_default};
 use super::{Key, codecs::Codec};
 use crate::text::{error::ParseResult, json::tree_of, spanned_value::SpannedValue, tree, with_empty_context};
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 use serde_json::Value;
 
 /// A key whose value has the type `V`.

@@ -1,7 +1,7 @@
 //! What keys and options contain, mean and accept, for help texts and error messages.
 
 use super::{Key, ValueShape};
-use quorate_check::internal::list_alternatives;
+use quorate_check::wording::list_alternatives;
 use quorate_engine::time::format_duration;
 use quorate_harness::options::{Field, OptionType};
 

@@ -1,7 +1,7 @@
 //! The keys that have another default in schema 2. The options of protocols declare theirs in their rules.
 
 use super::{Key, latency, workload};
-use quorate_harness::internal::Schema;
+use quorate_harness::options::schemas::Schema;
 use serde_json::Value;
 
 pub(crate) const IMPROVED_KEYS: &[ImprovedKey] =

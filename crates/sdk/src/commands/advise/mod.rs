@@ -13,7 +13,7 @@ use crate::running::table::run_plan;
 use crate::terminal::{CliError, SourceTexts, Status, append_rows, append_wrapped, print_as};
 use questions::{Network, Requirements};
 use quorate_engine::collections::CompactSort;
-use quorate_lab::table::{self, Cell, ComparisonReport, TableReport};
+use quorate_lab_core::table::{self, Cell, ComparisonReport, TableReport};
 use serde_json::{Value, json};
 use std::io::{BufRead, IsTerminal};
 

@@ -3,7 +3,7 @@
 use crate::flags::{AdviseFlags, YesNo};
 use crate::terminal::{CliError, append_wrapped, print_to_stderr, program};
 use quorate_engine::time::{MILLISECOND, Nanos};
-use quorate_lab::units::parse_duration;
+use quorate_scenario::units::parse_duration;
 use std::io::BufRead;
 
 /// At this size, PBFT sends two million messages per change.

@@ -8,7 +8,7 @@ use crate::built_in::features::needs_protocols;
 use crate::flags::BenchFlags;
 use crate::loading::Loader;
 use crate::terminal::{CliError, Status, print_as};
-use quorate_lab::bundle::BenchmarkRequest;
+use quorate_lab_core::bundle::BenchmarkRequest;
 
 pub(crate) fn run_benchmarks(loader: &Loader, flags: &BenchFlags) -> Result<Status, CliError> {
     if flags.name.as_deref() == Some(programs::NAME) {

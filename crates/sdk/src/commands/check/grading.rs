@@ -12,8 +12,8 @@ use crate::running::verdicts::junit;
 use crate::running::verdicts::score::{Grade, Outcome, Score};
 use crate::terminal::{CliError, PathText, Status, print, print_json, print_to_stderr};
 use quorate_engine::time::{Nanos, SECOND};
-use quorate_lab::internal::Grid;
-use quorate_lab::report::escape::one_line;
+use quorate_run::report::grid::Grid;
+use quorate_scenario::escape::one_line;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 

@@ -15,11 +15,11 @@ use crate::running::page::{ScenarioSource, page, safe_file_name};
 use crate::running::verdicts::score::{Grade, Score};
 use crate::running::verdicts::{CheckedFile, VerdictCounts, github, junit, print};
 use crate::terminal::{CliError, Status, print, print_json, print_to_stderr};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::PointTable;
-use quorate_lab::internal::RunSummary;
-use quorate_lab::plan::Plan;
-use quorate_lab::run::RunFailure;
+use quorate_lab_core::figures::sweep::point_table::PointTable;
+use quorate_run::run::RunFailure;
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
 use std::path::{Path, PathBuf};
 
 /// Checks all files, writes the requested reports, and prints the verdicts.

@@ -7,7 +7,7 @@ use quorate_engine::collections::CompactSort;
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::internal::INVARIANTS;
 use quorate_harness::options::OptionValue;
-use quorate_lab::plan::Plan;
+use quorate_scenario::plan::Plan;
 use serde_json::Value;
 use std::path::{Component, Path, PathBuf, absolute};
 use std::{fs, io};

@@ -4,7 +4,7 @@
 use super::subject::unknown_name;
 use crate::terminal::{CliError, Format, Status, append_lines, append_rows, append_wrapped, print_as, sentence};
 use quorate_harness::registry::{Law, Laws, Protocol, Registry, Variant, Way};
-use quorate_lab::describe::find;
+use quorate_run::describe::find;
 use serde_json::{Value, json};
 
 /// Tests the laws of the data type that a protocol replicates. `variant` selects a planted mistake (a deliberate bug), or "right"

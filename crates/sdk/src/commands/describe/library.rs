@@ -3,8 +3,8 @@
 use super::append_example;
 use crate::built_in::library::{display_name, file_argument};
 use crate::terminal::{append_rows, append_wrapped, labelled_command, program, sentence};
-use quorate_lab::plan::Plan;
-use quorate_lab::text::BuiltInMatrix;
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::BuiltInMatrix;
 use serde_json::{Value, json};
 use std::path::Path;
 

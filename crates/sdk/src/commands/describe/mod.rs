@@ -11,16 +11,17 @@ use crate::flags::DescribeFlags;
 use crate::loading::{Loader, tables};
 use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
 use quorate_check::checks::CHECKS;
-use quorate_harness::internal::{Entry, registered_entry};
+use quorate_harness::entry::{Entry, registered_entry};
 use quorate_harness::options::{Field, FieldKind, Promise, fields_of_table, table_keys};
 use quorate_harness::registry::{MetricInfo, Registry, Variant};
-use quorate_lab::describe::{
+use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
+use quorate_run::describe::{
     CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,
     nemesis_example, option_default, option_needs, option_takes, topology_example,
 };
-use quorate_lab::internal::{changed_defaults, key_schema_note, option_schema_note, rules_of_topic};
-use quorate_lab::internal::{is_headline, twin_of};
-use quorate_lab::text::schema::{FAULT, Key, ValueShape};
+use quorate_scenario::metrics::headlines::{is_headline, twin_of};
+use quorate_scenario::scenario::schemas::changed_defaults;
+use quorate_scenario::text::schema::{FAULT, Key, ValueShape};
 use serde_json::{Value, json};
 use subject::{Subject, Subjects};
 

@@ -8,13 +8,13 @@ use crate::sweeps::request::SweepRequest;
 use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_engine::collections::ChunkMap;
+use quorate_harness::entry::registered_entry;
 use quorate_harness::hosted::WORKLOAD;
-use quorate_harness::internal::registered_entry;
 use quorate_harness::options::FieldKind;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab::describe::{Topic, TopicIndex, nearest};
-use quorate_lab::plan::Plan;
-use quorate_lab::text::BuiltInMatrix;
+use quorate_run::describe::{Topic, TopicIndex, nearest};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::BuiltInMatrix;
 use std::path::{Path, PathBuf};
 
 pub(super) enum Subject {

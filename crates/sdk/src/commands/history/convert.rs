@@ -7,7 +7,7 @@ use crate::flags::{ConvertFlags, HistoryFormat};
 use crate::terminal::{CliError, PathText, Status, print_raw, print_to_stderr};
 use quorate_check::history::read::{Malformed, ReadError, Reader};
 use quorate_check::history::{EventFormat, HistoryReader, Recording};
-use quorate_lab::report::escape::{self, one_line};
+use quorate_scenario::escape::{self, one_line};
 use std::path::Path;
 
 /// Converts a history, and warns about information that the target format cannot express.

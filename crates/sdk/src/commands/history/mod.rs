@@ -13,7 +13,7 @@ use quorate_check::checks::{self, Check, Judgement};
 use quorate_check::history::read::Malformed;
 use quorate_check::history::{Guess, HistoryReader, Model};
 use quorate_check::{Verdict, recorded};
-use quorate_lab::report::escape::{escape_hidden, one_line};
+use quorate_scenario::escape::{escape_hidden, one_line};
 use quorate_trace::{html, violation};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};

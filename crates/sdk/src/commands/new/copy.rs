@@ -8,8 +8,8 @@ use crate::files::write_new_file;
 use crate::flags::ProtocolLanguage;
 use crate::terminal::{CliError, command_sequence, print_to_stderr, program};
 use quorate_harness::registry::{Family, Registry};
-use quorate_lab::describe::Template;
-use quorate_lab::internal::comparison_with_original;
+use quorate_run::describe::Template;
+use quorate_run::describe::comparison::comparison_with_original;
 use std::fs;
 use std::path::Path;
 

@@ -15,10 +15,10 @@ use new_crate::new_crate;
 use new_program::new_program;
 use new_python::{new_exercise, new_python};
 use new_server::{new_library, new_server};
-use quorate_harness::internal::registered_entry;
+use quorate_harness::entry::registered_entry;
 use quorate_harness::registry::Registry;
-use quorate_lab::describe::{Template, template_from};
-use quorate_lab::internal::starter;
+use quorate_run::describe::starter::starter;
+use quorate_run::describe::{Template, template_from};
 use std::path::{Path, absolute};
 
 /// Writes a starter for a protocol or, with `--crate`, a new crate.

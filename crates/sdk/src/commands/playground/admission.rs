@@ -3,7 +3,7 @@
 
 use super::connection::Head;
 use crate::terminal::CliError;
-use quorate_lab::text::SOURCE_BYTES_MAX;
+use quorate_scenario::text::SOURCE_BYTES_MAX;
 use sha2::{Digest, Sha256};
 
 /// JSON needs two bytes for each quote and line end of a scenario.

@@ -8,11 +8,13 @@ use crate::loading::{Loader, Parser, Permission, scenario_file};
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_harness::hosted::FOLDER;
 use quorate_harness::options::OptionValue;
-use quorate_lab::internal::entry_of;
-use quorate_lab::internal::{ClassTable, class_tables};
-use quorate_lab::plan::Plan;
-use quorate_lab::text::{BUILT_IN_PREFIX, Override, PathBase, required_files};
-use quorate_playground::internal::{Host, Refusal, Request};
+use quorate_lab_core::internal::entry_of;
+use quorate_playground::request::Request;
+use quorate_playground::scenario::{Host, Refusal};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::scenario::BUILT_IN_PREFIX;
+use quorate_scenario::text::python::{ClassTable, class_tables};
+use quorate_scenario::text::{Override, PathBase, required_files};
 use std::path::{Path, PathBuf};
 
 pub(super) struct Confinement<'a> {

@@ -1,5 +1,5 @@
 //! `quorate plot`: reads a result, a sweep, a scenario or a table, runs it if necessary, and writes a figure.
-//! [`quorate_lab::figures`] draws it.
+//! [`quorate_lab_core::figures`] draws it.
 
 mod runs;
 mod sweep;
@@ -12,7 +12,7 @@ use crate::loading::subject::{self, Subject};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, Status, print};
 use quorate_engine::outcome::Digest;
-use quorate_lab::figures::{Chart, Width};
+use quorate_lab_core::figures::{Chart, Width};
 use std::io::IsTerminal;
 
 /// Only the figure of a sweep can draw the bound of an expectation.

@@ -9,13 +9,14 @@ use crate::running::seeds::{RunError, extract_from_seeds};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText};
 use quorate_engine::outcome::Digest;
-use quorate_lab::expect::RunResults;
-use quorate_lab::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw};
-use quorate_lab::internal::{RunNotes, caveats_of_run, caveats_of_runs, distribution_figure};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::RunReport;
-use quorate_lab::sweep::{grid, settings};
-use quorate_playground::internal::default_chart;
+use quorate_lab_core::figures::{Chart, FigureKind, MetricsFigure, RunData, combined_digest, describe_point, draw};
+use quorate_lab_core::internal::{caveats_of_run, caveats_of_runs, distribution_figure};
+use quorate_lab_core::sweep::{grid, settings};
+use quorate_playground::pictures::default_chart;
+use quorate_run::measure::notes::RunNotes;
+use quorate_run::run::RunReport;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::plan::Plan;
 use std::path::Path;
 
 /// Maximum number of lines in a figure.

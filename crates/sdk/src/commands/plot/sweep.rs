@@ -11,10 +11,12 @@ use crate::sweeps::request::SweepRequest;
 use crate::sweeps::{plan_sweep, run_whole, with_source};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
-use quorate_lab::expect::Expectation;
-use quorate_lab::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
-use quorate_lab::internal::{SweepDistribution, SweepSource, caveats_of_runs, sweep_chart, with_fitted_laws};
-use quorate_lab::sweep::RowDigest;
+use quorate_lab_core::figures::sweep::distribution::SweepDistribution;
+use quorate_lab_core::figures::sweep::source::SweepSource;
+use quorate_lab_core::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
+use quorate_lab_core::internal::{caveats_of_runs, sweep_chart, with_fitted_laws};
+use quorate_lab_core::sweep::RowDigest;
+use quorate_scenario::expect::Expectation;
 use std::path::Path;
 
 pub(super) fn draw_folder(loader: &Loader, flags: &PlotFlags, folder: &Path) -> Result<Drawn, CliError> {

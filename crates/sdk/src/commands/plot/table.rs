@@ -7,8 +7,8 @@ use crate::loading::table_plan::load_plan;
 use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
-use quorate_lab::figures::{combined_digest, costs_figure, labelled_claims_figure};
-use quorate_lab::table::TableReport;
+use quorate_lab_core::figures::{combined_digest, costs_figure, labelled_claims_figure};
+use quorate_lab_core::table::TableReport;
 use std::path::Path;
 
 /// Runs a table and draws its claims or costs.

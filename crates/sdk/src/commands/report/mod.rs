@@ -18,8 +18,8 @@ use crate::sweeps::request::SweepRequest;
 use crate::sweeps::summary::check_columns;
 use crate::sweeps::{plan_sweep, run_whole};
 use crate::terminal::{CliError, Status};
-use quorate_lab::internal::WantedMetrics;
-use quorate_lab::run::RunFailure;
+use quorate_run::run::RunFailure;
+use quorate_run::run::wanted::WantedMetrics;
 use std::path::Path;
 
 /// Writes the page. For a scenario or a stored result, the exit status reflects the verdict.

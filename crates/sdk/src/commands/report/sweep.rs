@@ -5,12 +5,16 @@ use crate::sweeps::measures::{draw_summaries, tabulate};
 use crate::sweeps::read::Results;
 use crate::sweeps::{judge, merge, resume_command};
 use crate::terminal::{CliError, Status};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::figures::{Chart, SweepFigureOptions, expected_measure};
-use quorate_lab::internal::{ComparisonVerdict, SweepSource, metrics_html, sweep_chart};
-use quorate_lab::report::html::{Source, escape_markup};
-use quorate_lab::sweep::{Manifest, PointSummary, PointVerdict, count_verdicts, missing_evidence_note};
-use quorate_lab::sweep::{point_verdicts_html, rows_agree, verdicts_html};
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::figures::sweep::source::SweepSource;
+use quorate_lab_core::figures::{Chart, SweepFigureOptions, expected_measure};
+use quorate_lab_core::internal::sweep_chart;
+use quorate_lab_core::sweep::print::metrics_html;
+use quorate_lab_core::sweep::{
+    Manifest, PointSummary, PointVerdict, count_verdicts, missing_evidence_note, point_verdicts_html, rows_agree, verdicts_html,
+};
+use quorate_run::report::html::{Source, escape_markup};
+use quorate_scenario::expect::VerdictStatus;
 use std::path::Path;
 
 /// Builds the page of a sweep, with a diagram of the first run that failed.

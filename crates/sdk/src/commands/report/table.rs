@@ -9,11 +9,11 @@ use crate::running::cell::CellRun;
 use crate::running::page::{TracedRun, figures_html, render_page};
 use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::{CliError, SourceTexts, program, shell_quoted};
-use quorate_lab::figures::{combined_digest, costs_figure};
-use quorate_lab::internal::linked_table_html;
-use quorate_lab::plan::Plan;
-use quorate_lab::report::html::{Source, escape_markup};
-use quorate_lab::table::{Cell, CellVerdict, Provenance, TablePlan, TableReport, TableScenario};
+use quorate_lab_core::figures::{combined_digest, costs_figure};
+use quorate_lab_core::internal::linked_table_html;
+use quorate_lab_core::table::{Cell, CellVerdict, Provenance, TablePlan, TableReport, TableScenario};
+use quorate_run::report::html::{Source, escape_markup};
+use quorate_scenario::plan::Plan;
 use std::path::Path;
 
 /// Runs a table and builds its page, with a diagram of the first run that failed a check.

@@ -2,8 +2,8 @@
 
 use crate::files::{diagram_beside, write_file};
 use crate::loading::programs::store_folder;
-use quorate_lab::describe::plan_to_toml;
-use quorate_lab::shrink::Shrunk;
+use quorate_lab_core::shrink::Shrunk;
+use quorate_run::describe::plan_to_toml;
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 

@@ -21,12 +21,12 @@ use crate::terminal::{
 use checkpoint::Checkpoint;
 use progress::Progress;
 use quorate_engine::trace::TraceSelection;
-use quorate_lab::internal::{applying_named, entry_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::report::escape::{self, one_line};
-use quorate_lab::run::{RunFailure, RunReport, trace_seed};
-use quorate_lab::shrink::{HOSTED_RUNS_MAX, RUNS_MAX, Reduction, Request, first_failure, reduce_with_progress};
-use quorate_lab::text::Override;
+use quorate_lab_core::internal::{applying_named, entry_of};
+use quorate_lab_core::shrink::{HOSTED_RUNS_MAX, RUNS_MAX, Reduction, Request, first_failure, reduce_with_progress};
+use quorate_run::run::{RunFailure, RunReport, trace_seed};
+use quorate_scenario::escape::{self, one_line};
+use quorate_scenario::plan::Plan;
+use quorate_scenario::text::Override;
 use quorate_trace::diagram;
 use quorate_trace::story::{Sentence, narrate, narrate_overview};
 use rayon::prelude::*;

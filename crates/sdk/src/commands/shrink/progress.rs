@@ -3,7 +3,7 @@
 use super::count;
 use crate::terminal::print_to_stderr;
 use quorate_engine::time::format_duration;
-use quorate_lab::shrink::Shrunk;
+use quorate_lab_core::shrink::Shrunk;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 

@@ -9,8 +9,8 @@ use crate::loading::{Loader, Permission};
 use crate::resources::parallel::thread_pool;
 use crate::running::museum::{Budget, Measurement, Tally, measure};
 use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print, print_json};
-use quorate_check::internal::pluralize;
-use quorate_lab::report::escape::{csv, markdown};
+use quorate_check::wording::pluralize;
+use quorate_scenario::escape::{csv, markdown};
 use serde_json::{Value, json};
 use std::path::Path;
 

@@ -6,11 +6,13 @@ use crate::loading::ScenarioInput;
 use crate::resources::parallel::run_jobs;
 use crate::running::emphasis::path_svg;
 use crate::terminal::{CliError, Status, append_wrapped, print_as, print_to_stderr};
-use quorate_lab::expect::{Expectation, StoppingRule, VerdictStatus};
-use quorate_lab::internal::{BillSubject, BilledRun, RunSummary, run_seed_row};
-use quorate_lab::plan::Plan;
+use quorate_lab_core::why::bill::{BillSubject, BilledRun};
+use quorate_run::run::plan_runs::RunSummary;
+use quorate_run::run::run_seed_row;
+use quorate_scenario::expect::{Expectation, StoppingRule, VerdictStatus};
+use quorate_scenario::plan::Plan;
 
-use quorate_trace::internal::describe_request;
+use quorate_trace::describe::describe_request;
 use serde_json::{Value, json};
 
 /// A bill as text and as JSON, or the reason why the run has none.

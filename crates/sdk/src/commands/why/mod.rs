@@ -10,9 +10,9 @@ use crate::resources::executor;
 use crate::resources::parallel::{check_job_count, progress_bar, run_jobs, thread_pool};
 use crate::terminal::{CliError, Status, append_wrapped, hide_caught_panics, labelled_command, print_as};
 use quorate_engine::time::format_duration;
-use quorate_lab::plan::Plan;
-use quorate_lab::shrink::Recurrence;
-use quorate_lab::why::{Failures, Inevitability, Influences, LeaveOneOut};
+use quorate_lab_core::shrink::Recurrence;
+use quorate_lab_core::why::{Failures, Inevitability, Influences, LeaveOneOut};
+use quorate_scenario::plan::Plan;
 
 use serde_json::Value;
 use std::path::Path;
@@ -22,7 +22,7 @@ const SEEDS: u32 = 20;
 
 pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Status, CliError> {
     let scenario = ScenarioInput::new(loader, &flags.file, &flags.set);
-    let plan = quorate_lab::internal::applying_named(scenario.load()?, flags.property.as_deref());
+    let plan = quorate_lab_core::internal::applying_named(scenario.load()?, flags.property.as_deref());
     crate::loading::programs::require_repetition(&plan, "why")?;
     let seed = flags.seed.unwrap_or(plan.seed);
     flags.plot.iter().try_for_each(|file| check_extension("--plot", file))?;
@@ -42,7 +42,7 @@ pub(crate) fn explain_failure(loader: &Loader, flags: &WhyFlags) -> Result<Statu
         };
         prepare(seed, Some(&property))
     })?;
-    let experiment = if flags.seeds.is_some() { experiment } else { quorate_lab::internal::within_budget(experiment) };
+    let experiment = if flags.seeds.is_some() { experiment } else { quorate_lab_core::internal::within_budget(experiment) };
     let results =
         hide_caught_panics(|| run_jobs(flags.threads, experiment.len(), "runs", |index| Ok(experiment.recurrence(index))))?;
     let influences = experiment.finish(&results.iter().map(|result| *result == Recurrence::Fails).collect::<Vec<_>>());

@@ -1,11 +1,12 @@
 //! Explains a missed bound, so that the log of a CI job has the cause beside the seed.
 
 use super::{CheckedCase, CheckedFile};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{BillSubject, BilledRun, entry_of};
-use quorate_lab::plan::Plan;
-use quorate_lab::run::{Verify, run_seed};
-use quorate_trace::internal::describe_request;
+use quorate_lab_core::internal::entry_of;
+use quorate_lab_core::why::bill::{BillSubject, BilledRun};
+use quorate_run::run::{Verify, run_seed};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::plan::Plan;
+use quorate_trace::describe::describe_request;
 
 /// Only the first missed bound on a time gets a cause, because that takes further runs.
 pub(super) fn add_to(checked: &mut CheckedFile, plan: &Plan) {

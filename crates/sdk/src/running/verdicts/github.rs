@@ -2,7 +2,7 @@
 
 use super::{CheckedCase, CheckedFile, VerdictCounts, print};
 use crate::terminal::{CliError, PathText, print_workflow_commands};
-use quorate_lab::expect::VerdictStatus;
+use quorate_scenario::expect::VerdictStatus;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::{Path, PathBuf};

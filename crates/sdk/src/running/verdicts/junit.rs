@@ -6,9 +6,9 @@ use super::score::{Outcome, Score};
 use super::{CheckedCase, CheckedFile};
 use crate::terminal::{CliError, PathText};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::MARK;
-use quorate_lab::report::escape::{self, one_line};
+use quorate_run::measure::caveats::MARK;
+use quorate_scenario::escape::{self, one_line};
+use quorate_scenario::expect::VerdictStatus;
 use std::path::{Component, Path};
 
 /// Renders the verdicts of all files as XML, followed by a suite for each score.

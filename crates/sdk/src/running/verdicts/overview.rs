@@ -1,7 +1,11 @@
 //! What the points of an experiment show together: their table, and their comparisons.
 
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::{ComparisonVerdict, GATE_ERROR_RATE, Grid, PointTable, count_with_noun, share_that_may_be_missed};
+use quorate_lab_core::compare::looks::{GATE_ERROR_RATE, share_that_may_be_missed};
+use quorate_lab_core::compare::verdict::ComparisonVerdict;
+use quorate_lab_core::figures::sweep::point_table::PointTable;
+use quorate_run::report::grid::Grid;
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::numbers::count_with_noun;
 use serde_json::{Value, json};
 
 pub(crate) struct Overview {

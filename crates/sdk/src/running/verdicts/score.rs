@@ -3,12 +3,12 @@
 use super::print::{at_point, first_line};
 use super::{CheckedCase, CheckedFile};
 use crate::terminal::PathText;
-use quorate_engine::internal::abridge;
+use quorate_engine::abridge::abridge;
 use quorate_harness::hosted::PYTHON_CONDUCT;
-use quorate_lab::expect::VerdictStatus;
-use quorate_lab::internal::Grid;
-use quorate_lab::internal::NO_STORM;
-use quorate_lab::report::escape::{escape_hidden, markdown};
+use quorate_run::report::grid::Grid;
+use quorate_scenario::escape::{escape_hidden, markdown};
+use quorate_scenario::expect::VerdictStatus;
+use quorate_scenario::expect::checks::NO_STORM;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::cmp::Reverse;

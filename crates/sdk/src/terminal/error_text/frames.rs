@@ -3,8 +3,8 @@
 use super::{LINE_LENGTH_MAX, line_at};
 use crate::terminal::output::uses_colour;
 use miette::{GraphicalReportHandler, GraphicalTheme, LabeledSpan, MietteDiagnostic, NamedSource, Report, Severity};
-use quorate_lab::report::escape::is_hidden;
-use quorate_lab::text::Problem;
+use quorate_scenario::escape::is_hidden;
+use quorate_scenario::text::Problem;
 use std::io::{IsTerminal, stderr};
 
 /// Renders a problem as a framed snippet. Returns `None` if standard error is not a terminal, or if the source cannot be shown

@@ -11,7 +11,7 @@ use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
 use crate::paxos::options::Waste;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::machine::{Command, UPDATE_ORIGIN};
 use quorate::retransmission::RepeatedRequest;
 use quorate_engine::{NodeId, SharedContent};

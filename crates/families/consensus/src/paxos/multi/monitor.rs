@@ -8,7 +8,7 @@ use crate::paxos::ballot::Ballot;
 use crate::paxos::initial::Instances;
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::{CheckResult, ensure};
-use quorate::internal::DenseMap;
+use quorate::dense_map::DenseMap;
 use quorate_derive::Fact;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{Monitor, NodeId, RunDescription};

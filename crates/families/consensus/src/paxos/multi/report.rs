@@ -6,7 +6,7 @@ use super::server::MultiPaxos;
 use crate::paxos::monitor::AGREEMENT;
 use crate::paxos::monitor::ONE_VALUE_PER_BALLOT;
 use crate::paxos::monitor::VALIDITY;
-use quorate::internal::{counted, describe_leftovers, report_ending, with_exception};
+use quorate::endings::{counted, describe_leftovers, report_ending, with_exception};
 use quorate::judge;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::measurements::Measurements;

@@ -10,8 +10,8 @@ use crate::costs::{Exchange, Judge, Model, Need, NodeCosts, Storage, starts_hand
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
 use crate::paxos::quorums::Quorums;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::{Cost, CostChecks, CostEvent};
-use quorate::internal::CANDIDATE_BACKOFF;
 use quorate::machine::Request;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{Nanos, NodeId, OpId, Time, Wire};

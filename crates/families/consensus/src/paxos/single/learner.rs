@@ -5,7 +5,7 @@ use super::message::{Message, Page, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
 use crate::paxos::monitor::ProtocolStep;
 use crate::paxos::options::Waste;
-use quorate::internal::is_planted;
+use quorate::compat::mistakes::is_planted;
 use quorate::machine::{Command, Request, Response, UPDATE_ORIGIN};
 use quorate_engine::{NodeId, OpId, Wire};
 

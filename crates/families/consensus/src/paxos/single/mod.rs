@@ -28,11 +28,12 @@ use crate::PROGRESS;
 use crate::assumptions::{unlimited_queues, usual_time};
 use node::Paxos;
 use options::Options;
-use quorate::internal::{CANDIDATE_BACKOFF, declare_candidate_backoff, enable_in_schema_2};
+use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
 use quorate::options::conditions::custom;
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
@@ -92,7 +93,7 @@ impl Declaration for Paxos {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
-        quorate_harness::internal::declare_narrower_updates(rules, report::narrower_updates);
+        quorate_harness::options::reach::declare_narrower_updates(rules, report::narrower_updates);
         enable_in_schema_2(rules, &ADAPTIVE_RESEND);
         declare_candidate_backoff(rules);
         rules.tunes("retry-min", Tuning::ResendInterval);

@@ -5,7 +5,7 @@ use super::message::{LastAccepted, Message, PROPOSERS_MAX, Record, Timer};
 use super::node::{AfterSync, Ctx, Fact, Paxos};
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
-use quorate::internal::CandidateBackoff;
+use quorate::candidate_backoff::CandidateBackoff;
 use quorate::machine::{Command, Response};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::{NodeId, OpId, Wire};

@@ -2,9 +2,9 @@
 
 use super::node::{Fact, Paxos};
 use crate::paxos::state::value_of;
-use quorate::internal::unless_measuring;
-use quorate::internal::{counted, describe_leftovers, nodes_with_verb, report_ending, with_exception};
+use quorate::endings::{counted, describe_leftovers, nodes_with_verb, report_ending, with_exception};
 use quorate::judge;
+use quorate::judge::measuring::unless_measuring;
 use quorate::liveness::{self, UNANSWERED_OPERATIONS};
 use quorate::machine::{Object, Request};
 use quorate::measurements::Measurements;
@@ -14,9 +14,9 @@ use quorate::run::RunView;
 use quorate_derive::metrics;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::internal::Writes;
 use quorate_engine::state::Datum;
 use quorate_engine::workload::ClientOperation;
+use quorate_engine::workload::writes::Writes;
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::registry::Job;
 use serde_json::{Value, json};

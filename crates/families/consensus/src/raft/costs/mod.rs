@@ -12,8 +12,8 @@ use crate::costs::{
     ElectionWaits, Exchange, Judge, Leadership, LeadershipLimits, Model, Need, NodeCosts, Snapshots, Storage, starts_handler,
 };
 use follower::Follower;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::{Cost, CostChecks, CostEvent};
-use quorate::internal::CANDIDATE_BACKOFF;
 use quorate::machine::Request;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{Nanos, NodeId, OpId, Time, Wire};

@@ -6,7 +6,7 @@ use super::merkle;
 use crate::types::VersionVector;
 use quorate::costs::{Audit, Cost};
 use quorate_engine::NodeId;
-use quorate_epidemic::internal::require;
+use quorate_epidemic::costs::require;
 use std::collections::VecDeque;
 use std::rc::Rc;
 

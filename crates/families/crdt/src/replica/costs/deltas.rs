@@ -7,11 +7,11 @@ use super::super::options::AVOID_BACK_PROPAGATION;
 use crate::data::AnyCrdt;
 use crate::types::Crdt;
 use quorate::costs::{Audit, Cost, Step, at_most};
-use quorate::internal::TOLERATE_REORDERING;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, Wire};
+use quorate_epidemic::costs::{RepeatAudit, is_enabled, require};
 use quorate_epidemic::gossip::options::Partners;
-use quorate_epidemic::internal::{RepeatAudit, is_enabled, require};
 
 /// One session of a replica.
 #[derive(Default)]

@@ -5,7 +5,7 @@ use super::super::merkle_tree::{add_child_digest, leaf_digests, leaf_filter};
 use super::super::message::{MerkleNode, SharedState};
 use crate::types::Crdt;
 use crate::types::causal::CONTEXT_PIECE_ID;
-use quorate_epidemic::internal::require;
+use quorate_epidemic::costs::require;
 
 pub(super) fn check_subtrees(theirs: &[MerkleNode], sent: &[MerkleNode]) -> Result<(), String> {
     require(sent.is_sorted_by(|a, b| a.index < b.index), "a subtree appears twice")?;

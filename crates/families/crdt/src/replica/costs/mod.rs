@@ -11,7 +11,7 @@ use super::options::{Comparison, Dissemination, Options, Replication};
 use quorate::costs::{Cost, CostChecks};
 use quorate::prelude::{ClosedForm, Report, RunView};
 use quorate_derive::Variant;
-use quorate_epidemic::internal::closed_form_of_rounds;
+use quorate_epidemic::costs::closed_form_of_rounds;
 
 pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<model::Model>(&[
     (

@@ -9,11 +9,11 @@ use super::deltas::DeltaAudit;
 use crate::data::AnyCrdt;
 use crate::types::{Crdt, Dot, Request, VersionVector};
 use quorate::costs::{Audit, Cost, CostEvent, CostModel, ForcedWrites, Step, at_most};
-use quorate::internal::GROUP_COMMIT;
+use quorate::group_commit::GROUP_COMMIT;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{NodeId, Wire};
+use quorate_epidemic::costs::{Neighbours, RoundAudit, is_enabled, require, starts_handler};
 use quorate_epidemic::gossip::options::{Mode, Partners};
-use quorate_epidemic::internal::{Neighbours, RoundAudit, is_enabled, require, starts_handler};
 
 /// A delta grows with its operation, and not with the state. It adds ids, totals and lengths, and the most for a tombstone:
 /// 21 bytes for a dot of 8.

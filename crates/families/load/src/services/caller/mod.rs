@@ -17,7 +17,7 @@ use super::server::Task;
 use breaker::{Breaker, Transition};
 use pool::Pool;
 use quorate::prelude::*;
-use quorate_engine::internal::start_timeout;
+use quorate_engine::waits::start_timeout;
 use retry::{Backoff, RetryBudget};
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]

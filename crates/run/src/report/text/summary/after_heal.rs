@@ -1,9 +1,8 @@
 //! Says where `convergence.after_heal` differs from the time to catch up.
 
-use crate::methods::*;
-use crate::numbers::format_nanos;
 use crate::run::RunReport;
 use quorate_engine::fault::Fault;
+use quorate_scenario::numbers::format_nanos;
 
 impl RunReport<'_> {
     /// `None` unless an expectation bounds `convergence.after_heal`, and this run makes that differ from the time to catch up.

@@ -1,17 +1,17 @@
 //! Formats the headline measures of one run.
 
 use super::rows::Row;
-use crate::expect::RunResults;
-use crate::metrics::Unit;
-use crate::metrics::headlines::*;
-use crate::numbers::{format_count, format_number, format_seconds, format_value};
-use crate::omissions::note_on;
-use crate::reading::Reading;
 use crate::run::RunReport;
 use crate::run::headlines::HeadlineRun;
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::HasAdditions;
 use quorate_engine::time::seconds;
+use quorate_scenario::expect::RunResults;
+use quorate_scenario::metrics::Unit;
+use quorate_scenario::metrics::headlines::*;
+use quorate_scenario::numbers::{format_count, format_number, format_seconds, format_value};
+use quorate_scenario::omissions::note_on;
+use quorate_scenario::reading::Reading;
 use std::cmp::Reverse;
 
 pub(in crate::report::text) struct HeadlineText<'r> {

@@ -6,13 +6,7 @@ use super::{
     describe_findings, describe_status, expectation_finding, latency_fact, paragraph_with_label, refusals_fact, sentence_lines,
     unpromised_fact,
 };
-use crate::escape::one_line;
-use crate::expect::{IN_THE_FIRST, VerdictStatus};
 use crate::measure::{CaveatKind, Estimate, MARK};
-use crate::methods::*;
-use crate::metrics::Unit;
-use crate::metrics::headlines;
-use crate::numbers;
 use crate::report::grid::Footnotes;
 use crate::report::parts::PartTables;
 use crate::report::text::key_metrics::{
@@ -22,8 +16,12 @@ use crate::report::text::layout::{Style, paragraph, table, wrap_after};
 use crate::report::text::{describe_held, describe_held_counts, headline, hosted, verdict_mark};
 use crate::run::{CheckSummary, MarkTally, MultiRunReport, RunSummary, assertions};
 use numbers::format_count;
+use quorate_engine::abridge::abridge;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::abridge;
+use quorate_scenario::escape::one_line;
+use quorate_scenario::expect::{IN_THE_FIRST, VerdictStatus};
+use quorate_scenario::metrics::{Unit, headlines};
+use quorate_scenario::numbers;
 
 const EXPECTATIONS_MAX: usize = 7;
 const EXPECTATIONS_BESIDE_DRAWS_MAX: usize = 4;
@@ -243,7 +241,7 @@ impl RunSummary<'_> {
             format!("{}{noun} {words}", numbers::format_number(mean))
         };
         let clauses = Vec::from_iter(means.filter(|(mean, _)| *mean > 0.0).enumerate().map(clause));
-        (!clauses.is_empty()).then(|| format!("In the mean run, {}.", quorate_harness::internal::join_with_and(&clauses)))
+        (!clauses.is_empty()).then(|| format!("In the mean run, {}.", quorate_check::wording::join_with_and(&clauses)))
     }
 
     /// Returns the checks that caused the verdict. Expectations have their own section, so they are returned only if no check is

@@ -10,21 +10,20 @@ mod rows;
 use super::key_metrics::KeyMetric;
 use super::layout::{WIDTH, paragraph};
 use super::{CheckResult, hosted};
-use crate::escape::{escape_hidden, one_line};
-use crate::expect::checks::TESTED;
-use crate::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
 use crate::measure::Estimate;
-use crate::methods::*;
-use crate::numbers;
-use crate::plan::Plan;
 use crate::report::parts::PartTables;
 use crate::run::Unanswered;
 use crate::run::refused_percent;
 use numbers::count_with_noun;
+use quorate_engine::abridge::abridge;
 use quorate_engine::id::NodeId;
-use quorate_engine::internal::abridge;
-use quorate_harness::internal::{DeliveryOrder, promised_order};
 use quorate_harness::judge::{self};
+use quorate_harness::orders::{DeliveryOrder, promised_order};
+use quorate_scenario::escape::{escape_hidden, one_line};
+use quorate_scenario::expect::checks::TESTED;
+use quorate_scenario::expect::{Claim, Expectation, ExpectationVerdict, VerdictStatus};
+use quorate_scenario::numbers;
+use quorate_scenario::plan::Plan;
 
 /// Character limits for the evidence of the first failure and of each further failure.
 const FIRST_EVIDENCE_CHARS_MAX: usize = 300;
@@ -111,7 +110,7 @@ fn not_applied_fact(plan: &Plan) -> Option<(&'static str, String)> {
         format!("{} ({})", names.join(", "), group[0].reason)
     });
     let list = groups.collect::<Vec<_>>().join("; ");
-    (!list.is_empty()).then(|| ("Expected", format!("not applied: {}", crate::escape::one_line(&list))))
+    (!list.is_empty()).then(|| ("Expected", format!("not applied: {}", quorate_scenario::escape::one_line(&list))))
 }
 
 /// With the suggested commands, a report then has 20 lines.

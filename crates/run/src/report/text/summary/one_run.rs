@@ -6,12 +6,7 @@ use super::{
     Cause, LINES_MAX, Overview, default_part_fact, describe_evidence, describe_findings, describe_status, expectation_finding,
     locate, paragraph_with_label, refusals_fact, sentence_lines, unpromised_fact,
 };
-use crate::expect::checks::{has_status, is_assertion, premature_metric_reason};
-use crate::expect::{Expectation, RunResults, VerdictStatus};
 use crate::measure::CaveatKind;
-use crate::methods::*;
-use crate::metrics::headlines::is_headline;
-use crate::numbers::{self, format_nanos};
 use crate::report::access::OperationCounts;
 use crate::report::parts::PartTables;
 use crate::report::synopsis::Synopsis;
@@ -22,12 +17,17 @@ use crate::report::text::key_metrics::{
 use crate::report::text::layout::Style;
 use crate::report::text::{describe_held, describe_held_counts, draws, faults, headline, hosted, monitoring};
 use crate::run::{Diagnosis, RunReport, assertions, status_of_check};
+use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::CompactSort;
-use quorate_engine::internal::{HasAdditions, Limit, Omission};
 use quorate_engine::monitor::UNIQUE_UPDATES;
+use quorate_engine::omissions::{Limit, Omission};
 use quorate_harness::hosted::PYTHON_CONDUCT;
 use quorate_harness::judge::Status;
 use quorate_harness::run::CONVERGES;
+use quorate_scenario::expect::checks::{has_status, is_assertion, premature_metric_reason};
+use quorate_scenario::expect::{Expectation, RunResults, VerdictStatus};
+use quorate_scenario::metrics::headlines::is_headline;
+use quorate_scenario::numbers::{self, format_nanos};
 
 /// Warnings displace no more rows than leave so many.
 const ROWS_MIN: usize = 2;
@@ -97,7 +97,7 @@ impl RunReport<'_> {
     }
 
     fn key_metrics(&self, parts: &PartTables<'_>) -> Vec<KeyMetric> {
-        let has_cost = self.metric(crate::metrics::headlines::COST_MESSAGES).is_some();
+        let has_cost = self.metric(quorate_scenario::metrics::headlines::COST_MESSAGES).is_some();
         let common = if has_cost { CommonMetrics::None } else { CommonMetrics::Totals };
         key_metrics(self.plan, parts, common, |name| self.metric(name))
     }

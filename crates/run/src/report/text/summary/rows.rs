@@ -1,9 +1,9 @@
 //! The table of the short report: one row for each measure, with the name by which a scenario bounds it.
 
-use crate::escape::one_line;
 use crate::measure::MARK;
 use crate::report::grid::Footnotes;
 use crate::report::text::layout::{WIDTH, paragraph};
+use quorate_scenario::escape::one_line;
 use std::borrow::Cow;
 
 pub(super) struct Row {
