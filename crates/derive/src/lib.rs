@@ -138,6 +138,7 @@ pub fn derive_metric(input: TokenStream) -> TokenStream {
 /// - `tunes = ResendInterval`: a variant of `Tuning`, so that a report names the option if it makes a run slow or costly.
 /// - `preset = path`: in a named table, the option selects defaults for the others: `fn(&Values) -> Vec<(&str, OptionValue)>`.
 /// - `mistake`: the field receives the selected planted mistake. Its type is `Option<M>`, where `M` derives `Variant`.
+/// - `field = CONSTANT`: a `Field` declares the option, so that protocols can share it. The type is `bool`, `Nanos` or an integer.
 /// - `group`: the field is a struct that derives `Options`, whose options are inlined here.
 /// - `roles`: the field, of type `Roles`, receives the roles of the nodes, for the hooks that have no `Context`.
 /// - `computed`: the field is not an option. It is initialised to its default.

@@ -10,9 +10,10 @@ use syn::{Data, DeriveInput, Error, Field, Fields, Result, Type};
 struct OptionAttribute {
     name: Option<String>,
     default: Option<Argument>,
-    /// `schema_2` and `added` are only for built-in protocols; see CONTRIBUTING.md.
+    /// A constant that declares an option which several protocols share.
+    shared: Option<TokenStream>,
+    /// Only for built-in protocols; see CONTRIBUTING.md.
     schema_2: Option<Argument>,
-    is_added: bool,
     range: Option<Argument>,
     condition: Option<TokenStream>,
     preset: Option<TokenStream>,
@@ -58,6 +59,11 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 Some(default) => default.value.clone(),
                 None => quote! { ::core::default::Default::default() },
             },
+            _ if attribute.shared.is_some() => {
+                let shared = &attribute.shared;
+                own_fields.push(quote! { #shared });
+                read_shared(field_type, &quote! { #shared.name })
+            }
             _ => {
                 let name = attribute.name.clone().unwrap_or_else(|| kebab_case(ident));
                 names.add(&name, ident)?;
@@ -68,7 +74,12 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
                 if let Some(tuning) = &attribute.tuning {
                     rules.extend(quote! { rules.tunes(#full_name, ::quorate::derived::Tuning::#tuning); });
                 }
-                rules.extend(schema_rules(full_name, field, &attribute)?);
+                if let Some(default) = &attribute.schema_2 {
+                    let improved = ScenarioOption::new(full_name, field, &attribute, Some(default))?.field;
+                    rules.extend(
+                        quote! { ::quorate::options::schemas::improve_default(rules, #full_name, #improved.default_value()); },
+                    );
+                }
                 if let Some(preset) = &attribute.preset {
                     if table.is_none() {
                         return Err(Error::new_spanned(preset, "only the options of a named table can have a preset"));
@@ -116,17 +127,13 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
     Ok(implement(input, "Options", items))
 }
 
-/// The statements of `declare_rules` for `added` and `schema_2`.
-fn schema_rules(name: &str, field: &Field, attribute: &OptionAttribute) -> Result<TokenStream> {
-    let mut rules = TokenStream::new();
-    if attribute.is_added {
-        rules.extend(quote! { ::quorate::options::schemas::mark_added(rules, #name); });
+/// The expression that reads a flag, a duration or an integer.
+fn read_shared(field_type: &Type, name: &TokenStream) -> TokenStream {
+    match field_type.to_token_stream().to_string().as_str() {
+        "bool" => quote! { values.flag(#name) },
+        "Nanos" => quote! { values.duration(#name) },
+        _ => quote! { values.integer(#name) as #field_type },
     }
-    if let Some(default) = &attribute.schema_2 {
-        let improved = ScenarioOption::new(name, field, attribute, Some(default))?.field;
-        rules.extend(quote! { ::quorate::options::schemas::improve_default(rules, #name, #improved.default_value()); });
-    }
-    Ok(rules)
 }
 
 /// Parses `#[options(…)]` into the statement that finalizes the options, and the pattern of their named tables.
@@ -150,7 +157,7 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
             "name" => attribute.name = literal_text(&argument.value.to_string()),
             "default" => attribute.default = Some(argument),
             "schema_2" => attribute.schema_2 = Some(argument),
-            "added" => attribute.is_added = true,
+            "field" => attribute.shared = Some(argument.value),
             "range" => attribute.range = Some(argument),
             "when" => attribute.condition = Some(argument.value),
             "tunes" => attribute.tuning = Some(argument.value),
@@ -163,8 +170,11 @@ fn parse_option_attribute(field: &Field) -> Result<OptionAttribute> {
             }
         }
     }
-    if attribute.role.is_some() && (attribute.is_added || attribute.schema_2.is_some() || attribute.tuning.is_some()) {
-        return Err(Error::new_spanned(field, "write `added`, `schema_2` and `tunes` at each single option"));
+    if attribute.role.is_some() && (attribute.schema_2.is_some() || attribute.tuning.is_some()) {
+        return Err(Error::new_spanned(field, "write `schema_2` and `tunes` at each single option"));
+    }
+    if attribute.shared.is_some() && arguments(&field.attrs, "option")?.into_iter().flatten().count() > 1 {
+        return Err(Error::new_spanned(field, "`field` takes no other argument; state the option's rules in `declare_rules`"));
     }
     Ok(attribute)
 }

@@ -43,7 +43,11 @@ fn invalid_option_declarations_are_rejected() {
     for (field, expected) in [
         ("#[option(default = 200, range = 1..=100)] fanout: u32", "the default `200` is not in the option's range"),
         ("#[option(default = 1, schema_2 = 200, range = 1..=100)] fanout: u32", "the default `200` is not in the option's range"),
-        ("#[option(group, added)] resending: Resending", "write `added`, `schema_2` and `tunes` at each single option"),
+        ("#[option(group, tunes = Timeout)] resending: Resending", "write `schema_2` and `tunes` at each single option"),
+        (
+            "#[option(field = SHARED, default = 1)] shared: u64",
+            "`field` takes no other argument; state the option's rules in `declare_rules`",
+        ),
         ("#[option(default = 1, range = 1..=1_000)] fanout: u8", "the range ends at 1000, but `u8` holds at most 255"),
         ("#[option(default = 1)] fanout: u32", "an integer option needs a range, such as `range = 1..=100`"),
         ("#[option(default = 1, range = 5)] fanout: u32", "expected an inclusive range, such as `range = 1..=100`"),

@@ -32,9 +32,8 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         mistakes.push(mistake);
         from_name_arms.extend(quote! { #name => Some(Self::#ident), });
     }
-    let listed = with_other_enum(input, &mistakes)?;
     let items = quote! {
-        const VARIANTS: &'static [::quorate::derived::Variant] = #listed;
+        const VARIANTS: &'static [::quorate::derived::Variant] = &[#(#mistakes),*];
         const EXEMPTIONS: &'static [::quorate::derived::Exemption] = &[#(#exemptions),*];
 
         fn from_name(name: &str) -> Option<Self> {
@@ -42,15 +41,6 @@ pub(crate) fn derive(input: &DeriveInput) -> Result<TokenStream> {
         }
     };
     Ok(implement(input, "Variants", items))
-}
-
-/// Lists the enum's own mistakes, and then those that `#[variant(also = Other)]` adds to a released enum, which cannot grow.
-fn with_other_enum(input: &DeriveInput, mistakes: &[TokenStream]) -> Result<TokenStream> {
-    let (own, count) = (quote! { &[#(#mistakes),*] }, mistakes.len());
-    let also = arguments(&input.attrs, "variant")?.into_iter().flatten().find(|argument| argument.name == "also");
-    let Some(other) = also.map(|argument| argument.value) else { return Ok(own) };
-    let other = quote! { <#other as ::quorate::derived::Variants>::VARIANTS };
-    Ok(quote! { &::quorate::compat::mistakes::join_variants::<{ #count + #other.len() }>(&[#own, #other]) })
 }
 
 /// Reads the `#[exempt]` attributes of a mistake.

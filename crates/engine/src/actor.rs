@@ -71,6 +71,11 @@ pub trait Actor: Clone + Eq + Hash + 'static {
         Retention::Forever
     }
 
+    /// Whether the actor's `Resends` measure round trips, and repeat a message only when its answer is overdue.
+    fn adapts_resends(_options: &Self::Options) -> bool {
+        false
+    }
+
     /// Called when the disk has no room for the record with index `from` (counted from 0). The record is not in the log, and the
     /// remaining effects of the handler that appended it were discarded, so no message claims that it was written. The next
     /// record reuses the index, so discard any state that waits for the lost record.

@@ -154,12 +154,6 @@ impl<'a, A: Actor> Context<'a, A> {
         self.options
     }
 
-    /// The value of an option that [`Actor::Options`] has no field for, if the run sets it; see [`crate::setup::Settings`].
-    /// The name of the run's planted mistake has the value 1.
-    pub fn added_option(&self, name: &str) -> Option<u64> {
-        self.run.added_option(name)
-    }
-
     /// The node that the scenario wants as the first leader, if it names one. The protocol brings that about with its own
     /// messages, for example by letting that node start the first election.
     pub fn first_leader(&self) -> Option<NodeId> {

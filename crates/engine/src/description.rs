@@ -31,8 +31,6 @@ pub struct RunDescription {
     pub verify: bool,
     /// The further settings that a `Setup` can carry. It has no place for the fields below, which follow from the protocol.
     pub settings: Arc<Settings>,
-    /// The name of the protocol's variant with a deliberate bug, if the run has one.
-    pub planted_mistake: Option<&'static str>,
     /// Whether [falsifying](crate::fault::Behaviour::falsifying) nodes also send huge numbers, nodes that do not exist, and values
     /// of unrelated fields. These could make a protocol that trusts its peers allocate or loop without bound.
     pub has_bold_lies: bool,
@@ -44,11 +42,6 @@ pub struct RunDescription {
 }
 
 impl RunDescription {
-    /// See [`crate::Context::added_option`].
-    pub fn added_option(&self, name: &str) -> Option<u64> {
-        if self.planted_mistake == Some(name) { Some(1) } else { self.settings.added_options.get(name).copied() }
-    }
-
     pub fn settings_mut(&mut self) -> &mut Settings {
         Arc::make_mut(&mut self.settings)
     }

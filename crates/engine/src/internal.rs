@@ -19,11 +19,6 @@ pub fn graphs_over_time(faults: &FaultTimeline) -> impl Iterator<Item = (crate::
     faults.graphs_over_time()
 }
 
-#[inline]
-pub fn planted_mistake_name<A: crate::Actor>(ctx: &crate::Context<'_, A>) -> Option<&'static str> {
-    ctx.run.planted_mistake
-}
-
 /// Adds the nodes of `other` to the set, or removes them. For a single node, this is faster than a union.
 pub fn assign_nodes(set: &mut crate::NodeSet, other: &crate::NodeSet, is_member: bool) {
     set.assign(other, is_member);
@@ -175,16 +170,4 @@ pub fn only_measures(setup: &crate::setup::Setup) -> bool {
 
 pub fn set_only_measures(setup: &mut crate::setup::Setup) {
     setup.settings_mut().only_measures = true;
-}
-
-/// The numbers under each key of an option's table.
-pub type NumberTable = Vec<(String, Vec<f64>)>;
-
-/// Like [`Context::added_option`](crate::Context::added_option), for a table that is not empty.
-pub fn added_table<'a, A: crate::Actor>(ctx: &crate::Context<'a, A>, option: &str) -> Option<&'a NumberTable> {
-    ctx.run.settings.added_tables.iter().find(|(name, _)| *name == option).map(|(_, table)| table)
-}
-
-pub fn add_table(settings: &mut crate::setup::Settings, option: &'static str, table: NumberTable) {
-    settings.added_tables.push((option, table));
 }

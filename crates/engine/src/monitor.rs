@@ -19,7 +19,7 @@ pub trait Monitor<A: Actor>: Clone + Eq + Hash + Default + Debug + 'static {
     /// Whether the engine calls [`Monitor::message_sent`].
     const SEES_MESSAGES: bool = false;
 
-    /// Called before the run, so that the monitor can read its settings and added options.
+    /// Called before the run, so that the monitor can read its settings.
     fn start(&mut self, _run: &RunDescription) {}
 
     /// Checks a fact that `node` has just announced.

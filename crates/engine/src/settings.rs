@@ -50,8 +50,6 @@ pub struct Settings {
     pub window: Option<WindowMargins>,
     /// The periods in which the load on queues is metered; see [`crate::ledger::Ledger::host_load`].
     pub metered_periods: Vec<MeteredPeriod>,
-    /// Values that actors read with [`crate::Context::added_option`].
-    pub added_options: BTreeMap<&'static str, u64>,
     /// The roles that actors read with [`crate::Context::roles`].
     pub roles: Roles,
     /// The region of each group of nodes, for [`crate::Context::region_of`]. The zones of a region repeat its name.
@@ -94,8 +92,6 @@ pub struct Settings {
     /// The names of the checks of cost that the run judges.
     pub(crate) expected_costs: Vec<&'static str>,
     pub(crate) expected_orders: Vec<&'static str>,
-    /// See [`crate::internal::added_table`].
-    pub(crate) added_tables: Vec<(&'static str, crate::internal::NumberTable)>,
     /// Whether the run keeps [`crate::observations::Observations::features`]. This slows it down, but does not change it.
     pub records_features: bool,
     /// Whether a node that restarts recovers without the records that its [snapshots have freed](crate::Actor::retention).
@@ -174,12 +170,6 @@ impl Settings {
     #[must_use]
     pub fn with_metered_periods(mut self, periods: Vec<MeteredPeriod>) -> Settings {
         self.metered_periods = periods;
-        self
-    }
-
-    #[must_use]
-    pub fn with_added_option(mut self, name: &'static str, value: u64) -> Settings {
-        self.added_options.insert(name, value);
         self
     }
 

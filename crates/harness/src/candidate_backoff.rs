@@ -2,9 +2,9 @@
 //!
 //! Silence is no reason to back off: a node that was cut off would then be slow to campaign when the partition heals.
 
-use crate::options::schemas::{improve_default, mark_added};
+use crate::options::schemas::improve_default;
 use crate::options::{Field, OptionRules, OptionValue, Tuning, Value};
-use quorate_engine::{Actor, Context, Nanos};
+use quorate_engine::Nanos;
 
 pub const CANDIDATE_BACKOFF: Field = Field::flag(
     "candidate-backoff",
@@ -13,7 +13,6 @@ pub const CANDIDATE_BACKOFF: Field = Field::flag(
 );
 
 pub fn declare_candidate_backoff(rules: &mut OptionRules) {
-    mark_added(rules, CANDIDATE_BACKOFF.name);
     improve_default(rules, CANDIDATE_BACKOFF.name, OptionValue::Basic(Value::Flag(true)));
     rules.tunes(CANDIDATE_BACKOFF.name, Tuning::Backoff);
 }
@@ -30,11 +29,6 @@ pub struct CandidateBackoff<const DOUBLINGS_MAX: u8 = 3> {
 impl<const DOUBLINGS_MAX: u8> CandidateBackoff<DOUBLINGS_MAX> {
     pub fn new(is_on: bool) -> Self {
         CandidateBackoff { is_on, doublings: 0, next_round: 0 }
-    }
-
-    /// Follows the added option [`CANDIDATE_BACKOFF`].
-    pub fn of<A: Actor>(ctx: &Context<'_, A>) -> Self {
-        Self::new(CANDIDATE_BACKOFF.added_value(ctx) != 0)
     }
 
     pub fn is_on(self) -> bool {

@@ -71,9 +71,6 @@ pub trait Declaration: 'static {
     const ROLES: &'static [&'static str] = &[];
     /// The options that a scenario can set.
     const OPTIONS: &'static [Field] = OptionsOf::<Self>::FIELDS;
-    /// The entries of [`Declaration::OPTIONS`] that the actor reads with [`Field::added_value`]: integers, durations and flags that
-    /// its options type has no field for, because a new field would break the programs that build that type.
-    const ADDED_OPTIONS: &'static [Field] = &[];
     /// The planted mistakes: variants with a deliberate bug that a check must catch.
     const VARIANTS: &'static [Variant] = OptionsOf::<Self>::VARIANTS;
     /// The scenario files that run the protocol, relative to `scenarios/`.
@@ -111,14 +108,18 @@ pub trait Declaration: 'static {
         FaultModel::CRASH_RECOVERY
     }
 
-    /// The names of the last facts and kinds of message, if they were added after scenarios had been written. A nemesis reacts to them
-    /// only where it names them, so that a seed keeps its faults.
-    const ADDED_EVENTS: &'static [&'static str] = &[];
+    /// The facts and kinds of message to which a nemesis reacts only where it names them. They must be the last of their enums.
+    /// Listing a new one here lets each seed keep its faults.
+    const UNTARGETED_EVENTS: &'static [&'static str] = &[];
 
     /// The facts and kinds of message to which the nemesis's preset reacts.
     #[doc(hidden)]
     fn nemesis_events(options: &OptionsOf<Self>) -> (&'static [FactKind], &'static [MessageKind]) {
-        crate::extension::without_added(Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options), Self::ADDED_EVENTS)
+        crate::extension::targeted_events(
+            Self::Actor::fact_kinds(options),
+            Self::Actor::message_kinds(options),
+            Self::UNTARGETED_EVENTS,
+        )
     }
 
     /// Whether the nemesis's preset aims at disks.

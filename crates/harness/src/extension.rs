@@ -38,8 +38,8 @@ pub struct Extension {
     /// Evaluates [`Declaration::counts_values`] for a job. `None` means `false`.
     #[doc(hidden)]
     pub counts_values: Option<fn(&Job<'_>) -> bool>,
-    /// See [`Declaration::ADDED_EVENTS`].
-    pub added_events: &'static [&'static str],
+    /// See [`Declaration::UNTARGETED_EVENTS`].
+    pub untargeted_events: &'static [&'static str],
     /// The names of the [checks of actions](quorate_engine::actions).
     pub action_checks: Vec<&'static str>,
     pub(crate) is_set: bool,
@@ -79,20 +79,20 @@ impl Extension {
             updates_wait_for_timer: D::UPDATES_WAIT_FOR_TIMER,
             uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
             counts_values: Some(crate::run::counts_values::<D>),
-            added_events: D::ADDED_EVENTS,
+            untargeted_events: D::UNTARGETED_EVENTS,
             action_checks: D::Actor::ACTION_CHECKS.iter().map(|check| check.name()).collect(),
         }
     }
 }
 
-/// The facts and kinds of message before the first of the `added` ones.
+/// The facts and kinds of message before the first of the `untargeted` ones.
 #[doc(hidden)]
-pub fn without_added<'k>(
+pub fn targeted_events<'k>(
     facts: &'k [FactKind],
     messages: &'k [MessageKind],
-    added: &[&str],
+    untargeted: &[&str],
 ) -> (&'k [FactKind], &'k [MessageKind]) {
-    let fact_count = facts.iter().take_while(|fact| !added.contains(&fact.name)).count();
-    let message_count = messages.iter().take_while(|kind| !added.contains(&kind.name)).count();
+    let fact_count = facts.iter().take_while(|fact| !untargeted.contains(&fact.name)).count();
+    let message_count = messages.iter().take_while(|kind| !untargeted.contains(&kind.name)).count();
     (&facts[..fact_count], &messages[..message_count])
 }

@@ -17,7 +17,6 @@ pub(crate) use join::{count_items, join_items};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
-use quorate_engine::{Actor, Context};
 pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
 use std::fmt;
 use std::sync::Arc;
@@ -50,12 +49,6 @@ impl Field {
 
     pub const fn flag(name: &'static str, default: bool, doc: &'static str) -> Field {
         Field { name, kind: FieldKind::Flag, default: Default::Flag(default), doc }
-    }
-
-    /// The value of one of the [added options](crate::declaration::Declaration::ADDED_OPTIONS) in this run. It is the default if
-    /// the running protocol does not declare the option, as when it embeds the actor.
-    pub fn added_value<A: Actor>(&self, ctx: &Context<'_, A>) -> u64 {
-        ctx.added_option(self.name).unwrap_or_else(|| self.default.value().to_number())
     }
 }
 
@@ -97,17 +90,6 @@ pub enum Value {
     Duration(Nanos),
     Choice(&'static str),
     Flag(bool),
-}
-
-impl Value {
-    /// An integer, a duration in ns, or a flag as 0 or 1.
-    pub(crate) fn to_number(&self) -> u64 {
-        match *self {
-            Value::Integer(number) | Value::Duration(number) => number,
-            Value::Flag(is_set) => is_set.into(),
-            Value::Choice(name) => panic!("an added option cannot be a choice, such as {name:?}"),
-        }
-    }
 }
 
 impl fmt::Display for Value {
@@ -365,10 +347,10 @@ pub trait Variants: Sized {
 /// # Errors
 /// If there is no mistake of this name.
 pub fn planted_mistake<M: Variants>(name: &str) -> Result<Option<M>, OptionError> {
-    let mistake = M::from_name(name);
-    // `M` may also list the mistakes of another enum, which actors read from their context.
-    let is_known = name == "right" || mistake.is_some() || M::VARIANTS.iter().any(|variant| variant.name == name);
-    if is_known { Ok(mistake) } else { Err(unknown_variant(name)) }
+    match name {
+        "right" => Ok(None),
+        _ => M::from_name(name).map(Some).ok_or_else(|| unknown_variant(name)),
+    }
 }
 
 pub fn unknown_variant(name: &str) -> OptionError {

@@ -4,16 +4,14 @@
 //! The compiler builds a generic function again for every protocol, so these leave most of their work to functions that are not.
 //! The entry points are `inline(never)`, which lets a crate that lists a protocol again use the code of the protocol's own crate.
 
-use crate::compat::option_types::{holds_numbers, number_table};
 use crate::declaration::{Declaration, OptionsOf, RequestOf};
 use crate::given_values;
 use crate::initial;
 use crate::judge::difference::describe_difference;
 use crate::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
 use crate::objects::Object;
-use crate::options::Field;
 pub use crate::options::unknown_variant;
-use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation, Variant};
+use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
 use crate::{history, judge, liveness, observed, roles};
 use quorate_check::history::History;
 use quorate_check::history::Model;
@@ -24,7 +22,7 @@ use quorate_engine::collections::CompactSort;
 use quorate_engine::erased::ErasedJob;
 use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::finding::Status;
-use quorate_engine::internal::{add_table, end_storms, end_timer_storms};
+use quorate_engine::internal::{end_storms, end_timer_storms};
 use quorate_engine::monitor::UNIQUE_UPDATES;
 use quorate_engine::nemesis::{FaultClass, ProtocolProfile, expand_preset_of};
 use quorate_engine::outcome::{OperationOutcome, Outcome};
@@ -324,8 +322,8 @@ pub struct Prepared<D: Declaration> {
     pub workload: Workload<RequestOf<D>>,
 }
 
-/// Adds to the job what follows from the protocol: its roles, the faults of the nemesis's preset, the lies that it must survive,
-/// its added options and its planted mistake.
+/// Adds to the job what follows from the protocol: its roles, the faults of the nemesis's preset, and the lies that it must
+/// survive.
 #[doc(hidden)]
 pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.into(), D::ROLES)?;
@@ -350,23 +348,9 @@ pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     given_values::check(job, &workload.planned, D::counts_values(&options) || !is_sum_or_set)?;
     initial::prepare::<D>(&mut run, &options)?;
     crate::compat::validation::stop_if_validating(job)?;
-    add_options(&mut run, job, D::ADDED_OPTIONS, D::VARIANTS);
     let leader_quorum = D::leader_quorum(&options, &run);
     quorate_engine::internal::set_leader_quorum(run.settings_mut(), leader_quorum);
     Ok(Prepared { run, setup, options, workload })
-}
-
-fn add_options(run: &mut RunDescription, job: &Job<'_>, added: &[Field], variants: &[Variant]) {
-    run.planted_mistake = variants.iter().map(|variant| variant.name).find(|name| *name == job.variant);
-    for (name, value) in job.options.iter().filter(|(name, _)| added.iter().any(|field| field.name == *name)) {
-        run.settings_mut().added_options.insert(name, value.to_number());
-    }
-    for field in added.iter().filter(|field| holds_numbers(field)) {
-        let table = number_table(job.options, field);
-        if !table.is_empty() {
-            add_table(run.settings_mut(), field.name, table);
-        }
-    }
 }
 
 /// [`Declaration::request`] with the options of a run.

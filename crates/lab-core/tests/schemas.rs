@@ -1,10 +1,9 @@
-//! Tests `schema = 2` with a protocol that has gained an option, a choice and better defaults.
+//! Tests `schema = 2` with a protocol that has gained an option and better defaults.
 
 use crate::draw::{Node, overrides, source, try_parse};
 use quorate_effort::effort;
 use quorate_harness::entry::find_entry;
 use quorate_harness::objects::register::Register;
-use quorate_harness::options::schemas::{Schema, mark_added_choice};
 use quorate_harness::options::{OptionRules, OptionType};
 use quorate_harness::prelude::*;
 use quorate_lab_core::shrink::{Request, find_in_order, reduce};
@@ -12,6 +11,7 @@ use quorate_run::describe::{Template, template};
 use quorate_run::schedule::{ScheduleScope, write_out};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::{warnings, with_defaults};
+use quorate_scenario::stored::schema_1::{draws_choice, draws_option};
 use serde_json::Value as Json;
 
 #[derive(Clone, Copy, PartialEq, Choice)]
@@ -30,7 +30,7 @@ struct Settings {
     #[option(default = Resend::Fixed, schema_2 = Resend::Adaptive)]
     resend: Resend,
     /// Writes for each sync.
-    #[option(default = 1, schema_2 = 8, range = 1..=100, added, when = is("resend", "fixed").or(is("resend", "adaptive")))]
+    #[option(default = 1, schema_2 = 8, range = 1..=100, name = "group-commit", when = is("resend", "fixed").or(is("resend", "adaptive")))]
     group: u32,
 }
 
@@ -41,6 +41,8 @@ impl Declaration for Improved {
     type Object = Register;
 
     const NAME: &'static str = "improved";
+    /// Schema 1 does not draw the option `group-commit` of this family.
+    const FAMILY: &'static str = "local";
     const SUMMARY: &'static str = "";
     const GUARANTEES: &'static [&'static str] = &[];
     const OPTIONS: &'static [Field] = Settings::FIELDS;
@@ -52,10 +54,9 @@ impl Declaration for Improved {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        mark_added_choice(rules, "resend", "adaptive");
         rules.add_caution(|job| {
             let is_slow = Settings::from_job(job).ok()?.group == 1 && job.setup.nodes > 1;
-            is_slow.then(|| OptionError { field: "group", message: "slow; write 8".to_string() })
+            is_slow.then(|| OptionError { field: "group-commit", message: "slow; write 8".to_string() })
         });
     }
 
@@ -80,7 +81,7 @@ fn show(sets: &[&str]) -> String {
 
 fn values(plan: &Plan) -> Json {
     let refusals = plan.populations[0].population.retries.unwrap().retry_refused;
-    json!([plan.to_json()["schema"], plan.options.choice("resend"), plan.options.integer("group"), refusals])
+    json!([plan.to_json()["schema"], plan.options.choice("resend"), plan.options.integer("group-commit"), refusals])
 }
 
 #[test]
@@ -88,9 +89,9 @@ fn the_schema_gives_the_omitted_values_and_copies_keep_them() {
     let cases = [
         (&[][..], json!([1, "fixed", 1, false])),
         (&["schema=2"], json!([2, "adaptive", 8, true])),
-        (&["protocol.improved.group=8", "workload.clients[0].retries.refusals=true"], json!([1, "fixed", 8, true])),
+        (&["protocol.improved.group-commit=8", "workload.clients[0].retries.refusals=true"], json!([1, "fixed", 8, true])),
         (
-            &["schema=2", "protocol.improved.group=1", "workload.clients[0].retries.refusals=false"],
+            &["schema=2", "protocol.improved.group-commit=1", "workload.clients[0].retries.refusals=false"],
             json!([2, "adaptive", 1, false]),
         ),
     ];
@@ -108,23 +109,22 @@ fn the_schema_gives_the_omitted_values_and_copies_keep_them() {
 #[test]
 fn schema_1_draws_only_the_additions_that_it_names() {
     let draws = |sets: &[&str], is_new: fn(&Plan) -> bool| {
-        let plan = parse(&format!("{BARE}resend = 'fixed'\ngroup = 5"), sets);
+        let plan = parse(&format!("{BARE}resend = 'fixed'\ngroup-commit = 5"), sets);
         (1..=effort(32, 200)).any(|seed| is_new(&plan.for_seed(seed)))
     };
-    let option = |plan: &Plan| plan.options.integer("group") != 5;
+    let option = |plan: &Plan| plan.options.integer("group-commit") != 5;
     assert!(!draws(&["draw=true"], option) && !draws(&["draw.only=['protocol']"], option));
-    assert!(draws(&["draw=true", "schema=2"], option) && draws(&["draw.only=['group']"], option));
+    assert!(draws(&["draw=true", "schema=2"], option) && draws(&["draw.only=['group-commit']"], option));
     let choice = |plan: &Plan| plan.options.choice("resend") == "adaptive";
-    assert!(!draws(&["draw.only=['resend']"], choice));
     assert!(draws(&["draw.only=['resend']", "schema=2"], choice) && draws(&["draw.among.resend=['adaptive']"], choice));
 }
 
 #[test]
 fn shrinking_returns_to_the_defaults_of_the_schema() {
     for (schema, writes_choice) in [("schema = 1", false), ("schema = 2", true)] {
-        let plan = parse(&format!("{BARE}resend = 'fixed'\ngroup = 5"), &[schema]);
+        let plan = parse(&format!("{BARE}resend = 'fixed'\ngroup-commit = 5"), &[schema]);
         let text = reduce(&plan, 1, &Request::default(), &find_in_order).unwrap().scenario;
-        assert!(text.contains(schema) && !text.contains("group") && text.contains("resend") == writes_choice, "{text}");
+        assert!(text.contains(schema) && !text.contains("group-commit") && text.contains("resend") == writes_choice, "{text}");
         assert_eq!(parse(&text, &[]).options.choice("resend"), "fixed");
     }
 }
@@ -134,7 +134,7 @@ fn warnings_know_both_defaults() {
     let with_idle_option = show(&["schema=2", "protocol.improved.resend=never"]);
     let idle_upgrade = "schema: this value has no effect, because the scenario uses none of the defaults that it changes";
     for (text, sets, expected) in [
-        (BARE, &["nodes=2"][..], "protocol.improved.group: slow; write 8, or schema = 2"),
+        (BARE, &["nodes=2"][..], "protocol.improved.group-commit: slow; write 8, or schema = 2"),
         (BARE, &["nodes=2", "schema=2"], ""),
         (&with_idle_option, &[], ""),
         (&with_idle_option, &["schema=1"], ""),
@@ -150,27 +150,22 @@ fn warnings_know_both_defaults() {
 fn a_new_scenario_lists_the_latest_defaults() {
     let registry = &Registry::new().and(&PROTOCOL);
     let text = template(&Template { registry, name: "x", protocol: &PROTOCOL[0], schema: None }).unwrap();
-    assert!(text.contains("\nschema = 2\n") && text.contains("\n# group = 8\n"), "{text}");
+    assert!(text.contains("\nschema = 2\n") && text.contains("\n# group-commit = 8\n"), "{text}");
 }
 
 #[test]
-fn additions_to_released_protocols_are_marked() {
+fn schema_1_draws_the_same_options_as_ever() {
     let registry = quorate_protocols::registry::builtin();
     for line in include_str!("data/schema-1-options.txt").lines().skip(1) {
         let protocol = find_entry(&registry, line.split(' ').next().unwrap()).unwrap();
-        let is_unmarked = |field: &Field, choice| !Schema::One.predates(protocol.rules(), field.name, choice);
         let mut names = vec![protocol.name.to_string()];
-        for field in protocol.options.iter().filter(|field| is_unmarked(field, None)) {
+        for field in protocol.options.iter().filter(|field| draws_option(protocol.family, field.name)) {
             names.push(field.name.to_string());
             if let OptionType::Choice(choices) = field.option_type() {
-                let unmarked = choices.iter().filter(|choice| is_unmarked(field, Some(choice.name)));
-                names.extend(unmarked.map(|choice| format!("{}={}", field.name, choice.name)));
+                let drawn = choices.iter().filter(|choice| draws_choice(protocol.family, field.name, choice.name));
+                names.extend(drawn.map(|choice| format!("{}={}", field.name, choice.name)));
             }
         }
-        assert_eq!(
-            names.join(" "),
-            line,
-            "mark exactly the new options and choices; see \"Improve a default\" in CONTRIBUTING.md"
-        );
+        assert_eq!(names.join(" "), line, "list exactly the new options and choices in crates/scenario/src/stored/schema_1.rs");
     }
 }

@@ -43,7 +43,7 @@ pub struct Step<'a, A: Actor> {
     pub nodes: u32,
     /// The options of the run.
     pub options: &'a A::Options,
-    /// The run, with its settings and added options.
+    /// The run, with its settings.
     pub run: &'a RunDescription,
     /// The nodes that have been byzantine so far, in ascending order. Their steps are shown too, but violate nothing.
     pub byzantine: &'a [NodeId],

@@ -99,7 +99,7 @@ pub struct Reply<'a, A: Actor> {
     pub request: &'a A::Request,
     /// The response.
     pub response: &'a A::Response,
-    /// The run, with its settings and added options.
+    /// The run, with its settings.
     pub run: &'a RunDescription,
     /// When the client began the operation.
     pub(crate) invoked_at: Time,

@@ -12,7 +12,7 @@ macro_rules! convert_fields {
             fn from(setup: &Setup) -> RunDescription {
                 let Setup { mut network, $($field),* } = setup.clone();
                 let settings = std::mem::take(&mut network.prepared.settings);
-                RunDescription { network, settings, planted_mistake: None, has_bold_lies: false, is_quiescent: false, storm_queue_max: None, timer_storm_limits: None, $($field),* }
+                RunDescription { network, settings,  has_bold_lies: false, is_quiescent: false, storm_queue_max: None, timer_storm_limits: None, $($field),* }
             }
         }
 

@@ -4,9 +4,6 @@
 use super::{Disk, frame_bytes};
 use crate::wire::Wire;
 
-/// The added option with which a released protocol keeps its snapshots from freeing space.
-pub const RECLAIM_SPACE_OPTION: &str = "reclaim-space";
-
 /// How long a record takes up space on a disk. Positions are those of the protocol's log, such as Raft's indices.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]

@@ -12,7 +12,7 @@ use crate::monitor::Violation;
 use crate::outcome::OperationStatus;
 use crate::queue::Key;
 use crate::schedule::Event;
-use crate::setup::{Settings, Setup, Workload};
+use crate::setup::{Setup, Workload};
 use crate::time::SECOND;
 use crate::timers::Slots;
 use crate::world::{Envelope, NodeStatus};
@@ -36,13 +36,8 @@ pub struct InFlight<M> {
 impl<A: Actor> Bench<A> {
     /// Starts one replica for each entry of `disks`, which lists the replica's initial durable records.
     pub fn new(options: &A::Options, disks: Vec<Vec<A::Record>>) -> Bench<A> {
-        Bench::with_settings(options, disks, Settings::default())
-    }
-
-    /// Like [`Bench::new`], for actors that read [`crate::Context::added_option`].
-    pub fn with_settings(options: &A::Options, disks: Vec<Vec<A::Record>>, settings: Settings) -> Bench<A> {
         let latency = Distribution::Constant { ns: 0 };
-        let setup = Setup { clients: 1, ..Setup::plain(1, disks.len() as u32, SECOND, latency) }.with_settings(settings);
+        let setup = Setup { clients: 1, ..Setup::plain(1, disks.len() as u32, SECOND, latency) };
         let mut world = UntimedWorld::new((&setup).into(), options, Workload::from(Vec::new()));
         for (node, records) in (0..).map(NodeId).zip(disks) {
             world.set_initial_records(node, records);

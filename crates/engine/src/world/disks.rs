@@ -14,7 +14,7 @@ use crate::actor::Actor;
 use crate::additions::DiskLoad;
 use crate::chain::Chain;
 use crate::description::RunDescription;
-use crate::disk::reclaim::{RECLAIM_SPACE_OPTION, without_freed};
+use crate::disk::reclaim::without_freed;
 use crate::disk::{Damage, Disk, PendingSync, frame_bytes};
 use crate::fault::UnsyncedTail;
 use crate::histogram::WaitTimes;
@@ -156,22 +156,16 @@ impl<A: Actor, O: Observer, S: Schedule<A::Message>> World<A, O, S> {
         }
     }
 
-    fn reclaims_space(&self) -> bool {
-        self.run.added_option(RECLAIM_SPACE_OPTION) != Some(0)
-    }
-
     #[cold]
     fn reclaim_space(&mut self, id: NodeId) {
-        if self.reclaims_space() {
-            self.disks.by_node[id.index()].reclaim(|record| A::retention(&self.options, record));
-        }
+        self.disks.by_node[id.index()].reclaim(|record| A::retention(&self.options, record));
     }
 
     /// The records from which a node recovers, or `None` if it gets all. A search compares states without knowing what was withheld.
     pub(super) fn withhold_freed(&mut self, id: NodeId, records: &[A::Record]) -> Option<Vec<A::Record>> {
         let is_requested = self.run.settings.withholds_freed_records || self.run.verify;
         self.disks.withheld_counts.remove(&id);
-        if !(is_requested && S::TIMED && self.reclaims_space()) {
+        if !(is_requested && S::TIMED) {
             return None;
         }
         let kept = without_freed(records, |record| A::retention(&self.options, record))?;

@@ -6,7 +6,7 @@ use quorate::registry::{Family, Footprint, Protocol};
 /// Byzantine agreement: PBFT and HotStuff.
 pub static FAMILY: Family = Family::new("byzantine", env!("CARGO_PKG_DESCRIPTION"), PROTOCOLS)
     .with_planted_runs(include_str!("../planted.tsv"))
-    .with_exemptions(&[crate::options::Mistake::EXEMPTIONS, crate::options::AddedMistake::EXEMPTIONS])
+    .with_exemptions(&[crate::options::Mistake::EXEMPTIONS])
     .with_footprint(footprint);
 
 #[cfg(not(test))]

@@ -22,7 +22,7 @@ extern crate quorate_harness as quorate;
 pub mod client;
 mod durable_locks;
 mod family;
-mod forgery;
+pub mod forgery;
 pub mod hotstuff;
 pub mod monitor;
 pub mod options;
@@ -35,21 +35,15 @@ pub mod vote;
 
 pub use family::FAMILY;
 use monitor::Fact;
-use options::{AddedMistake, Algorithm, Mistake, Options};
+use options::{Algorithm, Mistake, Options};
 use quorate::judge::history_adapter;
 use quorate::machine::{Request, Response};
 use quorate::options::{Field, OptionError, OptionRules};
 use quorate::prelude::*;
-use quorate::reclaim_space::{RECLAIM_SPACE, declare_reclaim_space};
+use quorate::reclaim_space::declare_reclaim_space;
 use quorate::registry::{Job, Variant as PlantedVariant};
 use service::{BftReplica, Timer};
 use std::marker::PhantomData;
-
-/// The parts that Tendermint shares. They are not part of the released interface.
-#[doc(hidden)]
-pub mod shared {
-    pub use crate::forgery::{forge_response, tamper_with_requests};
-}
 
 pub const PBFT: Protocol = Protocol::on_shared_engine::<BftProtocol<pbft::Replica, { Algorithm::Pbft as usize }>>();
 pub const HOTSTUFF: Protocol = Protocol::on_shared_engine::<BftProtocol<hotstuff::Replica, { Algorithm::HotStuff as usize }>>();
@@ -81,7 +75,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
         name: "pbft",
         summary: "a log that tolerates f byzantine replicas among 3f+1: three phases with all-to-all votes, and view changes",
         source: "Castro and Liskov 1999",
-        options: Options::PBFT_FIELDS,
+        options: <Options as quorate::options::Options>::FIELDS,
         variants: &[
             Mistake::QuorumTooSmall.variant_info(),
             Mistake::TrustsFirstReply.variant_info(),
@@ -91,9 +85,9 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
             Mistake::NoCommitPhase.variant_info(),
             Mistake::UncheckedNewView.variant_info(),
             Mistake::NoNullRequests.variant_info(),
-            AddedMistake::RepeatedSigner.variant_info(),
-            AddedMistake::StaleViewChange.variant_info(),
-            AddedMistake::VotesTwice.variant_info(),
+            Mistake::RepeatedSigner.variant_info(),
+            Mistake::StaleViewChange.variant_info(),
+            Mistake::VotesTwice.variant_info(),
         ],
         scenarios: &[
             "byzantine/pbft.toml",
@@ -117,8 +111,8 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
             Mistake::VoteAmnesia.variant_info(),
             Mistake::IgnoresLock.variant_info(),
             Mistake::UncheckedCertificate.variant_info(),
-            AddedMistake::LaggingLock.variant_info(),
-            AddedMistake::UncheckedParent.variant_info(),
+            Mistake::LaggingLock.variant_info(),
+            Mistake::UncheckedParent.variant_info(),
         ],
         scenarios: &["byzantine/hotstuff.toml", "byzantine/hotstuff-swarm.toml"],
     },
@@ -134,7 +128,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 3] = [
             Mistake::UncheckedCertificate.variant_info(),
             Mistake::DecidesOnOneChain.variant_info(),
             Mistake::RotateEveryView.variant_info(),
-            AddedMistake::UncheckedParent.variant_info(),
+            Mistake::UncheckedParent.variant_info(),
         ],
         scenarios: &["byzantine/chained-hotstuff.toml", "byzantine/chained-swarm.toml"],
     },
@@ -161,8 +155,6 @@ impl<A: BftReplica, const INDEX: usize> Declaration for BftProtocol<A, INDEX> {
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OPTIONS: &'static [Field] = PROTOCOL_TABLE[INDEX].options;
-    const ADDED_OPTIONS: &'static [Field] =
-        if INDEX == Algorithm::Pbft as usize { &[options::PIPELINE, RECLAIM_SPACE] } else { &[] };
     const VARIANTS: &'static [PlantedVariant] = PROTOCOL_TABLE[INDEX].variants;
     const SCENARIOS: &'static [&'static str] = PROTOCOL_TABLE[INDEX].scenarios;
 

@@ -3,7 +3,7 @@
 use super::monitor::{ACCOUNTABILITY, AGREEMENT, TERMINATION, VALIDITY};
 use quorate::judge::LINEARIZABLE;
 use quorate::machine::Object;
-use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
+use quorate::options::{Field, OptionError, Options as _, Values, Variants};
 use quorate::prelude::*;
 use quorate::reclaim_space::RECLAIM_SPACE;
 use quorate::registry::{Job, Variant as PlantedVariant};
@@ -38,6 +38,12 @@ pub struct Options {
     /// A replica takes a checkpoint each time it has executed this many sequence numbers.
     #[option(name = "checkpoint-every", default = 32, range = 1..=100_000)]
     pub checkpoint_interval: u32,
+    /// Maximum number of batches that the primary has proposed but not yet executed. Requests that arrive meanwhile share a
+    /// batch. 0 means that only the water marks limit them, to twice checkpoint-every beyond the stable checkpoint.
+    #[option(name = "pipeline", default = 0, range = 0..=10_000)]
+    pub pipeline_max: u32,
+    #[option(field = RECLAIM_SPACE)]
+    pub reclaim_space: bool,
     #[option(computed)]
     pub algorithm: Algorithm,
     #[option(computed)]
@@ -45,15 +51,6 @@ pub struct Options {
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
-
-pub(crate) const PIPELINE: Field = Field::integer(
-    "pipeline",
-    0,
-    10_000,
-    0,
-    "Maximum number of batches that the primary has proposed but not yet executed. Requests that arrive meanwhile share a batch. \
-     0 means that only the water marks limit them, to twice checkpoint-every beyond the stable checkpoint.",
-);
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Algorithm {
@@ -113,18 +110,6 @@ pub enum Mistake {
     #[variant(caught_by = TERMINATION)]
     #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
     RotateEveryView,
-}
-
-impl Mistake {
-    /// This mistake's entry in the protocol registry.
-    pub(super) const fn variant_info(self) -> PlantedVariant {
-        Mistake::VARIANTS[self as usize]
-    }
-}
-
-/// Further planted mistakes. [`Mistake`] is released and cannot get variants, so these reach the replicas as added options.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-pub(crate) enum AddedMistake {
     /// Replicas count the signatures of a certificate instead of its signers, so a byzantine replica can repeat its own.
     #[variant(caught_by = AGREEMENT)]
     #[exempt(worlds = "needs a replica that lies or stays down", search = "needs a liar, a view change or more nodes")]
@@ -147,33 +132,22 @@ pub(crate) enum AddedMistake {
     UncheckedParent,
 }
 
-impl AddedMistake {
+impl Mistake {
+    /// This mistake's entry in the protocol registry.
     pub(super) const fn variant_info(self) -> PlantedVariant {
-        AddedMistake::VARIANTS[self as usize]
-    }
-
-    pub(super) fn is_planted<A: Actor>(self, ctx: &Context<'_, A>) -> bool {
-        ctx.added_option(self.variant_info().name).is_some()
+        Mistake::VARIANTS[self as usize]
     }
 }
 
 impl Options {
-    pub(super) const PBFT_FIELDS: &'static [Field] =
-        &join_fields::<{ Options::FIELDS.len() + 2 }>(&[Options::FIELDS, &[PIPELINE, RECLAIM_SPACE]]);
-
-    /// All options except the last one, `checkpoint-every`, because HotStuff has no checkpoints.
-    pub(super) const HOTSTUFF_FIELDS: &'static [Field] = Options::FIELDS.split_at(Options::FIELDS.len() - 1).0;
+    /// All options except the last three, because HotStuff has neither checkpoints nor a limit on its pipeline.
+    pub(super) const HOTSTUFF_FIELDS: &'static [Field] = Options::FIELDS.split_at(Options::FIELDS.len() - 3).0;
 
     /// Reads the options of one protocol. Options that the protocol does not expose get their defaults.
     pub(super) fn for_algorithm(job: &Job<'_>, algorithm: Algorithm) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
         job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
-        let variant = if AddedMistake::from_name(job.variant).is_some() { "right" } else { job.variant };
-        Ok(Options {
-            algorithm,
-            node_count: job.setup.nodes,
-            ..Options::from_job(&Job { options: &values, variant, ..job.clone() })?
-        })
+        Ok(Options { algorithm, node_count: job.setup.nodes, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
     }
 
     pub fn has_mistake(&self, mistake: Mistake) -> bool {

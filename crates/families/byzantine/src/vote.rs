@@ -2,7 +2,7 @@
 
 use super::BftActor;
 use super::monitor::Fact;
-use super::options::{AddedMistake, Mistake};
+use super::options::Mistake;
 use quorate::machine::Request;
 use quorate::prelude::*;
 use quorate_engine::SharedContent;
@@ -88,7 +88,7 @@ pub fn verify_vote<A: BftActor>(ctx: &mut Context<'_, A>, vote: &Signed<Vote>) -
 /// Whether all `votes` are valid votes for `expected`, from at least `quorum_size` distinct replicas.
 pub fn verify_votes<A: BftActor>(ctx: &mut Context<'_, A>, votes: &[Signed<Vote>], expected: Vote, quorum_size: u32) -> bool {
     let signers: ChunkSet<NodeId> = votes.iter().map(Signed::signer).collect();
-    let signer_count = if AddedMistake::RepeatedSigner.is_planted(ctx) { votes.len() } else { signers.len() };
+    let signer_count = if ctx.options().has_mistake(Mistake::RepeatedSigner) { votes.len() } else { signers.len() };
     signer_count >= quorum_size as usize && votes.iter().all(|vote| **vote == expected && verify_vote(ctx, vote))
 }
 

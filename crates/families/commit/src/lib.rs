@@ -44,6 +44,7 @@ use costs::CostRules;
 pub use family::FAMILY;
 use monitor::AGREEMENT;
 pub use monitor::{CommitMonitor, Fact};
+use no_votes::NoVotes;
 pub use options::{CommonOptions, RetryOptions};
 pub use resource::ResourceManager;
 pub use store::{LockOutcome, LockPolicy, Store, WaitPolicy};
@@ -83,11 +84,9 @@ pub trait CommitProtocol: CommitActor + Actor<Options: Options> {
     }
 }
 
-/// What the declaration of a built-in protocol needs beyond the public trait.
+/// What the declaration needs beyond [`CommitProtocol`].
 trait BuiltIn: CommitProtocol + CostRules {
-    /// As in [`Declaration`].
-    const OPTIONS: &'static [Field];
-    const ADDED_OPTIONS: &'static [Field];
+    fn no_votes(options: &Self::Options) -> &NoVotes;
 
     /// The role and the nodes that decide transactions, if some nodes store no keys.
     fn deciders(options: &Self::Options) -> (&'static str, NodeSet) {
@@ -118,20 +117,17 @@ impl<A: BuiltIn> Declaration for CommitDeclaration<A> {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const MARKS: &'static [&'static str] = A::MARKS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
-    const OPTIONS: &'static [Field] = A::OPTIONS;
-    const ADDED_OPTIONS: &'static [Field] = A::ADDED_OPTIONS;
 
     fn options(job: &Job<'_>) -> Result<A::Options, OptionError> {
         let options = A::Options::from_job(job)?;
-        no_votes::validate(job, A::common(&options))?;
+        A::no_votes(&options).validate(job, A::common(&options))?;
         Ok(options)
     }
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<A::Options>();
         quorate_harness::options::reach::declare_narrower_updates(rules, options::narrower_updates);
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
-        quorate_harness::options::schemas::mark_added(rules, no_votes::VOTE_NO.name);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.tunes("prepare-timeout", Tuning::Timeout);
         rules.tunes("lock-timeout", Tuning::Timeout);
         rules.tunes("commit-timeout", Tuning::ResendInterval);

@@ -1,18 +1,18 @@
 //! The election timeouts of Raft and Multi-Paxos, with the options `candidate-backoff`, `keep-backoff` and `postpone-once`.
 
 use quorate::candidate_backoff::CandidateBackoff;
-use quorate::options::{Default as DefaultValue, Field, FieldKind};
 use quorate_engine::collections::ChunkSet;
-use quorate_engine::time::SECOND;
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
-pub(crate) const KEEP_BACKOFF: Field = Field {
-    name: "keep-backoff",
-    kind: FieldKind::Duration(0, 3_600 * SECOND),
-    default: DefaultValue::Duration(0),
-    doc: "How long a server keeps its doubled election timeouts after it has found a leader. That protects a new leader on slow \
-          or lossy links, but the server notices a failure later during this time.",
-};
+/// The options that decide how long an election timer may run.
+#[derive(Clone, Copy)]
+pub(crate) struct ElectionTimeouts {
+    /// The longest timeout without backoff.
+    pub(crate) max: Nanos,
+    pub(crate) has_backoff: bool,
+    /// The value of `keep-backoff`.
+    pub(crate) keeping_time: Nanos,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct ElectionTimer {
@@ -28,16 +28,13 @@ pub(crate) struct ElectionTimer {
 }
 
 impl ElectionTimer {
-    pub(crate) fn of<A: Actor>(ctx: &Context<'_, A>) -> ElectionTimer {
-        ElectionTimer { backoff: CandidateBackoff::of(ctx), ..ElectionTimer::default() }
+    pub(crate) fn new(timeouts: ElectionTimeouts) -> ElectionTimer {
+        let ElectionTimeouts { has_backoff, keeping_time, .. } = timeouts;
+        ElectionTimer { backoff: CandidateBackoff::new(has_backoff), keeping_time, ..ElectionTimer::default() }
     }
 
     pub(crate) fn with_postpone_once(self, is_on: bool) -> ElectionTimer {
         ElectionTimer { postponed_by: is_on.then(ChunkSet::new), ..self }
-    }
-
-    pub(crate) fn keeping_backoff(self, keeping_time: Nanos) -> ElectionTimer {
-        ElectionTimer { keeping_time, ..self }
     }
 
     pub(crate) fn has_backoff(&self) -> bool {

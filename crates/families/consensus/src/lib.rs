@@ -22,7 +22,6 @@
 // The derive macros generate paths that start with `quorate::`.
 extern crate quorate_harness as quorate;
 
-#[doc(hidden)]
 pub mod assumptions;
 mod ballot;
 mod costs;

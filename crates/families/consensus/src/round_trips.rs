@@ -1,6 +1,6 @@
 //! The option `adaptive-resend` of Raft and Multi-Paxos: a leader repeats entries only when their acknowledgement is overdue.
 
-use quorate::retransmission::{ADAPTIVE_RESEND, Resends};
+use quorate::retransmission::Resends;
 use quorate_engine::{Actor, Context, Nanos, NodeId};
 
 /// Stands for a request for votes or promises. Like an append, it takes a round trip and a forced write, so a new leader already
@@ -16,7 +16,7 @@ pub(crate) struct RoundTrips {
 
 impl RoundTrips {
     pub(crate) fn of<A: Actor>(ctx: &Context<'_, A>, heartbeat_interval: Nanos) -> RoundTrips {
-        RoundTrips { resends: (ADAPTIVE_RESEND.added_value(ctx) != 0).then(Resends::default), heartbeat_interval }
+        RoundTrips { resends: A::adapts_resends(ctx.options()).then(Resends::default), heartbeat_interval }
     }
 
     pub(crate) fn start_campaign<A: Actor>(&mut self, ctx: &mut Context<'_, A>) {

@@ -11,11 +11,11 @@ use quorate::retransmission::reordering::TOLERATE_REORDERING;
 pub(crate) const NETWORK: &[Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING, CANDIDATE_BACKOFF];
 pub(crate) const NETWORK_AND_DISKS: &[Field] = &join_fields::<4>(&[NETWORK, &[RECLAIM_SPACE]]);
 
-pub(crate) fn declare_rules(added: &[Field], rules: &mut OptionRules) {
-    enable_in_schema_2(rules, &ADAPTIVE_RESEND);
-    enable_in_schema_2(rules, &TOLERATE_REORDERING);
+pub(crate) fn declare_rules(fields: &[Field], rules: &mut OptionRules) {
+    enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+    enable_in_schema_2(rules, TOLERATE_REORDERING.name);
     declare_candidate_backoff(rules);
-    if added.iter().any(|field| field.name == RECLAIM_SPACE.name) {
+    if fields.iter().any(|field| field.name == RECLAIM_SPACE.name) {
         declare_reclaim_space(rules);
     }
     rules.tunes("heartbeat", Tuning::ResendInterval);

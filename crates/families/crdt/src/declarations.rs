@@ -6,10 +6,9 @@ use super::judge::{DURABILITY_CHECK, NEVER_OVERDRAWN_CHECK, NO_LOST_UPDATE_CHECK
 use super::mistakes::Mistake;
 use super::monitor::STRONGLY_CONVERGES;
 use super::replica::Replica;
-use super::replica::costs::Waste;
 use super::replica::invariants::CAUSAL_HISTORY;
 use super::replica::message::Request;
-use super::replica::options::{ADDED_OPTIONS, Options, REPAIR, declare_added_options, declare_repair};
+use super::replica::options::{Options, REPAIR, Refinements, declare_refinements, declare_repair};
 use super::types::laws::RequestKind::{self, Add, Clear, Edit, Move, Remove, TransferRights, Write};
 use super::types::numbers::{BoundedCounter, EventLog, ReadModifyWrite, ResettableCounter};
 use super::types::registers::{LwwRegisters, MvRegisters};
@@ -59,8 +58,6 @@ pub(super) trait CrdtDeclaration: 'static {
     /// The kinds of request from which the tests of the CRDT laws (commutativity, idempotence, ...) generate histories.
     const LAW_TEST_REQUESTS: &'static [RequestKind] = &[Add, Remove];
     const MISTAKES: &'static [Mistake] = &[Mistake::DeltaGap, Mistake::ActorIdReuse];
-    /// The mistakes that only waste. They are the same for all types, so only one type lists them.
-    const WASTES: &'static [Variant] = &[];
     /// Type-specific options, checks and metrics, which are appended to the common ones.
     const OPTIONS: &'static [Field] = &[];
     const CHECKS: &'static [CheckInfo] = &[];
@@ -292,9 +289,17 @@ impl CrdtDeclaration for AddWinsSet {
     ];
     const MAY_OMIT_REPAIR: bool = true;
     const KIND: CrdtKind = CrdtKind::AddWinsSet;
-    const MISTAKES: &'static [Mistake] =
-        &[Mistake::MissingTombstone, Mistake::EarlyTombstoneRemoval, Mistake::DeltaGap, Mistake::ActorIdReuse];
-    const WASTES: &'static [Variant] = Waste::VARIANTS;
+    const MISTAKES: &'static [Mistake] = &[
+        Mistake::MissingTombstone,
+        Mistake::EarlyTombstoneRemoval,
+        Mistake::DeltaGap,
+        Mistake::ActorIdReuse,
+        // These only waste. They are the same for all types, so only this one lists them.
+        Mistake::StateForDelta,
+        Mistake::IgnoresAcks,
+        Mistake::EqualSubtrees,
+        Mistake::ForcesMerges,
+    ];
     const OPTIONS: &'static [Field] = &[FORM_OPTION];
 }
 
@@ -365,7 +370,8 @@ const FORM_OPTION: Field = CrdtConfig::FIELDS[4];
 const ORDER_OPTION: Field = CrdtConfig::FIELDS[5];
 
 /// The replication options that all types share: the fields of [`Options`] that precede the fields of [`CrdtConfig`].
-const COMMON_OPTIONS: &[Field] = Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len()).0;
+const COMMON_OPTIONS: &[Field] =
+    Options::FIELDS.split_at(Options::FIELDS.len() - CrdtConfig::FIELDS.len() - Refinements::FIELDS.len() - [REPAIR].len()).0;
 const COMMON_CHECKS: &[CheckInfo] = &[
     CheckInfo::new(STRONGLY_CONVERGES, "at every step, replicas that have applied the same operations are in the same state"),
     SPECIFICATION_CHECK,
@@ -378,7 +384,8 @@ pub(super) struct Replicated<T>(T);
 impl<T: CrdtDeclaration> Replicated<T> {
     const FIELDS: &'static [Field] =
         concat_padded(COMMON_OPTIONS, T::OPTIONS).split_at(COMMON_OPTIONS.len() + T::OPTIONS.len()).0;
-    const MISTAKES: &'static [Variant] = variants_padded(T::MISTAKES).split_at(T::MISTAKES.len()).0;
+    const LAST_FIELDS: &'static [Field] =
+        concat_padded(Refinements::FIELDS, &[REPAIR]).split_at(Refinements::FIELDS.len() + T::MAY_OMIT_REPAIR as usize).0;
 }
 
 impl<T: CrdtDeclaration> Declaration for Replicated<T> {
@@ -401,10 +408,8 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
         concat_padded(report::COMMON_METRICS, T::METRICS).split_at(report::COMMON_METRICS.len() + T::METRICS.len()).0;
     const SCENARIOS: &'static [&'static str] = T::SCENARIOS;
     const OPTIONS: &'static [Field] =
-        concat_padded(Self::FIELDS, Self::ADDED_OPTIONS).split_at(Self::FIELDS.len() + Self::ADDED_OPTIONS.len()).0;
-    const ADDED_OPTIONS: &'static [Field] =
-        concat_padded(ADDED_OPTIONS, &[REPAIR]).split_at(ADDED_OPTIONS.len() + T::MAY_OMIT_REPAIR as usize).0;
-    const VARIANTS: &'static [Variant] = concat_padded(Self::MISTAKES, T::WASTES).split_at(T::MISTAKES.len() + T::WASTES.len()).0;
+        concat_padded(Self::FIELDS, Self::LAST_FIELDS).split_at(Self::FIELDS.len() + Self::LAST_FIELDS.len()).0;
+    const VARIANTS: &'static [Variant] = variants_padded(T::MISTAKES).split_at(T::MISTAKES.len()).0;
     const LAWS: Option<fn(&str) -> Laws> = Some(test_laws::<T>);
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
@@ -415,7 +420,7 @@ impl<T: CrdtDeclaration> Declaration for Replicated<T> {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         Options::restrict_rounds(rules);
-        declare_added_options(rules, T::KIND);
+        declare_refinements(rules, T::KIND);
         rules.promise(&[CONVERGES.name, DURABILITY_CHECK.name], Rounds::suffice_to_converge());
         if T::MAY_OMIT_REPAIR {
             let with_rounds = declare_repair(rules);

@@ -1,14 +1,15 @@
-//! Planted mistakes: deliberate bugs that scenarios can switch on to show that the checks catch them. The first three are in the
-//! replication protocol; each of the others is specific to one data type. `caught_by` names the check that must fail.
+//! Planted mistakes: deliberate bugs that scenarios can switch on to show that the checks catch them. The first three and the
+//! last four are in the replication protocol; each of the others is specific to one data type. `caught_by`
+//! names the check that must fail.
 
 use super::data::CrdtKind;
 use super::judge::{DURABILITY_CHECK, NO_LOST_UPDATE_CHECK, SPECIFICATION_CHECK};
 use super::monitor::STRONGLY_CONVERGES;
 use super::types::{Clock, CrdtConfig, SetForm};
+use quorate::costs::Cost;
 use quorate_derive::Variant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::replica::costs::Waste)]
 pub enum Mistake {
     /// A replica merges a delta even though an earlier delta is missing.
     #[variant(caught_by = STRONGLY_CONVERGES)]
@@ -74,6 +75,25 @@ pub enum Mistake {
     #[variant("tree-move-cycle", caught_by = STRONGLY_CONVERGES)]
     #[exempt(search = "shows only at the end of a run")]
     UncheckedMove,
+    /// A replica sends its whole state where a delta would do.
+    #[variant(caught_by = Cost::Bytes.name())]
+    StateForDelta,
+    /// A replica keeps sending to a peer that has acknowledged all deltas.
+    #[variant(caught_by = Cost::Messages.name())]
+    IgnoresAcks,
+    /// A comparison of Merkle trees also descends into equal subtrees.
+    #[variant(caught_by = Cost::Bytes.name())]
+    EqualSubtrees,
+    /// A replica forces each merged state to disk, although a peer could send it again.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForcesMerges,
+}
+
+impl Mistake {
+    /// Whether the mistake only wastes messages or forced writes.
+    pub(super) fn is_waste(self) -> bool {
+        matches!(self, Mistake::StateForDelta | Mistake::IgnoresAcks | Mistake::EqualSubtrees | Mistake::ForcesMerges)
+    }
 }
 
 impl CrdtConfig {

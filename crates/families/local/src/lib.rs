@@ -8,15 +8,16 @@ mod family;
 
 pub use family::FAMILY;
 use quorate::fingerprint::{Fingerprint, run_with_fingerprints};
-use quorate::group_commit::{GROUP_COMMIT, declare_group_commit, uses_group_commit};
+use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::journal::Journal;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::objects::register::{Register, Request, Response};
-use quorate::options::{Field, OptionError, OptionRules};
+use quorate::options::Options as _;
+use quorate::options::{OptionError, OptionRules};
 use quorate::registry::{CheckInfo, Job, Protocol, Report};
 use quorate::run::{DIGESTS_MATCH_STATES, RunView, run_erased, unknown_variant};
 use quorate_check::{Verdict, register};
-use quorate_derive::Wire;
+use quorate_derive::{Options, Wire};
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::trace::list_entries_briefly;
@@ -31,6 +32,12 @@ pub const PROTOCOL: Protocol = Protocol {
 
 const NO_MESSAGES_CHECK: &str = "no-messages";
 const REGISTER_CHECK: &str = "register";
+
+#[derive(Clone, Debug, Options)]
+pub struct Options {
+    #[option(field = GROUP_COMMIT)]
+    pub group_commit: bool,
+}
 
 struct LocalProtocol;
 
@@ -49,14 +56,12 @@ impl Declaration for LocalProtocol {
         CheckInfo::new(REGISTER_CHECK, "each replica ends with the last value that its own clients wrote"),
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Requests, &["no-messages"]), (Cases::Writes, &["register"])];
-    const OPTIONS: &'static [Field] = Self::ADDED_OPTIONS;
-    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] =
         &["local/baseline.toml", "world/overload.toml", "world/retries.toml", "course/silent.toml"];
 
     /// The protocol has no deliberately buggy variants, so only the correct variant, `right`, is valid.
-    fn options(job: &Job<'_>) -> Result<(), OptionError> {
-        if job.variant == "right" { Ok(()) } else { Err(unknown_variant(job.variant)) }
+    fn options(job: &Job<'_>) -> Result<Options, OptionError> {
+        if job.variant == "right" { Options::from_job(job) } else { Err(unknown_variant(job.variant)) }
     }
 
     fn declare_rules(rules: &mut OptionRules) {
@@ -85,7 +90,7 @@ impl Declaration for LocalProtocol {
         });
     }
 
-    fn counts_values(_: &()) -> bool {
+    fn counts_values(_: &Options) -> bool {
         true
     }
 }
@@ -124,7 +129,7 @@ impl Replica {
 }
 
 impl Actor for Replica {
-    type Options = ();
+    type Options = Options;
     type Message = NoMessage;
     type Timer = NoTimer;
     type Record = Write;
@@ -139,7 +144,7 @@ impl Actor for Replica {
         StateSummary::without_role([("applied", u64::from(self.applied_count))])
     }
 
-    fn new(_: NodeId, _: u32, (): &()) -> Replica {
+    fn new(_: NodeId, _: u32, _: &Options) -> Replica {
         Replica {
             values: ChunkMap::new(),
             fingerprint: Fingerprint::default(),
@@ -173,7 +178,7 @@ impl Actor for Replica {
             Request::Write(key, value) => {
                 let write = Write { key, value };
                 self.journal.append(ctx, write);
-                self.journal.request_sync(ctx, uses_group_commit(ctx));
+                self.journal.request_sync(ctx, ctx.options().group_commit);
                 self.unsynced_writes.push_back((request_id, write));
             }
         }

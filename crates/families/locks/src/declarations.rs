@@ -5,11 +5,10 @@ use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::options::{FailoverOptions, Guard, Mistake, Options, RaftOptions, RestartPolicy, Service, limit_server_count};
 use super::renewal::{RENEW, RenewingNode};
 use super::{promises, report};
-use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants, join_fields};
+use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants};
 use quorate::prelude::*;
 use quorate::registry::{self, Job};
 use quorate::settings::check_first_leader;
-use quorate_consensus::raft::host_options::LogOptions;
 
 /// The mistake's entry in the protocol registry.
 const fn variant_info(mistake: Mistake) -> registry::Variant {
@@ -19,17 +18,13 @@ const fn variant_info(mistake: Mistake) -> registry::Variant {
 /// Expands to the associated items that are identical in all four `Declaration` impls, given the service's promises.
 macro_rules! common_declaration_items {
     ($declare_promises:path) => {
-        common_declaration_items!($declare_promises, &[RENEW]);
-    };
-    ($declare_promises:path, $added_options:expr) => {
         type Actor = RenewingNode;
         type Object = objects::Counter;
 
         const FAMILY: &'static str = "locks";
         const UPDATES_WAIT_FOR_TIMER: bool = true;
         const METRICS: &'static [MetricInfo] = report::METRICS;
-        const OPTIONS: &'static [Field] = &join_fields::<{ Self::FIELDS.len() + 1 }>(&[Self::FIELDS, &[RENEW]]);
-        const ADDED_OPTIONS: &'static [Field] = $added_options;
+        const OPTIONS: &'static [Field] = Self::FIELDS;
 
         fn declare_rules(rules: &mut OptionRules) {
             rules.include::<Options>();
@@ -49,6 +44,8 @@ pub(super) struct LeaseLock {
     guard: Guard,
     #[option(group)]
     common: Options,
+    #[option(field = RENEW)]
+    renew_interval: Nanos,
 }
 
 const CASES: &[CasesOfChecks] = &[
@@ -89,8 +86,8 @@ impl Declaration for LeaseLock {
     ];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let LeaseLock { guard, common } = Self::from_job(job)?;
-        Ok(Options { guard, ..common })
+        let LeaseLock { guard, common, renew_interval } = Self::from_job(job)?;
+        Ok(Options { guard, renew_interval, ..common })
     }
 }
 
@@ -106,6 +103,8 @@ pub(super) struct ReplicatedLock {
     common: Options,
     #[option(group)]
     failover: FailoverOptions,
+    #[option(field = RENEW)]
+    renew_interval: Nanos,
 }
 
 impl Declaration for ReplicatedLock {
@@ -123,10 +122,10 @@ impl Declaration for ReplicatedLock {
     const SCENARIOS: &'static [&'static str] = &["locks/failover.toml", "locks/replicated-swarm.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let ReplicatedLock { server_count, guard, common, failover } = Self::from_job(job)?;
+        let ReplicatedLock { server_count, guard, common, failover, renew_interval } = Self::from_job(job)?;
         let server_count = limit_server_count(server_count, job);
         check_first_leader(job, server_count, "servers")?;
-        Ok(Options { guard, server_count, service: Service::Replicated(failover), ..common })
+        Ok(Options { guard, server_count, service: Service::Replicated(failover), renew_interval, ..common })
     }
 }
 
@@ -142,6 +141,8 @@ pub(super) struct RaftLock {
     common: Options,
     #[option(group)]
     raft: RaftOptions,
+    #[option(field = RENEW)]
+    renew_interval: Nanos,
 }
 
 fn declare_raft_rules(rules: &mut OptionRules) {
@@ -150,7 +151,7 @@ fn declare_raft_rules(rules: &mut OptionRules) {
 }
 
 impl Declaration for RaftLock {
-    common_declaration_items!(declare_raft_rules, &join_fields::<5>(&[&[RENEW], LogOptions::ALL.added]));
+    common_declaration_items!(declare_raft_rules);
 
     const NAME: &'static str = "raft-lock";
     const SUMMARY: &'static str = "a Raft cluster commits each lease, so fencing tokens keep increasing across leader changes";
@@ -164,8 +165,14 @@ impl Declaration for RaftLock {
         &["locks/raft-failover.toml", "locks/server-crashes.toml", "locks/raft-swarm.toml", "course/deputy.toml"];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let RaftLock { server_count, guard, common, raft } = Self::from_job(job)?;
-        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Raft(raft), ..common })
+        let RaftLock { server_count, guard, common, raft, renew_interval } = Self::from_job(job)?;
+        Ok(Options {
+            guard,
+            server_count: limit_server_count(server_count, job),
+            service: Service::Raft(raft),
+            renew_interval,
+            ..common
+        })
     }
 }
 
@@ -182,6 +189,8 @@ pub(super) struct Redlock {
     /// When a restarted server resumes granting locks. A crash erases the server's locks.
     #[option(default = RestartPolicy::Delayed)]
     restart: RestartPolicy,
+    #[option(field = RENEW)]
+    renew_interval: Nanos,
 }
 
 impl Declaration for Redlock {
@@ -208,7 +217,13 @@ impl Declaration for Redlock {
     ];
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
-        let Redlock { server_count, guard, common, restart } = Self::from_job(job)?;
-        Ok(Options { guard, server_count: limit_server_count(server_count, job), service: Service::Redlock(restart), ..common })
+        let Redlock { server_count, guard, common, restart, renew_interval } = Self::from_job(job)?;
+        Ok(Options {
+            guard,
+            server_count: limit_server_count(server_count, job),
+            service: Service::Redlock(restart),
+            renew_interval,
+            ..common
+        })
     }
 }

@@ -7,7 +7,6 @@ use super::fact::Fact;
 use super::message::{Lease, LeaseId, Message, Timer};
 use super::node::{Ctx, resource_node};
 use super::options::{Mistake, Options, Service};
-use super::renewal::RENEW;
 use quorate::machine::Response;
 use quorate::prelude::*;
 use quorate_engine::waits::{Delay, begin_wait, end_wait};
@@ -163,7 +162,7 @@ impl Holder {
         // Checking the lease again just before the write would not make the write safe: a pause can follow any check.
         let elapsed = ctx.monotonic_clock();
         let fits_one_lease = ctx.options().work_duration < ctx.options().usable_lease_duration();
-        let needed_time = if fits_one_lease && RENEW.added_value(ctx) == 0 { ctx.options().work_duration } else { 0 };
+        let needed_time = if fits_one_lease && ctx.options().renew_interval == 0 { ctx.options().work_duration } else { 0 };
         if elapsed + needed_time >= *valid_until {
             return self.release_and_retry(ctx);
         }

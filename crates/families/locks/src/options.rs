@@ -7,7 +7,7 @@ use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
-use quorate_consensus::raft::{embedded, options as raft};
+use quorate_consensus::raft::options as raft;
 
 /// The options that all lock services share. Each service's declaration sets the fields marked `computed`.
 #[derive(Clone, Debug, Options)]
@@ -32,6 +32,9 @@ pub struct Options {
     /// The clock that servers use to expire leases. Lock holders always use their elapsed (monotonic) clocks.
     #[option(name = "clock", default = Clock::Elapsed)]
     pub expiry_clock: Clock,
+    /// The time after which a holder renews its lease; 0 means never.
+    #[option(computed)]
+    pub renew_interval: Nanos,
     #[option(computed, default = Guard::Fencing)]
     pub guard: Guard,
     /// The nodes `0..server_count` are the lock servers.
@@ -193,7 +196,7 @@ impl quorate::options::Options for RaftOptions {
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         let members = limit_server_count(job.options.integer("servers") as u32, job);
-        embedded::options_from(job, &[("members", Value::Integer(members.into()))]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[("members", Value::Integer(members.into()))]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

@@ -13,7 +13,7 @@ use super::options::{Options, Service};
 use quorate::machine::{Request, Response};
 use quorate::options::{Default as DefaultValue, Field, FieldKind};
 use quorate::prelude::*;
-use quorate_consensus::raft::snapshots;
+use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::disk::Retention;
 use quorate_engine::time::SECOND;
 use std::fmt;
@@ -79,10 +79,10 @@ impl RenewingNode {
             }
         }
         let held = self.node.holder.held_lease().map(|(lease, _)| lease.id);
-        if held != self.watchdog.as_ref().map(|watchdog| watchdog.lease) && RENEW.added_value(ctx) > 0 {
+        if held != self.watchdog.as_ref().map(|watchdog| watchdog.lease) && ctx.options().renew_interval > 0 {
             self.watchdog = held.map(|lease| Watchdog { lease, confirmed: ChunkMap::new(), is_awaiting_answer: false });
             match held {
-                Some(_) => ctx.set_timer(Timer::Renew, RENEW.added_value(ctx)),
+                Some(_) => ctx.set_timer(Timer::Renew, ctx.options().renew_interval),
                 None => ctx.cancel_timer(Timer::Renew),
             }
         }
@@ -103,7 +103,7 @@ impl RenewingNode {
         } else {
             ctx.send(self.node.holder.target_server, message);
         }
-        ctx.set_timer(Timer::Renew, ctx.options().reply_timeout.min(RENEW.added_value(ctx)));
+        ctx.set_timer(Timer::Renew, ctx.options().reply_timeout.min(ctx.options().renew_interval));
     }
 
     /// Extends the lease as far as enough servers have confirmed it, unless it has run out.
@@ -120,7 +120,7 @@ impl RenewingNode {
             watchdog.is_awaiting_answer = false;
             self.node.holder.extend_lease(from, renewed_until);
             ctx.fact(Fact::Acquired { lease, valid_until: renewed_until });
-            ctx.set_timer(Timer::Renew, (start + RENEW.added_value(ctx)).saturating_sub(now).max(1));
+            ctx.set_timer(Timer::Renew, (start + ctx.options().renew_interval).saturating_sub(now).max(1));
         }
     }
 }
@@ -182,8 +182,11 @@ impl Actor for RenewingNode {
         true
     }
 
-    fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
+    fn retention(options: &Self::Options, record: &Record) -> Retention {
+        match (&options.service, record) {
+            (Service::Raft(raft), Record::Raft(inner)) => EmbeddedRaft::retention(&raft.0, inner),
+            _ => Retention::Forever,
+        }
     }
 }
 

@@ -9,7 +9,6 @@ use quorate::costs::{Audit, Budget, Cost, CostEvent, CostModel, ForcedWrites, Ra
 use quorate::costs::{SharedTimers, no_longer};
 use quorate::label::Label;
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 pub(crate) use quorate_engine::actions::costs::starts_handler;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::{SECOND, format_duration};
@@ -106,7 +105,6 @@ pub(crate) struct PerNode<L> {
     forced_writes: ForcedWrites,
     timers: SharedTimers,
     has_exact_timers: Option<bool>,
-    is_adaptive: Option<bool>,
 }
 
 impl<A: Actor, L: Limits<A>> CostModel<A> for PerNode<L> {
@@ -125,7 +123,7 @@ impl<A: Actor, L: Limits<A>> CostModel<A> for PerNode<L> {
         let has_exact_timers = *self.has_exact_timers.get_or_insert_with(|| {
             step.run.clocks.is_empty() && !step.run.faults.iter().any(|scheduled| matches!(scheduled.fault, Fault::Drift(..)))
         });
-        let is_adaptive = *self.is_adaptive.get_or_insert_with(|| step.run.added_option(ADAPTIVE_RESEND.name) == Some(1));
+        let is_adaptive = A::adapts_resends(step.options);
         let mut judge = Judge { node: step.node, at: step.at, is_adaptive, has_exact_timers, usage, audit };
         match event {
             CostEvent::Request(operation, _) => judge.allow(step.node, "replies", u64::from(operation.0)),

@@ -7,13 +7,9 @@ use quorate::retransmission::ADAPTIVE_RESEND;
 
 /// Declares `adaptive-resend`, which applies whenever the option `interval` does.
 pub(crate) fn declare(rules: &mut OptionRules, interval: &'static str) {
-    enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+    enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
     rules.tunes(interval, Tuning::ResendInterval);
     if let Some(condition) = rules.condition(interval).cloned() {
         rules.require(ADAPTIVE_RESEND.name, condition);
     }
-}
-
-pub(crate) fn is_adaptive<A: Actor>(ctx: &Context<'_, A>) -> bool {
-    ADAPTIVE_RESEND.added_value(ctx) != 0
 }

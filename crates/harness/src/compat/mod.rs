@@ -3,7 +3,6 @@
 pub mod hosted;
 pub mod inquiry;
 mod metric_nature;
-pub mod mistakes;
 pub mod option_types;
 pub mod validation;
 pub mod values;

@@ -92,16 +92,6 @@ pub fn holds_numbers(field: &Field) -> bool {
     matches!((field.kind, field.default), (FieldKind::Flag, Default::Integer(1)))
 }
 
-/// The value of a [`number_table_field`].
-pub fn number_table(options: &crate::options::Values, field: &Field) -> quorate_engine::internal::NumberTable {
-    let Some(OptionValue::Data(serde_json::Value::Object(table))) = options.get(field.name) else { return Vec::new() };
-    let numbers = |value: &serde_json::Value| {
-        let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-        items.iter().filter_map(serde_json::Value::as_f64).collect()
-    };
-    table.iter().map(|(key, value)| (key.clone(), numbers(value))).collect()
-}
-
 fn decode_distribution(text: &str) -> Option<Distribution> {
     let ns = |word: &str| word.parse::<Nanos>().ok();
     Some(match text.split(' ').collect::<Vec<_>>()[..] {

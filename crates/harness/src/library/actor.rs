@@ -277,6 +277,6 @@ impl<L: Library> Declaration for Adapter<L> {
     const SUMMARY: &'static str = "a library behind an adapter";
     const CONVERGES: bool = true;
     const OPTIONS: &'static [Field] = L::OPTIONS;
-    const ADDED_EVENTS: &'static [&'static str] = &["segment", "ack"];
+    const UNTARGETED_EVENTS: &'static [&'static str] = &["segment", "ack"];
     const UNEXPLORABLE: Option<&'static str> = Some(NOT_COPYABLE);
 }

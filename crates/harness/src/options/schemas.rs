@@ -14,8 +14,6 @@ pub enum Schema {
 #[derive(Clone, Default, Debug)]
 pub(super) struct SchemaRules {
     improved: Vec<(&'static str, OptionValue)>,
-    /// An option, or one of its choices.
-    added: Vec<(&'static str, Option<&'static str>)>,
 }
 
 /// Gives an option another default in schema 2.
@@ -27,21 +25,10 @@ pub fn improve_default(rules: &mut OptionRules, option: &'static str, default: O
     rules.schemas.improved.push((option, default));
 }
 
-/// Declares that a released protocol has gained this option, so that the seeds of schema 1 keep their draws.
-pub fn mark_added(rules: &mut OptionRules, option: &'static str) {
-    rules.schemas.added.push((option, None));
-}
-
-/// Declares a flag that a released protocol has gained, and that is on in schema 2.
-pub fn enable_in_schema_2(rules: &mut OptionRules, flag: &Field) {
-    mark_added(rules, flag.name);
-    improve_default(rules, flag.name, OptionValue::Basic(Value::Flag(true)));
+/// Declares a flag that is on in schema 2.
+pub fn enable_in_schema_2(rules: &mut OptionRules, flag: &'static str) {
+    improve_default(rules, flag, OptionValue::Basic(Value::Flag(true)));
     declare_shared_cure(rules, flag);
-}
-
-/// Like [`mark_added`], for a new choice of a released option.
-pub fn mark_added_choice(rules: &mut OptionRules, option: &'static str, choice: &'static str) {
-    rules.schemas.added.push((option, Some(choice)));
 }
 
 impl Schema {
@@ -61,10 +48,5 @@ impl Schema {
 
     pub fn option_default(self, rules: &OptionRules, field: &Field) -> OptionValue {
         self.improved_default(rules, field.name).cloned().unwrap_or_else(|| field.default_value())
-    }
-
-    /// Whether the option, or this choice of it, is newer than the schema. `draw` then omits it by default.
-    pub fn predates(self, rules: &OptionRules, option: &str, choice: Option<&str>) -> bool {
-        self == Schema::One && rules.schemas.added.contains(&(option, choice))
     }
 }

@@ -1,6 +1,6 @@
 //! The options that a report names when they make a run slow or costly.
 
-use super::{Field, OptionRules};
+use super::OptionRules;
 use crate::retransmission::ADAPTIVE_RESEND;
 use crate::retransmission::reordering::TOLERATE_REORDERING;
 
@@ -40,9 +40,9 @@ impl OptionRules {
 }
 
 /// Does nothing for a flag of the protocol's own.
-pub(super) fn declare_shared_cure(rules: &mut OptionRules, flag: &Field) {
+pub(super) fn declare_shared_cure(rules: &mut OptionRules, flag: &str) {
     let cures = [(ADAPTIVE_RESEND.name, Tuning::AdaptiveResend), (TOLERATE_REORDERING.name, Tuning::Patience)];
-    if let Some((name, cure)) = cures.into_iter().find(|(name, _)| *name == flag.name) {
+    if let Some((name, cure)) = cures.into_iter().find(|(name, _)| *name == flag) {
         rules.tunes(name, cure);
     }
 }

@@ -14,8 +14,8 @@ pub const TOLERATE_REORDERING: Field = Field::flag(
      observed reordering, and shrinks with each loss.",
 );
 
-/// A receiver's patience with the gaps in one stream of numbered messages. Without [`TOLERATE_REORDERING`], this keeps no state,
-/// reads no clock and has no patience.
+/// A receiver's patience with the gaps in one stream of numbered messages. It keeps no state and reads no clock until the first
+/// call of [`ReorderWindow::patience`].
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct ReorderWindow {
     /// `None` until the first gap.
@@ -45,9 +45,6 @@ impl ReorderWindow {
         highest_known: u64,
         least: Nanos,
     ) -> Nanos {
-        if TOLERATE_REORDERING.added_value(ctx) == 0 {
-            return 0;
-        }
         let now = ctx.monotonic_clock();
         let patience = self.patience_at(now, first_missing, highest_known, least);
         if judges_waits(ctx) {

@@ -51,7 +51,7 @@ struct Peer<K> {
     limit: Option<Box<ResendLimit<K>>>,
 }
 
-/// Measures only if the run sets [`ADAPTIVE_RESEND`]. Otherwise it keeps no state, reads no clock and allows every repeat.
+/// Measures only if [`Actor::adapts_resends`]. Otherwise it keeps no state, reads no clock and allows every repeat.
 impl<K> Default for Resends<K> {
     fn default() -> Resends<K> {
         Resends { peers: None }
@@ -92,7 +92,7 @@ impl<K: Ord + Copy> Resends<K> {
     }
 
     fn is_enabled<A: Actor>(&self, ctx: &Context<'_, A>) -> bool {
-        self.peers.is_some() || ADAPTIVE_RESEND.added_value(ctx) != 0
+        self.peers.is_some() || A::adapts_resends(ctx.options())
     }
 
     fn peer_if_enabled<A: Actor>(&mut self, ctx: &Context<'_, A>, peer: NodeId) -> Option<&mut Peer<K>> {

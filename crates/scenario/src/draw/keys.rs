@@ -5,10 +5,12 @@ use super::values::{self, Dice};
 use crate::document;
 use crate::plan::Plan;
 use crate::resolved::{keys_json, option_json, topology_json};
+use crate::stored::schema_1;
 use crate::text::latency::random_duration_json;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population};
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{self, Field, OptionType, OptionValue};
 use serde_json::{Map, Value, json};
 
@@ -65,7 +67,8 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
         if !matches!(field.option_type(), OptionType::Text | OptionType::Words | OptionType::Data) {
             // Named tables repeat their options many times.
             let rarity = if field.table_key().is_some() { 4 } else { 1 };
-            let is_offered = rules.is_drawn(field.name) && !plan.additions().schema.predates(rules, field.name, None);
+            let is_known = plan.additions().schema != Schema::One || schema_1::draws_option(plan.protocol.family, field.name);
+            let is_offered = rules.is_drawn(field.name) && is_known;
             keys.push(DrawableKey { rarity, ..key(plan.option_key(path), Kind::Option(path, field), is_offered) });
         }
     }
@@ -190,7 +193,9 @@ fn draw_option(dice: &mut Dice, field: &Field, value: &OptionValue, plan: &Plan)
     OptionValue::Basic(match (option_type, value) {
         (OptionType::Flag, OptionValue::Basic(Flag(is_set))) => Flag(!is_set),
         (OptionType::Choice(choices), _) => {
-            let is_offered = |name: &&str| !plan.additions().schema.predates(plan.entry().rules(), field.name, Some(name));
+            let is_offered = |name: &&str| {
+                plan.additions().schema != Schema::One || schema_1::draws_choice(plan.protocol.family, field.name, name)
+            };
             let names: Vec<&str> = choices.iter().map(|choice| choice.name).filter(is_offered).collect();
             Choice(dice.pick::<&str>(&names))
         }

@@ -3,7 +3,7 @@
 use super::message::{Block, BlockContent, Message, Proposal, Qc, Record, vote_for_block};
 use super::replica::{Ctx, Replica};
 use crate::monitor::Fact;
-use crate::options::{AddedMistake, Mistake};
+use crate::options::Mistake;
 use crate::vote::{Digest, Phase, Vote, verify_vote};
 use quorate::prelude::{NodeId, Signed};
 
@@ -35,7 +35,7 @@ impl Replica {
     pub(super) fn handle_proposal(&mut self, ctx: &mut Ctx<'_>, from: NodeId, proposal: Proposal) {
         let Proposal { vote, block, justify } = &proposal;
         let is_well_formed = **vote == vote_for_block(Phase::Proposal, block)
-            && (block.parent == justify.block() || AddedMistake::UncheckedParent.is_planted(ctx))
+            && (block.parent == justify.block() || ctx.options().has_mistake(Mistake::UncheckedParent))
             && block.view > justify.view()
             && vote.signer() == self.leader_of(block.view);
         let is_new = !self.block_tree.contains(vote.digest) && self.buffered_proposals.get(&block.view) != Some(&proposal);
@@ -164,7 +164,7 @@ impl Replica {
             let decides_at_once = ctx.options().has_mistake(Mistake::DecidesOnOneChain);
             (parent.map(|block| block.view), if decides_at_once { Some(qc.block()) } else { three_chain_start })
         } else {
-            let locked_view = match AddedMistake::LaggingLock.is_planted(ctx) {
+            let locked_view = match ctx.options().has_mistake(Mistake::LaggingLock) {
                 true => self.block_tree.branch(qc.block()).nth(1).map(|(_, parent)| parent.view),
                 false => Some(qc.view()),
             };

@@ -3,7 +3,7 @@
 use super::message::{Committed, Message, PrePrepare, Prepared, Record};
 use super::replica::{Ctx, Replica};
 use crate::monitor::Fact;
-use crate::options::{AddedMistake, Mistake, PIPELINE};
+use crate::options::Mistake;
 use crate::vote::{Batch, Digest, Phase, Vote, verify_vote};
 use quorate::prelude::{NodeId, Signed};
 
@@ -35,9 +35,9 @@ impl Replica {
             let last_assigned = self.unexecuted_pre_prepares().next_back().map_or(self.last_executed, |last| last.vote.sequence);
             let sequence = last_assigned.max(self.new_view_max_sequence) + 1;
             let sequence_max = self.stable_sequence() + WINDOW_CHECKPOINT_INTERVALS / 2 * ctx.options().checkpoint_interval;
-            let pipeline_max = PIPELINE.added_value(ctx) as u32;
+            let pipeline_max = ctx.options().pipeline_max;
             let is_full = pipeline_max > 0 && sequence - self.last_executed > pipeline_max;
-            ctx.report_backlog(PIPELINE.name, self.view, if is_full { self.unproposed_count() } else { 0 });
+            ctx.report_backlog("pipeline", self.view, if is_full { self.unproposed_count() } else { 0 });
             if sequence > sequence_max || is_full {
                 return;
             }
@@ -74,7 +74,7 @@ impl Replica {
             return;
         }
         let is_first_in_view =
-            accepted.is_none_or(|accepted| accepted.vote.view < view) || AddedMistake::VotesTwice.is_planted(ctx);
+            accepted.is_none_or(|accepted| accepted.vote.view < view) || ctx.options().has_mistake(Mistake::VotesTwice);
         if is_first_in_view && self.service.verify_and_enqueue(ctx, &pre_prepare.batch) {
             self.log_and_apply(ctx, Record::Accepted(pre_prepare));
             self.send_prepare(ctx, sequence);

@@ -9,7 +9,6 @@ use crate::shared_actor_methods;
 use crate::vote::{Digest, VoteTable};
 use quorate::machine::{Machine, Request, Response};
 use quorate::prelude::{Actor, ChunkMap, Context, NodeId, OpId, Signed};
-use quorate::reclaim_space::RECLAIM_SPACE;
 use quorate_engine::ActionCheck;
 use quorate_engine::disk::Retention;
 use quorate_engine::disk::reclaim::without_freed;
@@ -192,8 +191,7 @@ impl Actor for Replica {
         let has_amnesia = ctx.options().has_mistake(Mistake::VoteAmnesia);
         let is_forgotten = |record: &Record| has_amnesia && matches!(record, Record::Accepted(_) | Record::Prepared(_));
         // A record that a checkpoint has freed must not bring its requests back.
-        let reclaims_space = ctx.added_option(RECLAIM_SPACE.name) == Some(1);
-        let kept = reclaims_space.then(|| without_freed(records, |record| Replica::retention(ctx.options(), record))).flatten();
+        let kept = without_freed(records, |record| Replica::retention(ctx.options(), record));
         let records = kept.as_deref().unwrap_or(records);
         records.iter().filter(|record| !is_forgotten(record)).for_each(|record| self.apply_record(record.clone()));
 
@@ -237,8 +235,9 @@ impl Actor for Replica {
         StateSummary::new(role, values).highlighted_if(self.is_primary())
     }
 
-    fn retention(_: &Options, record: &Record) -> Retention {
+    fn retention(options: &Options, record: &Record) -> Retention {
         match record {
+            _ if !options.reclaim_space => Retention::Forever,
             Record::Accepted(pre_prepare) => Retention::UntilSnapshot(pre_prepare.vote.sequence.into()),
             Record::Prepared(prepared) => Retention::UntilSnapshot(prepared.pre_prepare.vote.sequence.into()),
             Record::Committed(committed) => Retention::UntilSnapshot(committed.sequence.into()),

@@ -6,7 +6,7 @@ use super::message::{Message, NewView, PrePrepare, Prepared, Record, ViewChange}
 use super::normal_case::sign_pre_prepare;
 use super::replica::{Ctx, Replica, TimerPurpose};
 use crate::monitor::Fact;
-use crate::options::{AddedMistake, Mistake, Options};
+use crate::options::{Mistake, Options};
 use crate::service::Timer;
 use crate::vote::{Batch, Phase, Vote, empty_batch, highest_view_reached_by, verify_votes};
 use quorate::prelude::{ChunkSet, NodeId, Signed};
@@ -116,7 +116,7 @@ impl Replica {
         let NewView { view, view_changes, pre_prepares } = &*new_view;
         let senders: ChunkSet<NodeId> = view_changes.iter().map(Signed::signer).collect();
         let proposed = pre_prepares.iter().map(|pre_prepare| (pre_prepare.vote.sequence, pre_prepare.batch.clone()));
-        let accepts_stale = AddedMistake::StaleViewChange.is_planted(ctx);
+        let accepts_stale = ctx.options().has_mistake(Mistake::StaleViewChange);
         let is_for_view = |view_change: &ViewChange| view_change.view == *view || accepts_stale;
         let is_valid = self.can_enter_view(*view)
             && new_view.signer() == self.primary_of(*view)

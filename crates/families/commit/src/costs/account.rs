@@ -3,7 +3,6 @@
 use super::{CostRules, Wait};
 use crate::{Access, Fact, TxId};
 use quorate::prelude::*;
-use quorate_engine::RunDescription;
 
 /// The meaning of a message. A flag is `true` for a commit.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -174,7 +173,6 @@ impl Account {
 /// One transaction on one node.
 pub(crate) struct View<'a, A: Actor> {
     pub(crate) options: &'a A::Options,
-    pub(crate) run: &'a RunDescription,
     pub(crate) node: NodeId,
     pub(crate) tx: TxId,
     pub(crate) accesses: &'a BTreeMap<NodeId, Vec<Access>>,

@@ -103,7 +103,7 @@ pub(crate) trait CostRules: CommitActor {
     fn is_due_after_wait(view: &View<'_, Self>, kind: Kind) -> bool;
 
     /// The longest time for which a node may arm its timer, without `adaptive-resend`.
-    fn longest_timer(options: &Self::Options, has_candidate_backoff: bool) -> Nanos;
+    fn longest_timer(options: &Self::Options) -> Nanos;
 
     /// The wait that must precede [`Fact::TimedOut`](crate::Fact::TimedOut), if the messages that follow do not show it.
     fn wait_for_timeout(_view: &View<'_, Self>) -> Option<Wait> {

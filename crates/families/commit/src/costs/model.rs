@@ -4,12 +4,9 @@ use super::account::{Account, Tally};
 use super::disk::Disk;
 use super::{Attempt, CostRules, Entry, Kind, View, Wait, sizes};
 use crate::{AbortReason, Access, Fact, Transaction, TxId};
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::no_longer;
 use quorate::costs::{Audit, Cost, CostEvent, CostModel, Step, at_most};
-use quorate::options::Field;
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_engine::collections::HashMap;
 use quorate_engine::fault::Fault;
 use quorate_engine::time::format_duration;
@@ -124,8 +121,8 @@ impl<A: CostRules> CostModel<A> for Model {
             CostEvent::Synced => self.disk(step.node).end_write(),
             // A coordinator may repeat a decision to itself, whose acknowledgement waits for the disk.
             CostEvent::Timer(_) if self.disk(step.node).is_busy() => self.disk(step.node).allow_forcing_all(),
-            CostEvent::TimerSet(_, delay) if !is_on(step, &ADAPTIVE_RESEND) => {
-                let longest = A::longest_timer(step.options, is_on(step, &CANDIDATE_BACKOFF));
+            CostEvent::TimerSet(_, delay) if !A::adapts_resends(step.options) => {
+                let longest = A::longest_timer(step.options);
                 audit.judge(Cost::Waits, no_longer(delay, longest, "the longest timeout with its backoff"));
             }
             CostEvent::Restart => {
@@ -148,10 +145,6 @@ impl<A: CostRules> CostModel<A> for Model {
             _ => {}
         }
     }
-}
-
-fn is_on<A: CostRules>(step: &Step<'_, A>, flag: &Field) -> bool {
-    step.run.added_option(flag.name) == Some(1)
 }
 
 impl Model {
@@ -177,7 +170,6 @@ impl Model {
         let account = node_state.account_in(&mut state.accounts, node);
         Some(View {
             options: step.options,
-            run: step.run,
             node,
             tx,
             accesses: &state.accesses,
@@ -346,7 +338,7 @@ impl Model {
         let wait = A::wait(&view, to, kind);
         Model::judge_wait(step.at, wait, audit);
         let is_repeat = view.account.sent.with(kind, to).count > 0;
-        if is_repeat && A::is_due_after_wait(&view, kind) && !is_on(step, &ADAPTIVE_RESEND) {
+        if is_repeat && A::is_due_after_wait(&view, kind) && !A::adapts_resends(step.options) {
             Model::judge_lateness(step.at, wait, "commit-timeout, doubled for each repeat", audit);
         }
         if let Some(account) = self.account(step.node, tx) {

@@ -9,7 +9,6 @@ use crate::costs::sizes::{self, EMPTY_LIST, NODE, TAG};
 use crate::costs::{ANY_NUMBER, Attempt, CostRules, Entry, Kind, MessageLimit, RecordLimit, Tally, View, Wait, only_if};
 use crate::{AbortReason, RetryOptions, TxId};
 use quorate::prelude::*;
-use quorate::retransmission::reordering::TOLERATE_REORDERING;
 
 const BALLOT_BYTES: u64 = 8 + NODE;
 
@@ -124,8 +123,8 @@ impl CostRules for Node {
         kind == Kind::Inquiry && view.options.acceptor_index(view.node).is_none()
     }
 
-    fn longest_timer(options: &Options, has_candidate_backoff: bool) -> Nanos {
-        let doublings = options.retry.max_retries.max(if has_candidate_backoff { 5 } else { 0 });
+    fn longest_timer(options: &Options) -> Nanos {
+        let doublings = options.retry.max_retries.max(if options.candidate_backoff { 5 } else { 0 });
         // Acceptors are staggered by up to as much again.
         let staggered = 2 * (options.commit_timeout << doublings);
         staggered
@@ -160,7 +159,7 @@ impl CostRules for Node {
     fn overdue_step(view: &View<'_, Node>) -> Option<&'static str> {
         let (options, account) = (view.options, view.account);
         // The acceptances of a lone participant's vote can overtake its `Begin`.
-        let keeps_acceptances = view.participant_count() > 1 || view.run.added_option(TOLERATE_REORDERING.name) == Some(1);
+        let keeps_acceptances = view.participant_count() > 1 || options.tolerate_reordering;
         let leads = view.node == leader(options, view.tx) && keeps_acceptances;
         let learns = if options.faster { view.is_participant(view.node) } else { leads };
         let acceptances = view.received(Kind::Accepted) + u64::from(account.is_durable(Entry::Accepted));

@@ -5,12 +5,10 @@
 use super::acceptor::AcceptorState;
 use super::message::{Message, Proposals, Vote};
 use super::node::{Ctx, Node};
-use super::options::{Mistake, Waste};
+use super::options::Mistake;
 use crate::{AbortReason, CommitActor, Decision, Fact, Reads, TimerId, Transaction, TxId, Value, Work};
 use quorate::candidate_backoff::CandidateBackoff;
-use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
-use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_consensus::paxos::ballot::{Ballot, Proposal};
 use quorate_engine::collections::Entry;
 
@@ -29,7 +27,13 @@ pub(super) struct LeaderState {
 
 impl LeaderState {
     fn new(ctx: &Context<'_, Node>, participants: Vec<NodeId>, stage: Stage) -> LeaderState {
-        LeaderState { participants, stage, highest_round: 0, ballots_started: 0, backoff: CandidateBackoff::of(ctx) }
+        LeaderState {
+            participants,
+            stage,
+            highest_round: 0,
+            ballots_started: 0,
+            backoff: CandidateBackoff::new(ctx.options().candidate_backoff),
+        }
     }
 
     /// Backs off if an answer belongs to a ballot that this leader has given up.
@@ -86,7 +90,7 @@ impl Node {
 
     /// Handles phase 2b of ballot 0: the acceptor `from` has accepted a yes vote from every participant.
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, tx: TxId) {
-        if !self.acceptor_states.contains_key(&tx) && TOLERATE_REORDERING.added_value(ctx) != 0 {
+        if !self.acceptor_states.contains_key(&tx) && ctx.options().tolerate_reordering {
             self.early_acceptances.entry(tx).or_default().insert(from);
         }
         let Some(LeaderState { stage: Stage::Voting(acceptors), .. }) = self.leader_states.get_mut(&tx) else { return };
@@ -120,7 +124,7 @@ impl Node {
 
     /// Sends a decision. `tx.origin` answers the client, so a commit sent to that node includes the read results.
     fn send_decision(&mut self, ctx: Ctx<'_, '_>, to: NodeId, tx: TxId, decision: Decision, is_recovery: bool) {
-        let needs_reads = to == tx.origin || is_planted(ctx, Waste::ReadsToAll);
+        let needs_reads = to == tx.origin || ctx.options().mistake == Some(Mistake::ReadsToAll);
         let state = self.acceptor_states.get(&tx).filter(|_| needs_reads && decision.is_commit());
         let reads = state.map_or_else(Reads::new, |state| state.reads.clone());
         self.send_or_handle(ctx, to, Message::Decision { tx, decision, is_recovery, reads });

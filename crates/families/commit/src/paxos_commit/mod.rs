@@ -33,22 +33,21 @@ pub mod options;
 mod participant;
 
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
+use crate::no_votes::NoVotes;
 use node::Node;
 use options::Options;
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
+use quorate::options::OptionRules;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING, crate::no_votes::VOTE_NO];
+    fn no_votes(options: &Options) -> &NoVotes {
+        &options.no_votes
+    }
 
     fn deciders(options: &Options) -> (&'static str, NodeSet) {
         ("acceptor", options.acceptors().collect())
@@ -73,7 +72,7 @@ impl CommitProtocol for Node {
     ];
 
     fn declare_promises(rules: &mut OptionRules) {
-        enable_in_schema_2(rules, &TOLERATE_REORDERING);
+        enable_in_schema_2(rules, TOLERATE_REORDERING.name);
         promises::declare_recovery(rules);
     }
 

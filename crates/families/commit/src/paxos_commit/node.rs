@@ -99,6 +99,10 @@ impl Actor for Node {
         Node { resource, client_table: ClientTable::new(options.retry), ..Node::default() }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
         // Most records are obsolete, so nothing is copied out of them before the end of the log.

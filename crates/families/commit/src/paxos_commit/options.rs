@@ -1,10 +1,14 @@
 //! Options and planted mistakes (deliberate bugs) of Paxos Commit (Gray and Lamport, "Consensus on transaction commit", 2006).
 
+use crate::no_votes::NoVotes;
 use crate::{AGREEMENT, CommonOptions, RetryOptions, TxId, WaitPolicy};
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = Options::place_acceptors)]
@@ -37,6 +41,14 @@ pub struct Options {
     /// If true, all records that are appended during a forced write (fsync) are batched into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = CANDIDATE_BACKOFF)]
+    pub candidate_backoff: bool,
+    #[option(field = TOLERATE_REORDERING)]
+    pub tolerate_reordering: bool,
+    #[option(group)]
+    pub(crate) no_votes: NoVotes,
     /// The id of the node that runs the first acceptor. The other acceptors run on the following nodes.
     #[option(computed)]
     pub first_acceptor: u32,
@@ -45,7 +57,6 @@ pub struct Options {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = Waste)]
 pub enum Mistake {
     /// An acceptor reports accepted votes before they are on disk, so a restart can erase them.
     #[variant("acceptor-forgets", caught_by = AGREEMENT)]
@@ -63,11 +74,6 @@ pub enum Mistake {
     #[variant(caught_by = AGREEMENT)]
     #[exempt(worlds = "needs competing leaders", search = "two nodes have only one acceptor")]
     VoteAfterPromise,
-}
-
-/// Planted mistakes that only waste.
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
     /// A participant sends its vote to all acceptors, although F + 1 are enough.
     #[variant(caught_by = Cost::Messages.name())]
     VotesToAll,

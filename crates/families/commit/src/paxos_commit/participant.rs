@@ -3,13 +3,11 @@
 
 use super::message::{Message, Record};
 use super::node::{Ctx, Node, Task};
-use super::options::Waste;
-use crate::no_votes::own_objection;
+use super::options::Mistake;
 use crate::{
     AbortReason, Awaited, CommitActor, Decision, Fact, LockOutcome, Reads, TimerId, TxId, Value, WaitPolicy, Work,
     resend_or_handle,
 };
-use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
 use quorate_engine::waits::{Delay, begin_wait, end_wait};
 
@@ -93,7 +91,7 @@ impl Node {
             Ok(values) => state.values_read = values,
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
-        if let Some(abort_reason) = own_objection(ctx, tx) {
+        if let Some(abort_reason) = ctx.options().no_votes.objection(ctx, tx) {
             return self.vote_no(ctx, tx, abort_reason);
         }
         state.stage = Stage::Preparing;
@@ -114,7 +112,7 @@ impl Node {
         self.timers.set_adaptive(ctx, TimerId::DecisionTimeout(tx), options.commit_timeout, awaited);
         let leader = options.first_leader(tx);
         let transaction = self.client_table.transaction(tx.operation).filter(|_| tx.origin == ctx.node()).cloned();
-        let spare_count = if is_planted(ctx, Waste::VotesToAll) { options.max_failures } else { 0 };
+        let spare_count = if ctx.options().mistake == Some(Mistake::VotesToAll) { options.max_failures } else { 0 };
         let spares = (1..=spare_count).map(|n| options.nth_leader(tx, options.max_failures + n));
         for acceptor in options.active_acceptors(tx).chain(spares) {
             let values = values.clone();

@@ -3,9 +3,9 @@
 
 use super::message::{COORDINATOR_EPOCH, Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Termination, Waste};
+use super::options::Mistake;
+use super::options::Termination;
 use crate::{Awaited, CommitActor, Decision, Fact, Reads, TimerId, TxId, Work, resend_or_handle};
-use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -84,7 +84,11 @@ impl Node {
         };
         state.precommitted.insert(from);
         let count = state.participants.len();
-        let needed = if is_planted(ctx, Waste::AwaitsAllPrecommits) { count } else { ctx.options().precommits_needed(count) };
+        let needed = if ctx.options().mistake == Some(Mistake::AwaitsAllPrecommits) {
+            count
+        } else {
+            ctx.options().precommits_needed(count)
+        };
         if state.precommitted.len() >= needed {
             self.decide(ctx, tx, Decision::Commit);
         }
@@ -145,7 +149,7 @@ impl Node {
         state.stage = Stage::Deciding(decision);
         let commit = decision.is_commit();
         self.journal.append(ctx, Record::Decision { tx, commit });
-        match commit || is_planted(ctx, Waste::ForcedAbort) {
+        match commit || ctx.options().mistake == Some(Mistake::ForcedAbort) {
             true => self.when_durable(ctx, Task::AnnounceDecision { tx, commit }),
             // Announce an abort without waiting for the disk: no participant has precommitted, so no node can commit.
             false => self.announce_decision(ctx, tx, commit),

@@ -92,8 +92,8 @@ impl CostRules for Node {
         kind == Kind::Retransmission
     }
 
-    fn longest_timer(options: &Options, has_candidate_backoff: bool) -> Nanos {
-        let doublings = options.retry.max_retries.max(if has_candidate_backoff { 3 } else { 0 });
+    fn longest_timer(options: &Options) -> Nanos {
+        let doublings = options.retry.max_retries.max(if options.candidate_backoff { 3 } else { 0 });
         // Participants are staggered by up to one more timeout.
         let staggered = (options.commit_timeout << doublings) + options.commit_timeout;
         staggered

@@ -46,20 +46,19 @@ pub mod rules;
 pub mod termination;
 
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
+use crate::no_votes::NoVotes;
 use node::Node;
 use options::Options;
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate::options::{OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, CANDIDATE_BACKOFF, crate::no_votes::VOTE_NO];
+    fn no_votes(options: &Options) -> &NoVotes {
+        &options.no_votes
+    }
 }
 
 impl CommitProtocol for Node {

@@ -1,10 +1,13 @@
 //! Options and planted mistakes (deliberate bugs) of three-phase commit.
 
+use crate::no_votes::NoVotes;
 use crate::{AGREEMENT, CommonOptions, RetryOptions, WaitPolicy};
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = Options::check_commit_quorum)]
@@ -36,6 +39,12 @@ pub struct Options {
     /// If true, all records that are appended during a forced write (fsync) are batched into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = CANDIDATE_BACKOFF)]
+    pub candidate_backoff: bool,
+    #[option(group)]
+    pub(crate) no_votes: NoVotes,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -53,7 +62,6 @@ pub enum Termination {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = Waste)]
 pub enum Mistake {
     /// A participant decides alone after commit-timeout: it commits if it has precommitted, and aborts otherwise.
     #[variant("3pc-partition", caught_by = AGREEMENT)]
@@ -63,11 +71,6 @@ pub enum Mistake {
     #[variant("precommit-amnesia", caught_by = AGREEMENT)]
     #[exempt(search = "needs a timeout after the six steps of the phases")]
     AckBeforeSync,
-}
-
-/// Planted mistakes that only waste.
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
     /// The coordinator forces an abort before it announces it, although no participant has precommitted.
     #[variant(caught_by = Cost::Syncs.name())]
     ForcedAbort,

@@ -5,7 +5,6 @@ use super::coordinator::CoordinatorState;
 use super::message::{COORDINATOR_EPOCH, Epoch, Message, Record, State, Vote};
 use super::node::{Ctx, Node, Task};
 use super::options::Mistake;
-use crate::no_votes::own_objection;
 use crate::{AbortReason, CommitActor, Fact, LockOutcome, TimerId, TxId, Value, WaitPolicy, Work};
 use quorate_engine::NodeId;
 use quorate_engine::waits::{Delay, begin_wait, end_wait};
@@ -108,7 +107,7 @@ impl Node {
             Ok(values) => state.values_read = values,
             Err(abort_reason) => return self.vote_no(ctx, tx, abort_reason),
         }
-        if let Some(abort_reason) = own_objection(ctx, tx) {
+        if let Some(abort_reason) = ctx.options().no_votes.objection(ctx, tx) {
             return self.vote_no(ctx, tx, abort_reason);
         }
         state.stage = Stage::Preparing;

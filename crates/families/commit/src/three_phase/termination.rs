@@ -86,7 +86,7 @@ impl Node {
 
     /// Backs off if an answer belongs to an attempt that this node has given up, because of a timeout or a rival.
     fn note_answer(&mut self, ctx: Ctx<'_, '_>, tx: TxId, epoch: Epoch) {
-        let backoff = CandidateBackoff::of(ctx);
+        let backoff = CandidateBackoff::new(ctx.options().candidate_backoff);
         let is_late = self.termination_attempts.get(&tx).is_none_or(|attempt| attempt.epoch != epoch);
         if backoff.is_on() && is_late && self.known_decision(tx).is_none() {
             self.backoffs.entry(tx).or_insert(backoff).note_contention(epoch.number.into());

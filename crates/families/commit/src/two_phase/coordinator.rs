@@ -6,12 +6,11 @@
 use super::marks;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Mistake, Options, Presumption, Topology, Waste};
+use super::options::{Mistake, Options, Presumption, Topology};
 use crate::{
     AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockPolicy, Reads, TimerId, Transaction, TxId, Value, Work,
     resend_or_handle,
 };
-use quorate::compat::mistakes::is_planted;
 use quorate::prelude::*;
 
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
@@ -167,7 +166,7 @@ impl Node {
             Topology::Centralised | Topology::Decentralised => {
                 for node in awaited_participants {
                     let mut work = work_for(options, &accesses, node);
-                    if is_planted(ctx, Waste::WholeTransaction) {
+                    if ctx.options().mistake == Some(Mistake::WholeTransaction) {
                         work.accesses = accesses.values().flatten().copied().collect();
                     }
                     if options.concurrency == LockPolicy::Optimistic {
@@ -322,7 +321,7 @@ impl Node {
         let (options, mut receivers) = (ctx.options(), unacknowledged.clone());
         let timeout = options.retry.backoff_delay(options.commit_timeout, *retransmission_count);
         self.timers.set_adaptive(ctx, TimerId::ResendDecision(tx), timeout, Awaited::Repeated);
-        if is_planted(ctx, Waste::ResendsToAll) {
+        if ctx.options().mistake == Some(Mistake::ResendsToAll) {
             receivers.extend(state.decision_receivers(commit));
         }
         for node in receivers {
@@ -340,7 +339,7 @@ impl Node {
             self.decisions.remove(&tx);
             self.remember_finished(ctx, tx);
             self.journal.append(ctx, Record::End(tx));
-            if is_planted(ctx, Waste::ForcedEnd) {
+            if ctx.options().mistake == Some(Mistake::ForcedEnd) {
                 self.journal.sync_if_idle(ctx);
             }
             self.timers.cancel(ctx, TimerId::ResendDecision(tx));

@@ -145,7 +145,7 @@ impl CostRules for Node {
         kind == Kind::Retransmission || kind == Kind::Inquiry && !view.is_coordinator()
     }
 
-    fn longest_timer(options: &Options, _: bool) -> Nanos {
+    fn longest_timer(options: &Options) -> Nanos {
         let backed_off = options.commit_timeout.max(options.retry.initial_backoff) << options.retry.max_retries;
         backed_off.max(options.prepare_timeout).max(options.lock_timeout).max(options.heuristic_after)
     }

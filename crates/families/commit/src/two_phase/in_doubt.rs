@@ -6,10 +6,9 @@
 use super::marks;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Heuristic, Mistake, Presumption, Topology, Waste};
+use super::options::{Heuristic, Mistake, Presumption, Topology};
 use super::participant::Stage;
 use crate::{AbortReason, Awaited, CommitActor, Fact, TimerId, TxId, resend_or_handle};
-use quorate::compat::mistakes::is_planted;
 use quorate_engine::{Nanos, NodeId};
 
 impl Node {
@@ -43,7 +42,7 @@ impl Node {
             Topology::Linear => {}
         }
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
-        state.inquiry_count += u32::from(!is_planted(ctx, Waste::NoInquiryBackoff));
+        state.inquiry_count += u32::from(ctx.options().mistake != Some(Mistake::NoInquiryBackoff));
         let participants = state.work.participants.clone();
         let wait = options.retry.backoff_delay(options.commit_timeout, state.inquiry_count);
         self.set_decision_timeout(ctx, tx, wait, Awaited::Repeated);

@@ -36,20 +36,20 @@ pub mod options;
 mod participant;
 
 use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
+use crate::no_votes::NoVotes;
 use node::Node;
 use options::{Options, Presumption, Topology};
 use quorate::internal::fast_protocol;
-use quorate::options::{OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use serde_json::{Value, json};
 
 pub const PROTOCOL: Protocol = fast_protocol::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ Options::FIELDS.len() + Node::ADDED_OPTIONS.len() }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, crate::no_votes::VOTE_NO];
+    fn no_votes(options: &Options) -> &NoVotes {
+        &options.no_votes
+    }
 }
 
 impl CommitProtocol for Node {

@@ -1,12 +1,14 @@
 //! Options and planted mistakes (deliberate bugs) of two-phase commit.
 
 use super::super::report::MONEY_CONSERVED;
+use crate::no_votes::NoVotes;
 use crate::{AGREEMENT, Access, CommonOptions, LockPolicy, RetryOptions, TxId};
 use quorate::costs::Cost;
 use quorate::judge::STRICT_SERIALIZABLE;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = Options::resolve_and_validate)]
@@ -53,6 +55,10 @@ pub struct Options {
     /// If true, all records that are appended during a forced write (fsync) are batched into the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(group)]
+    pub(crate) no_votes: NoVotes,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -98,7 +104,6 @@ pub enum Heuristic {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = Waste)]
 pub enum Mistake {
     /// The coordinator announces its decision before the record is on disk, so a restart may abort a committed transaction.
     #[variant("coordinator-forgets", caught_by = AGREEMENT)]
@@ -116,11 +121,6 @@ pub enum Mistake {
     #[variant(caught_by = STRICT_SERIALIZABLE.name)]
     #[exempt(worlds = "needs transactions on lists", search = "needs transactions on lists")]
     EarlyRelease,
-}
-
-/// Planted mistakes that only waste.
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
     /// A participant forces and acknowledges even the outcome that its coordinator presumes.
     #[variant(caught_by = Cost::Messages.name())]
     AcknowledgesPresumed,

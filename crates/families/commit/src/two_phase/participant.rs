@@ -4,13 +4,11 @@
 use super::forms::predecessor;
 use super::message::{Message, Record, Vote};
 use super::node::{Ctx, Node, Task};
-use super::options::{Mistake, Presumption, Topology, Waste};
-use crate::no_votes::own_objection;
+use super::options::{Mistake, Presumption, Topology};
 use crate::{
     AbortReason, Access, Awaited, CommitActor, Decision, Fact, LockOutcome, LockPolicy, Reads, TimerId, TxId, Value, Work,
     participant_of,
 };
-use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 use quorate_engine::waits::{Delay, begin_wait, end_wait};
 
@@ -170,7 +168,7 @@ impl Node {
     fn prepare_to_commit(&mut self, ctx: Ctx<'_, '_>, tx: TxId) {
         let options = ctx.options();
         let Some(state) = self.participant_states.get_mut(&tx) else { return };
-        if let Some(abort_reason) = own_objection(ctx, tx) {
+        if let Some(abort_reason) = ctx.options().no_votes.objection(ctx, tx) {
             return self.vote_no(ctx, tx, abort_reason);
         }
         state.stage = Stage::Preparing;
@@ -320,7 +318,7 @@ impl Node {
                 false => self.client_table.reply_aborted(ctx, tx),
             }
         }
-        if (options.requires_ack(commit) || is_planted(ctx, Waste::AcknowledgesPresumed)) && from == coordinator {
+        if (options.requires_ack(commit) || ctx.options().mistake == Some(Mistake::AcknowledgesPresumed)) && from == coordinator {
             self.when_durable(ctx, Task::AcknowledgeDecision(tx));
         }
     }

@@ -2,8 +2,7 @@
 //! leader, at most three times. Only a leader, a candidate that it supports, and its own attempt restart the timer.
 
 use super::Judge;
-use crate::election_timer::KEEP_BACKOFF;
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
+use crate::election_timer::ElectionTimeouts;
 use quorate::costs::{Cost, CostEvent, Step};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::{Actor, Nanos, NodeId, Time};
@@ -55,11 +54,11 @@ impl ElectionWaits {
     }
 
     /// The server leads, or hears from a leader.
-    pub(crate) fn note_leader<A: Actor>(&mut self, step: &Step<'_, A>) {
+    pub(crate) fn note_leader<A: Actor>(&mut self, step: &Step<'_, A>, timeouts: ElectionTimeouts) {
         self.allow_restart();
         self.postponed_by.clear();
         self.led_since.get_or_insert(step.at);
-        if keeping_time(step) == 0 {
+        if timeouts.keeping_time == 0 {
             self.spoiled.clear();
         }
     }
@@ -69,18 +68,17 @@ impl ElectionWaits {
         &mut self,
         step: &Step<'_, A>,
         delay: Nanos,
-        election_max: Nanos,
+        timeouts: ElectionTimeouts,
         judge: &mut Judge<'_>,
     ) {
         // With drift, the server's own clock decides when `keep-backoff` ends.
-        let has_expired = |since: Time| step.at.since(since) >= keeping_time(step) && judge.has_exact_clocks();
+        let has_expired = |since: Time| step.at.since(since) >= timeouts.keeping_time && judge.has_exact_clocks();
         if self.led_since.is_some_and(has_expired) {
             self.spoiled.clear();
         }
-        let is_on = step.run.added_option(CANDIDATE_BACKOFF.name) == Some(1);
-        let doublings = if is_on { self.spoiled.len().min(DOUBLINGS_MAX) } else { 0 };
+        let doublings = if timeouts.has_backoff { self.spoiled.len().min(DOUBLINGS_MAX) } else { 0 };
         let source = format_args!("election-max, and {doublings} spoiled attempts since it last had a leader");
-        judge.no_longer(delay, election_max << doublings, source);
+        judge.no_longer(delay, timeouts.max << doublings, source);
     }
 
     /// Judges a start of the election timer. If that `is_limited`, each candidate may cause only one.
@@ -95,8 +93,4 @@ impl ElectionWaits {
             Reason::Candidate(_) => {}
         }
     }
-}
-
-fn keeping_time<A: Actor>(step: &Step<'_, A>) -> Nanos {
-    step.run.added_option(KEEP_BACKOFF.name).unwrap_or(0)
 }

@@ -1,9 +1,7 @@
 //! When a server may take, store and send a snapshot (Ongaro's thesis, §5.1).
 
 use super::Judge;
-use crate::log_tail::SNAPSHOT_TAIL;
 use quorate::costs::Cost;
-use quorate_engine::RunDescription;
 
 /// All fields are positions in the log.
 #[derive(Clone, Copy, Default)]
@@ -22,11 +20,10 @@ impl Snapshots {
         Snapshots { stored: 0, compacted: self.longest, ..self }
     }
 
-    pub(crate) fn take(&mut self, last: u64, interval: Option<u64>, run: &RunDescription, judge: &mut Judge<'_>) {
+    pub(crate) fn take(&mut self, last: u64, interval: Option<u64>, tail: u64, judge: &mut Judge<'_>) {
         let count = last.saturating_sub(self.stored);
         let is_due = interval.is_some_and(|interval| count >= interval);
         judge.require(Cost::Syncs, is_due, format_args!("no snapshot is due after {count} entries"));
-        let tail = run.added_option(SNAPSHOT_TAIL.name).unwrap_or(0);
         self.compacted = self.compacted.max(last.saturating_sub(tail));
     }
 

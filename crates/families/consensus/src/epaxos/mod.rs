@@ -39,9 +39,9 @@ pub(crate) use options::Mistake;
 use options::Settings;
 use quorate::judge;
 use quorate::machine::Request;
+use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use replica::Replica;
@@ -77,8 +77,6 @@ impl Declaration for Replica {
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[report::Measure::METRICS];
     const UNDECIDED_METRIC: Option<&'static str> = Some("epaxos.unexecuted");
-    const OPTIONS: &'static [Field] = &join_fields::<{ Settings::FIELDS.len() + 1 }>(&[Settings::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "epaxos/conflict.toml",
         "epaxos/recovery.toml",
@@ -93,7 +91,7 @@ impl Declaration for Replica {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.never_draw(&[ADAPTIVE_RESEND.name]);
         let outlasts_commit = custom("recovery-timeout above two round trips and three forced writes", |scope| {
             scope.number("recovery-timeout") > usual_time(scope, 2, 3)

@@ -4,6 +4,7 @@ use super::monitor::{AGREEMENT, EXECUTION_ORDER, VISIBILITY};
 use quorate::costs::Cost;
 use quorate::machine::Object;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub(super) struct Settings {
@@ -27,6 +28,8 @@ pub(super) struct Settings {
     /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub(super) object: Object,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub(super) adaptive_resend: bool,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,
 }

@@ -88,6 +88,10 @@ impl Actor for Replica {
         }
     }
 
+    fn adapts_resends(settings: &Settings) -> bool {
+        settings.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {

@@ -65,9 +65,12 @@ struct Instance {
 }
 
 impl ConsensusMonitor {
-    /// Takes over the quorums, and what `[initial]` says of the past.
+    pub(super) fn new(quorums: Quorums) -> ConsensusMonitor {
+        ConsensusMonitor { quorums, ..ConsensusMonitor::default() }
+    }
+
+    /// Takes over what `[initial]` says of the past.
     pub(super) fn begin(&mut self, run: &RunDescription, instances: Instances, digest: fn(u32, GivenValue) -> Digest) {
-        self.quorums = Quorums::of_run(run);
         let Some(initial) = Initial::of(&run.settings) else { return };
         let given = Given::read(instances, &initial.states(run.nodes)).expect("the states were validated");
         for (node, given) in (0..).map(NodeId).zip(given.nodes) {

@@ -8,7 +8,6 @@ use quorate_derive::Variant;
 use quorate_engine::time::SECOND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = Waste)]
 pub enum Mistake {
     /// An acceptor does not raise its promised ballot when it accepts a proposal, and may later accept a lower ballot.
     #[variant(caught_by = "promise-monotone")]
@@ -26,11 +25,6 @@ pub enum Mistake {
     #[variant(caught_by = AGREEMENT)]
     #[exempt(search = "needs time to pass")]
     StateTtl,
-}
-
-/// Mistakes that break no guarantee.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-pub(super) enum Waste {
     /// A learner forces each decision to disk, although it could learn the decision again.
     #[variant(caught_by = Cost::Syncs.name())]
     ForceDecisions,

@@ -9,7 +9,6 @@ use super::monitor::Fact;
 use super::options::{Mistake, ReadMode};
 use super::server::{AfterSync, Ctx, Raft, Role};
 use crate::round_trips::CAMPAIGN;
-use quorate::options::Field;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::leaders::report_voters;
@@ -54,7 +53,7 @@ impl Raft {
     /// A voter learns of its removal from the answers to its campaign. A learner never campaigns, so it asks for a pre-vote in
     /// term 0, which nobody grants.
     fn ask_whether_removed(&mut self, ctx: Ctx<'_, '_>) {
-        if self.is_member && self.term > 0 && LEARNERS_ASK.added_value(ctx) != 0 {
+        if self.is_member && self.term > 0 && ctx.options().learners_ask {
             let request = Message::RequestVote { term: 0, last: self.log.last_position(), is_pre_vote: true, is_transfer: false };
             let members = self.configuration.members().map(|server| server.node);
             ctx.multicast(members.chain(std::mem::take(&mut self.known_voters)), request);
@@ -237,9 +236,3 @@ impl Raft {
         if compares_length_only { last_entry.index >= self.log.last_index() } else { last_entry >= self.log.last_position() }
     }
 }
-
-pub(super) const LEARNERS_ASK: Field = Field::flag(
-    "learners-ask",
-    false,
-    "Whether a learner that hears from no leader asks the other members if it was removed. Otherwise it may never find out.",
-);

@@ -6,29 +6,12 @@
 //! come from [`raft_action_checks!`](crate::raft_action_checks), or from [`super::actions`] if it has promises of its own.
 
 use super::message::{Message, Record, Timer};
-use super::options::{self, ELECTION_MAX, ELECTION_MIN, FIELDS, HEARTBEAT, Options};
+use super::options::Options;
 use super::server::Raft;
 use quorate::machine::Request;
-use quorate::options::{Field, OptionError, Value, Values};
-use quorate::registry::Job;
+use quorate_engine::disk::Retention;
 use quorate_engine::{Actor, Context, Embeds, NodeId, OpId};
 use std::collections::VecDeque;
-
-/// The options of Raft that a scenario of the host can set.
-pub const TIMEOUTS: &[Field] = &[ELECTION_MIN, ELECTION_MAX, HEARTBEAT];
-
-/// Raft's default options without a planted mistake, except for the job's [`TIMEOUTS`] and the `fixed` values.
-///
-/// # Errors
-/// If the options contradict each other.
-pub fn options_from(job: &Job<'_>, fixed: &[(&'static str, Value)]) -> Result<Options, OptionError> {
-    let mut values = Values::defaults(FIELDS);
-    for field in TIMEOUTS {
-        values.set(field.name, Value::Duration(job.options.duration(field.name)));
-    }
-    fixed.iter().for_each(|(name, value)| values.set(name, value.clone()));
-    options::options(&Job { options: &values, variant: "right", ..job.clone() })
-}
 
 /// Implements `Embeds<Raft>` for a host. The second argument finds Raft's options in the host's.
 #[macro_export]
@@ -145,6 +128,11 @@ impl EmbeddedRaft {
         let server = Raft::new(node, node_count, options);
         let seen_digest = server.machine().digest();
         EmbeddedRaft { server, seen_digest, durable_count: 0, durable_host_count: 0, pending_writers: VecDeque::new() }
+    }
+
+    /// For the host's [`Actor::retention`].
+    pub fn retention(options: &Options, record: &Record) -> Retention {
+        Raft::retention(options, record)
     }
 
     /// The server, for its leader, its term and its state machine.

@@ -42,14 +42,12 @@ mod report;
 mod schedule;
 pub mod server;
 mod snapshot_check;
-pub mod snapshots;
+mod snapshots;
 mod state;
 mod transfer;
 
-use crate::election_timer::KEEP_BACKOFF;
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::tuning::{self, NETWORK_AND_DISKS};
-use election::LEARNERS_ASK;
 use options::Options;
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::history::HistoryAdapter;
@@ -57,10 +55,10 @@ use quorate::internal::fast_protocol;
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
+use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::options::conditions::is_on;
-use quorate::options::schemas::{enable_in_schema_2, mark_added};
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
@@ -130,9 +128,6 @@ impl Declaration for RaftDeclaration {
         (Cases::Facts(&["candidate", "voted"]), &["promises"]),
         (Cases::Facts(&["reconfigured"]), &["majorities-overlap"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 7 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] =
-        &join_fields::<7>(&[&[SNAPSHOT_TAIL], NETWORK_AND_DISKS, &[LEARNERS_ASK, KEEP_BACKOFF]]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -211,15 +206,14 @@ impl Declaration for RaftDeclaration {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, is_on("snapshots"));
         tuning::declare_rules(NETWORK_AND_DISKS, rules);
-        enable_in_schema_2(rules, &LEARNERS_ASK);
+        enable_in_schema_2(rules, "learners-ask");
         // Without it, a removed learner may keep a stale state, so `converges` would not be promised.
-        rules.never_draw(&[LEARNERS_ASK.name]);
-        rules.require(LEARNERS_ASK.name, custom("learners, or a change of members", promises::may_have_learners));
+        rules.never_draw(&["learners-ask"]);
+        rules.require("learners-ask", custom("learners, or a change of members", promises::may_have_learners));
         rules.require("reclaim-space", is_on("snapshots"));
-        mark_added(rules, KEEP_BACKOFF.name);
-        rules.require(KEEP_BACKOFF.name, is_on(CANDIDATE_BACKOFF.name));
-        // Released swarms of schema 2 keep their draws.
-        rules.never_draw(&[KEEP_BACKOFF.name]);
+        rules.require("keep-backoff", is_on(CANDIDATE_BACKOFF.name));
+        // Drawing it would change the runs of existing swarms.
+        rules.never_draw(&["keep-backoff"]);
         rules.tunes("group-commit", Tuning::GroupCommit);
         promises::declare(rules);
     }

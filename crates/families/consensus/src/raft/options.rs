@@ -3,14 +3,20 @@
 
 use super::config::Configuration;
 use super::monitor::{ELECTION_SAFETY, LEADER_COMPLETENESS, LOG_MATCHING, STATE_MACHINE_SAFETY, TERM_AND_VOTE};
+use crate::election_timer::ElectionTimeouts;
+use crate::log_tail::SNAPSHOT_TAIL;
 use crate::reads::lease_duration_ns;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::Cost;
 use quorate::judge::LINEARIZABLE;
 use quorate::liveness::LONGEST_GAP;
 use quorate::machine::Object;
 use quorate::options::conditions::{Condition, Scope, custom};
 use quorate::options::{Field, OptionError, Options as _};
+use quorate::reclaim_space::RECLAIM_SPACE;
 use quorate::registry::{ClientOperation, Job};
+use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::NodeId;
 use quorate_engine::time::Nanos;
@@ -79,6 +85,23 @@ pub struct Options {
     /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
+    #[option(field = SNAPSHOT_TAIL)]
+    pub snapshot_tail: u64,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = TOLERATE_REORDERING)]
+    pub tolerate_reordering: bool,
+    #[option(field = CANDIDATE_BACKOFF)]
+    pub candidate_backoff: bool,
+    #[option(field = RECLAIM_SPACE)]
+    pub reclaim_space: bool,
+    /// Whether a learner that hears from no leader asks the other members if it was removed. Otherwise it may never find out.
+    #[option(default = false)]
+    pub learners_ask: bool,
+    /// How long a server keeps its doubled election timeouts after it has found a leader. That protects a new leader on slow or
+    /// lossy links, but the server notices a failure later during this time.
+    #[option(default = "0s", range = "0s"..="1h")]
+    pub keep_backoff: Nanos,
     /// The configuration that `voter_count` and `learner_count` determine.
     #[option(computed)]
     pub initial_members: Configuration,
@@ -121,7 +144,6 @@ pub enum Membership {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = Waste)]
 pub enum Mistake {
     /// An entry of an earlier term counts as committed once a majority stores it (figure 8 of the paper).
     #[variant(caught_by = LEADER_COMPLETENESS.name)]
@@ -191,11 +213,6 @@ pub enum Mistake {
     /// A leadership transfer never times out, and the leader appends no commands until it ends.
     #[variant(caught_by = LONGEST_GAP)]
     EndlessTransfer,
-}
-
-/// Mistakes that break no guarantee.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-pub(super) enum Waste {
     /// A leader sends waiting entries one by one, whatever `batch` allows.
     #[variant(caught_by = Cost::Messages.name())]
     OneEntryPerAppend,
@@ -213,6 +230,10 @@ pub(super) enum Waste {
 impl Options {
     pub fn has_mistake(&self, mistake: Mistake) -> bool {
         self.mistake == Some(mistake)
+    }
+
+    pub(super) fn election_timeouts(&self) -> ElectionTimeouts {
+        ElectionTimeouts { max: self.election_max, has_backoff: self.candidate_backoff, keeping_time: self.keep_backoff }
     }
 
     /// The duration of a lease on the leader's clock, counted from when the acknowledged heartbeats were sent.

@@ -8,9 +8,8 @@ use super::log::{Entries, Entry, Index, Payload, Position, Term};
 use super::marks;
 use super::message::{Append, AppendReason, AppendResult, Message, Record, Timer};
 use super::monitor::Fact;
-use super::options::{Mistake, Options, Waste};
+use super::options::{Mistake, Options};
 use super::server::{AfterSync, Ctx, Raft, Role};
-use quorate::compat::mistakes::is_planted;
 use quorate::machine::{Command, Request};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::context::repeats::send_first;
@@ -191,7 +190,7 @@ impl Raft {
 
     /// Sends each follower a heartbeat, or a retransmission if its unacknowledged entries may have been lost.
     pub(super) fn send_heartbeats(&mut self, ctx: Ctx<'_, '_>) {
-        let rate = if is_planted(ctx, Waste::DoubleHeartbeats) { 2 } else { 1 };
+        let rate = if ctx.options().has_mistake(Mistake::DoubleHeartbeats) { 2 } else { 1 };
         ctx.set_timer(Timer::Heartbeat, ctx.options().heartbeat_interval / rate);
         self.begin_round(ctx);
         self.compact_log(ctx);
@@ -249,7 +248,8 @@ impl Raft {
             let entries = match cache {
                 Some((first, entries)) if *first == follower.next_index => entries.clone(),
                 _ => {
-                    let batch_max = if is_planted(ctx, Waste::OneEntryPerAppend) { 1 } else { options.batch_max as u64 };
+                    let batch_max =
+                        if ctx.options().has_mistake(Mistake::OneEntryPerAppend) { 1 } else { options.batch_max as u64 };
                     let count = (last_index + 1).saturating_sub(follower.next_index).min(batch_max);
                     let entries = SharedContent::new(self.log.entries_from(follower.next_index, count as usize));
                     *cache = Some((follower.next_index, entries.clone()));

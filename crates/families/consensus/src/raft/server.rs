@@ -7,16 +7,14 @@ use super::leader::Leader;
 use super::log::{Index, Log, Payload, Position, Term};
 use super::message::{Message, Record, Snapshot, Timer};
 use super::monitor::Fact;
-use super::options::{Mistake, Options, ReadMode, Waste};
+use super::options::{Mistake, Options, ReadMode};
 use super::reordering::EarlyAppends;
-use crate::election_timer::{ElectionTimer, KEEP_BACKOFF};
+use crate::election_timer::ElectionTimer;
 use crate::first_election::FirstElection;
 use crate::round_trips::RoundTrips;
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::machine::{Command, Machine, Request, Response};
-use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::disk::Retention;
@@ -173,11 +171,15 @@ impl Actor for Raft {
         }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
         self.journal = Journal::recovered(records.len());
-        self.election_timer = ElectionTimer::of(ctx).keeping_backoff(KEEP_BACKOFF.added_value(ctx));
+        self.election_timer = ElectionTimer::new(ctx.options().election_timeouts());
         self.round_trips = RoundTrips::of(ctx, ctx.options().heartbeat_interval);
-        self.early_appends = (TOLERATE_REORDERING.added_value(ctx) != 0).then(Box::default);
+        self.early_appends = ctx.options().tolerate_reordering.then(Box::default);
         // A damaged last record may be a torn write. Damage before a readable record means that durable data was lost.
         let is_corrupt = ctx.disk_damage().is_some_and(|damage| damage.readable_after > 0);
         if is_corrupt || (ctx.disk_is_new() && !ctx.options().has_mistake(Mistake::RejoinAfterDiskLoss)) {
@@ -269,8 +271,13 @@ impl Actor for Raft {
         self.journal.sync_if_idle(ctx);
     }
 
-    fn retention(_: &Options, record: &Record) -> Retention {
-        super::snapshots::retention(record)
+    fn retention(options: &Options, record: &Record) -> Retention {
+        match record {
+            _ if !options.reclaim_space => Retention::Forever,
+            Record::Entry(index, _) => Retention::Ranked { position: *index, rank: 0 },
+            Record::Snapshot(snapshot) => Retention::Snapshot(snapshot.last.index),
+            Record::Term(..) | Record::NewGeneration(_) => Retention::Forever,
+        }
     }
 
     fn request(&mut self, ctx: Ctx<'_, '_>, operation: OpId, request: Request) {
@@ -435,7 +442,7 @@ impl Raft {
             self.answer_transfer_request(ctx, leader);
             self.become_follower(ctx, Some(leader));
         }
-        if !is_planted(ctx, Waste::EndlessBackoff) {
+        if !ctx.options().has_mistake(Mistake::EndlessBackoff) {
             self.election_timer.end_backoff(ctx);
         }
         self.has_recent_leader_contact = true;

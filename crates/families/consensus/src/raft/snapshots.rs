@@ -7,24 +7,9 @@ use super::log::{Index, Log, Position};
 use super::marks;
 use super::message::{AppendReason, Chunk, ChunkResponse, Message, Record, Snapshot};
 use super::monitor::Fact;
-use super::options::Waste;
+use super::options::Mistake;
 use super::server::{AfterSync, Ctx, Raft, Role};
-use crate::log_tail::SNAPSHOT_TAIL;
-use quorate::compat::mistakes::is_planted;
-use quorate_engine::disk::Retention;
 use quorate_engine::{NodeId, SharedContent};
-
-/// Which records a snapshot replaces. The tail of the log is kept only in memory.
-///
-/// An entry's record also discards the earlier records of higher entries. So the latest record that a snapshot includes must stay,
-/// or a recovery would bring those back.
-pub fn retention(record: &Record) -> Retention {
-    match record {
-        Record::Entry(index, _) => Retention::Ranked { position: *index, rank: 0 },
-        Record::Snapshot(snapshot) => Retention::Snapshot(snapshot.last.index),
-        Record::Term(..) | Record::NewGeneration(_) => Retention::Forever,
-    }
-}
 
 impl Raft {
     /// The index of the last entry that the snapshot includes; 0 without a snapshot.
@@ -52,7 +37,7 @@ impl Raft {
     /// after its snapshot transfer, for as long as they are smaller than another snapshot.
     pub(super) fn compact_log(&mut self, ctx: Ctx<'_, '_>) {
         let Some(snapshot) = &self.snapshot else { return };
-        let tail = if is_planted(ctx, Waste::CompactWithoutTail) { 0 } else { SNAPSHOT_TAIL.added_value(ctx) };
+        let tail = if ctx.options().has_mistake(Mistake::CompactWithoutTail) { 0 } else { ctx.options().snapshot_tail };
         let before_tail = snapshot.last.index.saturating_sub(tail);
         let mut upto = before_tail;
         if let Role::Leader(leader) = &mut self.role {

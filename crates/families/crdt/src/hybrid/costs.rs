@@ -4,16 +4,14 @@
 use super::message::{Message, Record, Request, Timer};
 use super::monitor::Fact;
 use super::node::HybridReplica;
-use super::options::KEEP_RETRY_TIMER;
 use super::options::ReadMode;
 use super::tally::Tallies;
 use quorate::costs::no_longer;
 use quorate::costs::{Audit, Budget, Cost, CostChecks, CostEvent, CostModel, Repeats, Step};
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_consensus::raft;
 use quorate_engine::{Nanos, Time};
-use quorate_epidemic::costs::{Allowance, RepeatAudit, is_enabled, require};
+use quorate_epidemic::costs::{Allowance, RepeatAudit, require};
 
 pub(super) const CHECKS: CostChecks<HybridReplica> = CostChecks::of::<Model>(&[
     (
@@ -108,7 +106,7 @@ impl Model {
                     replica.leader.map(|leader| require(to == leader, format_args!("it knows that {leader} leads"))),
                 );
                 // A timer that keeps running can fire just after a first attempt.
-                let may_be_early = is_enabled(step, &KEEP_RETRY_TIMER) && !is_enabled(step, &ADAPTIVE_RESEND);
+                let may_be_early = step.options.keep_retry_timer && !step.options.raft.0.adaptive_resend;
                 if audit.has_exact_clocks() && !may_be_early {
                     audit.judge(Cost::Retries, replica.attempt_times.check(to, step.at, interval, "the proposal"));
                 }

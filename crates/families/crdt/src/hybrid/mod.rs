@@ -31,11 +31,9 @@ use monitor::{COUNTED_ONCE, INCREMENTS_KEPT};
 use node::HybridReplica;
 use quorate::judge::LINEARIZABLE;
 use quorate::judge::{Cases, CasesOfChecks};
-use quorate::options::{Field, join_fields};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::{RunView, unsupported_message};
 use quorate_check::history::{Answer, Call, Model, Value, ValueTable};
-use quorate_consensus::raft::host_options::LogOptions;
 use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::Object;
 
@@ -49,7 +47,6 @@ impl Declaration for HybridCounter {
     type Actor = HybridReplica;
     type Object = HybridCounter;
 
-    const ADDED_OPTIONS: &'static [Field] = &join_fields::<5>(&[LogOptions::ALL.added, &[options::KEEP_RETRY_TIMER]]);
     const NAME: &'static str = "hybrid-counter";
     const FAMILY: &'static str = "crdt";
     const SUMMARY: &'static str = "a counter with fast local increments, whose global value is periodically agreed by consensus";
@@ -79,6 +76,12 @@ impl Declaration for HybridCounter {
         "crdt/hybrid-stress-swarm.toml",
         "crdt/hybrid-loss-swarm.toml",
     ];
+
+    fn declare_rules(rules: &mut quorate::options::OptionRules) {
+        rules.include::<options::Options>();
+        // Drawing it would change the runs of existing swarms.
+        rules.never_draw(&["keep-retry-timer"]);
+    }
 
     fn report(run: &RunView<'_, HybridReplica>, report: &mut Report) {
         report::report(run, report);

@@ -4,7 +4,6 @@
 
 use super::message::{Message, Proposal, Record, Request, Response, Timer};
 use super::monitor::{Fact, TallyMonitor};
-use super::options::KEEP_RETRY_TIMER;
 use super::options::{Mistake, Options, ReadMode};
 use super::tally::{Tallies, origin_from_register_key, register_key};
 use crate::types::dot::Origin;
@@ -14,7 +13,6 @@ use quorate::machine;
 use quorate::retransmission::{ResendTimer, Resends};
 use quorate::serial::Serial;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
-use quorate_consensus::raft::snapshots;
 use quorate_engine::ActionCheck;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::convergence::UpdateGuarantee;
@@ -239,9 +237,10 @@ impl HybridReplica {
 
     fn arm_retry_timer(&mut self, ctx: &mut Ctx<'_>) {
         let interval = ctx.options().retry_interval;
-        match KEEP_RETRY_TIMER.added_value(ctx) {
-            0 => ctx.set_timer(Timer::Retry, interval),
-            _ => self.retry_timer.arm(ctx, Timer::Retry, interval),
+        if ctx.options().keep_retry_timer {
+            self.retry_timer.arm(ctx, Timer::Retry, interval);
+        } else {
+            ctx.set_timer(Timer::Retry, interval);
         }
     }
 
@@ -339,6 +338,10 @@ impl Actor for HybridReplica {
         }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.raft.0.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         for record in records {
             match record {
@@ -427,7 +430,7 @@ impl Actor for HybridReplica {
         Some(self.committed.wire_digest())
     }
 
-    fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
+    fn retention(options: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { EmbeddedRaft::retention(&options.raft.0, inner) } else { Retention::Forever }
     }
 }

@@ -1,12 +1,9 @@
 //! Options of the hybrid counter: how often replicas commit their local totals, how reads are served, and Raft's timeouts.
 
 use super::monitor::INCREMENTS_KEPT;
-use quorate::options::join_fields;
-use quorate::options::schemas::mark_added;
 use quorate::options::{Field, OptionError};
 use quorate::registry::Job;
 use quorate_consensus::raft;
-use quorate_consensus::raft::embedded;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_derive::{Choice, Options, Variant};
 use quorate_engine::time::Nanos;
@@ -24,6 +21,10 @@ pub struct Options {
     pub read_mode: ReadMode,
     #[option(group)]
     pub raft: RaftOptions,
+    /// If true, a new read or proposal leaves a running `retry` timer alone. If false, it restarts the timer, so frequent
+    /// linearizable reads put off all repeats.
+    #[option(default = false)]
+    pub keep_retry_timer: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -50,23 +51,13 @@ pub enum Mistake {
 pub struct RaftOptions(pub raft::options::Options);
 
 impl quorate::options::Options for RaftOptions {
-    const FIELDS: &'static [Field] = &join_fields::<8>(&[LogOptions::ALL.fields, &[KEEP_RETRY_TIMER]]);
+    const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        embedded::options_from(job, &[]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {
         LogOptions::ALL.declare_rules(rules);
-        mark_added(rules, KEEP_RETRY_TIMER.name);
-        // Released swarms of schema 2 keep their draws.
-        rules.never_draw(&[KEEP_RETRY_TIMER.name]);
     }
 }
-
-pub(super) const KEEP_RETRY_TIMER: Field = Field::flag(
-    "keep-retry-timer",
-    false,
-    "If true, a new read or proposal leaves a running `retry` timer alone. If false, it restarts the timer, so frequent linearizable \
-     reads put off all repeats.",
-);

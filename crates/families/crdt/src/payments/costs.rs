@@ -24,13 +24,6 @@ pub(super) const CHECKS: CostChecks<PaymentNode> = CostChecks::of::<Model>(&[
     ),
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// A gateway repeats an unanswered request in every interval, instead of doubling its wait.
-    #[variant(caught_by = Cost::Retries.name())]
-    NoBackoff,
-}
-
 pub(super) fn closed_form(report: &Report) -> ClosedForm {
     let forwarded = report.outcome.operations.iter().filter(|operation| operation.to != LEDGER_NODE);
     // A gateway that is down refuses a request at once.

@@ -22,7 +22,7 @@ use options::Options;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::custom;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{Field, OptionRules, Options as _, Tuning, join_fields};
+use quorate::options::{OptionRules, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::RunView;
@@ -59,8 +59,6 @@ impl Declaration for Payments {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["charged"]), &["charged-once", "paid-is-charged"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/payments.toml",
         "crdt/payments-swarm.toml",
@@ -81,7 +79,7 @@ impl Declaration for Payments {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.tunes("resend", Tuning::ResendInterval);
         // Nothing else bounds the delay of a copy.
         let remembers =

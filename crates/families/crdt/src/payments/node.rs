@@ -1,10 +1,9 @@
 //! The payments actor. Node 0 keeps the ledger; every other node is a gateway that forwards and retries requests.
 
-use super::costs::Waste;
 use super::message::{Charge, Message, Resend};
 use super::monitor::{ChargeMonitor, Fact};
+use super::options::Mistake;
 use super::options::Options;
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::retransmission::Resends;
@@ -192,6 +191,10 @@ impl Actor for PaymentNode {
         }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     /// Restores the ledger and the deduplication table from the log. A gateway restores nothing, because clients retry.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Charge]) {
         if !self.is_ledger_node {
@@ -224,7 +227,7 @@ impl Actor for PaymentNode {
     fn timer(&mut self, ctx: &mut Ctx<'_>, _: Resend) {
         let options = ctx.options();
         self.pending_requests.retain(|request_id, pending| {
-            let is_due = (pending.timer_ticks + 2).is_power_of_two() || is_planted(ctx, Waste::NoBackoff);
+            let is_due = (pending.timer_ticks + 2).is_power_of_two() || ctx.options().mistake == Some(Mistake::NoBackoff);
             if is_due && !self.resends.try_resend(ctx, LEDGER_NODE, *request_id, options.resend_interval) {
                 return true; // The answer may still come, so this tick does not count.
             }

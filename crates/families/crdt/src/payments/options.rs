@@ -1,6 +1,8 @@
 //! Options of the payments protocol: how gateways retry, and how long the ledger remembers payment ids.
 
 use super::monitor::CHARGED_ONCE;
+use quorate::costs::Cost;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_derive::{Options, Variant};
 use quorate_engine::time::Nanos;
 
@@ -20,12 +22,13 @@ pub struct Options {
         when = custom("variant = \"right\"", |scope| scope.job.variant == "right")
     )]
     pub id_lifetime: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::costs::Waste)]
 pub enum Mistake {
     /// The ledger ignores ids and charges a payment each time that it is delivered.
     #[variant(caught_by = CHARGED_ONCE)]
@@ -33,15 +36,18 @@ pub enum Mistake {
     /// The ledger forgets payment ids after half of the `resend` interval, so it charges retries again.
     #[variant("idempotency-expiry", caught_by = CHARGED_ONCE)]
     ForgetsIdsEarly,
+    /// A gateway repeats an unanswered request in every interval, instead of doubling its wait.
+    #[variant(caught_by = Cost::Retries.name())]
+    NoBackoff,
 }
 
 impl Options {
     /// How long the ledger remembers an id, in ns, taking the planted mistake into account. `None` disables deduplication.
     pub(super) fn effective_id_lifetime(&self) -> Option<Nanos> {
         match self.mistake {
-            None => Some(self.id_lifetime),
             Some(Mistake::WithoutIds) => None,
             Some(Mistake::ForgetsIdsEarly) => Some(self.resend_interval / 2),
+            _ => Some(self.id_lifetime),
         }
     }
 }

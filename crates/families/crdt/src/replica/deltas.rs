@@ -8,13 +8,10 @@
 
 use super::super::mistakes::Mistake;
 use super::super::types::Crdt;
-use super::costs::Waste;
 use super::message::{Message, Sessions, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
-use super::options::{AVOID_BACK_PROPAGATION, Options, REMOVE_REDUNDANCY};
-use quorate::compat::mistakes::is_planted;
+use super::options::Options;
 use quorate::retransmission::Resends;
-use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate::sorted_map::SortedMap;
 use quorate_engine::{NodeId, SharedContent};
 use std::collections::VecDeque;
@@ -133,7 +130,8 @@ impl Replica {
     pub(super) fn send_delta(&mut self, ctx: &mut Ctx<'_>, to: NodeId) {
         let (_, acknowledged) = self.deltas.acknowledged.get_or_default(to);
         let (up_to, interval) = (self.deltas.last_sequence_number, ctx.options().rounds.interval);
-        if (acknowledged >= up_to && !is_planted(ctx, Waste::IgnoresAcks)) || self.version_vector.is_empty() {
+        if (acknowledged >= up_to && ctx.options().config.mistake != Some(Mistake::IgnoresAcks)) || self.version_vector.is_empty()
+        {
             return;
         }
         let sent = self.deltas.sent.get_or_insert_default();
@@ -151,10 +149,10 @@ impl Replica {
         let up_to = self.deltas.last_sequence_number;
         // Fall back to the full state if the neighbour has acknowledged nothing, or needs deltas that were evicted.
         let needs_state = acknowledged == 0 || acknowledged < self.deltas.highest_discarded();
-        let (after, delta) = if needs_state || is_planted(ctx, Waste::StateForDelta) {
+        let (after, delta) = if needs_state || ctx.options().config.mistake == Some(Mistake::StateForDelta) {
             (0, Some(self.snapshot()))
         } else {
-            let omitted = (AVOID_BACK_PROPAGATION.added_value(ctx) != 0).then_some((to, their_session));
+            let omitted = ctx.options().refinements.avoid_back_propagation.then_some((to, their_session));
             (acknowledged, self.deltas.deltas_since(options, acknowledged, omitted))
         };
         ctx.send(to, Message::Delta { sessions, after, up_to, delta });
@@ -194,7 +192,7 @@ impl Replica {
         delta: Option<SharedState>,
     ) {
         let Sessions { sender: their_session, receiver: addressed_session } = sessions;
-        if their_session < self.deltas.received.get_or_default(peer).0 && TOLERATE_REORDERING.added_value(ctx) != 0 {
+        if their_session < self.deltas.received.get_or_default(peer).0 && ctx.options().refinements.tolerate_reordering {
             return; // The peer ignores falling acknowledgements, so an earlier session must not displace its entry in `received`.
         }
         let reply_sessions = Sessions { sender: self.deltas.session, receiver: their_session };
@@ -215,7 +213,7 @@ impl Replica {
         if let Some(received) = delta
             && let Some(new_part) = self.merge_received(ctx, peer, &received)
         {
-            let forwarded = if REMOVE_REDUNDANCY.added_value(ctx) != 0 { new_part } else { received };
+            let forwarded = if ctx.options().refinements.remove_redundancy { new_part } else { received };
             self.deltas.push(ctx.options(), (peer, their_session), forwarded);
         }
         ctx.send(peer, Message::Acknowledge { sessions: reply_sessions, up_to: received_up_to.max(up_to) });
@@ -228,7 +226,7 @@ impl Replica {
                 sent.resends.answered_upto(ctx, from, up_to);
             }
             let (known_session, known_up_to) = self.deltas.acknowledged.get_or_default(from);
-            if (sessions.sender, up_to) < (known_session, known_up_to) && TOLERATE_REORDERING.added_value(ctx) != 0 {
+            if (sessions.sender, up_to) < (known_session, known_up_to) && ctx.options().refinements.tolerate_reordering {
                 return; // A later acknowledgement has overtaken this one.
             }
             self.deltas.acknowledged.insert(from, (sessions.sender, up_to));

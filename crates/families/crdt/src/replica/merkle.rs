@@ -9,13 +9,12 @@
 //! their causal context also covers the keys that they omit.
 
 use super::super::types::Crdt;
-use super::costs::Waste;
 use super::merkle_tree::leaf_filter;
 use super::message::{MerkleNode, MerkleProgress, Message, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Comparison;
 use super::states::part_to_merge;
-use quorate::compat::mistakes::is_planted;
+use crate::mistakes::Mistake;
 use quorate_engine::{NodeId, SharedContent};
 use std::rc::Rc;
 
@@ -60,7 +59,7 @@ impl Replica {
         let depth = ctx.options().merkle_depth;
         let tree = pinned.trees.tree_of(&snapshot.data, own_digest, depth);
         let level = progress.level + 1;
-        let skips_nothing = level < depth && is_planted(ctx, Waste::EqualSubtrees);
+        let skips_nothing = level < depth && ctx.options().config.mistake == Some(Mistake::EqualSubtrees);
         let mut differing_children = Vec::new();
         for node in nodes {
             let own_children = tree.child_digests(progress.level, node.index);

@@ -8,7 +8,7 @@ use super::super::types::{self, Clock, Crdt, Dot, Origin, Value, VersionVector};
 use super::deltas::DeltaBuffer;
 use super::message::{Fact, Message, Record, Request, Response, SharedState};
 use super::operations::OperationBuffer;
-use super::options::{Comparison, Dissemination, Options, REPAIR, Replication, has_rounds};
+use super::options::{Comparison, Dissemination, Options, Replication, has_rounds};
 use super::pinned::PinnedSnapshots;
 use super::texts::TextReportCause;
 use super::writes::{PendingWrite, groups_writes};
@@ -221,6 +221,10 @@ impl Actor for Replica {
         }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.refinements.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         let options = ctx.options();
         self.record_count = records.len() as u64;
@@ -247,7 +251,7 @@ impl Actor for Replica {
         if options.rounds.reply == Reply::RoundStart {
             self.round_start_snapshot = Some(self.snapshot());
         }
-        if has_rounds(options, REPAIR.added_value(ctx) != 0) {
+        if has_rounds(options) {
             options.rounds.schedule_first(ctx);
         }
         if let Some(recording) = options.recording.as_ref().filter(|_| ctx.restarts() > 0) {

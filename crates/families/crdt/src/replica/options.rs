@@ -5,7 +5,7 @@ use super::super::types::CrdtConfig;
 use super::recording::Recording;
 use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::options::conditions::{Condition, custom, is, is_not};
-use quorate::options::schemas::{enable_in_schema_2, mark_added};
+use quorate::options::schemas::enable_in_schema_2;
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Values};
 use quorate::registry::{ClientOperation, Job};
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -36,6 +36,10 @@ pub struct Options {
     pub delta_buffer_capacity: usize,
     #[option(group)]
     pub config: CrdtConfig,
+    #[option(group)]
+    pub refinements: Refinements,
+    #[option(field = REPAIR)]
+    pub repairs: bool,
     /// The data type. Set by `Options::for_type`, not by the scenario.
     #[option(computed, default = CrdtKind::Counter)]
     pub kind: CrdtKind,
@@ -74,20 +78,23 @@ pub enum Comparison {
     Merkle,
 }
 
-pub(super) const AVOID_BACK_PROPAGATION: Field = Field::flag(
-    "avoid-back-propagation",
-    true,
-    "If true, a delta leaves out what came from its recipient (BP in Enes et al. 2019), and may so be empty. A peer that has \
-     acknowledged nothing yet gets the whole state.",
-);
-pub(super) const REMOVE_REDUNDANCY: Field = Field::flag(
-    "remove-redundancy",
-    true,
-    "If true, a replica forwards only the part of a received delta that was new to it (RR in Enes et al. 2019).",
-);
-
-pub(crate) const ADDED_OPTIONS: &[Field] =
-    &[GROUP_COMMIT, AVOID_BACK_PROPAGATION, REMOVE_REDUNDANCY, ADAPTIVE_RESEND, TOLERATE_REORDERING];
+/// The options that save forced writes, bytes and repeats.
+#[derive(Clone, Debug, Options)]
+pub struct Refinements {
+    #[option(field = GROUP_COMMIT)]
+    pub group_commit: bool,
+    /// If true, a delta leaves out what came from its recipient (BP in Enes et al. 2019), and may so be empty. A peer that has
+    /// acknowledged nothing yet gets the whole state.
+    #[option(default = true)]
+    pub avoid_back_propagation: bool,
+    /// If true, a replica forwards only the part of a received delta that was new to it (RR in Enes et al. 2019).
+    #[option(default = true)]
+    pub remove_redundancy: bool,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = TOLERATE_REORDERING)]
+    pub tolerate_reordering: bool,
+}
 
 pub(crate) const REPAIR: Field = Field::flag(
     "repair",
@@ -96,13 +103,12 @@ pub(crate) const REPAIR: Field = Field::flag(
 );
 
 /// Whether replicas have rounds. Only whole states and operations that are sent directly can do without.
-pub(super) fn has_rounds(options: &Options, repairs: bool) -> bool {
-    repairs || options.dissemination != Dissemination::Direct || options.replication == Replication::Delta
+pub(super) fn has_rounds(options: &Options) -> bool {
+    options.repairs || options.dissemination != Dissemination::Direct || options.replication == Replication::Delta
 }
 
 /// Returns the condition of [`has_rounds`].
 pub(crate) fn declare_repair(rules: &mut OptionRules) -> Condition {
-    mark_added(rules, REPAIR.name);
     rules.never_draw(&[REPAIR.name]);
     rules.require(REPAIR.name, is("spread", "direct").and(is_not("replication", "delta")));
     let with_rounds = custom("rounds, which repair = false turns off", |scope| {
@@ -115,7 +121,7 @@ pub(crate) fn declare_repair(rules: &mut OptionRules) -> Condition {
     with_rounds
 }
 
-pub(crate) fn declare_added_options(rules: &mut OptionRules, kind: CrdtKind) {
+pub(crate) fn declare_refinements(rules: &mut OptionRules, kind: CrdtKind) {
     declare_group_commit(rules);
     if kind == CrdtKind::Text {
         let has_no_recording = custom("a workload without recorded edits", |scope| {
@@ -127,12 +133,11 @@ pub(crate) fn declare_added_options(rules: &mut OptionRules, kind: CrdtKind) {
         });
         rules.require(GROUP_COMMIT.name, has_no_recording);
     }
-    mark_added(rules, AVOID_BACK_PROPAGATION.name);
-    mark_added(rules, REMOVE_REDUNDANCY.name);
-    enable_in_schema_2(rules, &ADAPTIVE_RESEND);
-    enable_in_schema_2(rules, &TOLERATE_REORDERING);
-    let delta_options = [AVOID_BACK_PROPAGATION, REMOVE_REDUNDANCY, ADAPTIVE_RESEND, TOLERATE_REORDERING];
-    rules.require_all(&delta_options, &is("replication", "delta"));
+    enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+    enable_in_schema_2(rules, TOLERATE_REORDERING.name);
+    for option in ["avoid-back-propagation", "remove-redundancy", ADAPTIVE_RESEND.name, TOLERATE_REORDERING.name] {
+        rules.require(option, is("replication", "delta"));
+    }
 }
 
 fn uses_anti_entropy() -> Condition {

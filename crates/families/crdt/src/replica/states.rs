@@ -2,11 +2,10 @@
 
 use super::super::data::AnyCrdt;
 use super::super::types::{Crdt, Origin, VersionVector};
-use super::costs::Waste;
 use super::message::{Fact, Record, SharedState, VersionedState};
 use super::node::{Ctx, Replica};
 use super::options::Options;
-use quorate::compat::mistakes::is_planted;
+use crate::mistakes::Mistake;
 use quorate_engine::{NodeId, SharedContent};
 use quorate_epidemic::gossip::options::Reply;
 
@@ -40,7 +39,7 @@ impl Replica {
         let config = &ctx.options().config;
         // Replicas that agree keep exchanging their states. The digest covers the data, but not the version vector.
         let has_same_data = self.snapshot.as_ref().is_some_and(|own| own.digest() == received.digest());
-        let is_known = has_same_data && config.mistake.is_none();
+        let is_known = has_same_data && config.mistake.is_none_or(Mistake::is_waste);
         let new_data = if is_known { None } else { received.data.minimal_delta(config, &self.state) };
         if new_data.is_none() && self.version_vector.covers(&received.version_vector) {
             return None;
@@ -55,7 +54,7 @@ impl Replica {
         let data = new_data.unwrap_or_else(|| AnyCrdt::new(ctx.options().kind));
         let new_part = SharedContent::new(VersionedState { data, version_vector: vector.clone() });
         self.append(ctx, Record::MergedState(new_part.clone()));
-        if is_planted(ctx, Waste::ForcesMerges) {
+        if ctx.options().config.mistake == Some(Mistake::ForcesMerges) {
             ctx.sync();
         }
         self.mark_all_applied(ctx, vector);

@@ -7,7 +7,6 @@ use super::super::types::{Clock, Crdt, PrepareContext, PrepareResult, Request};
 use super::message::{Envelope, Fact, Message, Record, Response};
 use super::node::{Ctx, Replica};
 use super::options::{Dissemination, Replication};
-use quorate::group_commit::uses_group_commit;
 use quorate_engine::OpId;
 use std::rc::Rc;
 
@@ -22,7 +21,7 @@ pub(super) struct PendingWrite {
 
 /// A recorded edit needs exactly the state that its author saw, so it is forced separately.
 pub(super) fn groups_writes(ctx: &Ctx<'_>) -> bool {
-    uses_group_commit(ctx) && ctx.options().recording.is_none()
+    ctx.options().refinements.group_commit && ctx.options().recording.is_none()
 }
 
 impl Replica {

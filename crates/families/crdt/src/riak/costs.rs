@@ -24,13 +24,6 @@ pub(super) const CHECKS: CostChecks<RiakNode> = CostChecks::of::<Model>(&[
     (Cost::Waits, "a repeat waits at most `interval`, or with `adaptive-resend` as long as the measured round trips justify"),
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// Read repair also writes to the vnodes that are up to date.
-    #[variant(caught_by = Cost::Messages.name())]
-    RepairsAll,
-}
-
 pub(super) fn closed_form(run: &RunView<'_, RiakNode>, report: &Report) -> ClosedForm {
     let operations = &report.outcome.operations;
     let mut message_count = 0;

@@ -132,6 +132,7 @@ mod tests {
             write_quorum: 2,
             read_quorum: 2,
             anti_entropy_interval: 1,
+            adaptive_resend: false,
             node_count: 3,
             mistake: None,
         };

@@ -43,7 +43,7 @@ use quorate::history;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::custom;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{Field, OptionRules, Options as _, Tuning, join_fields};
+use quorate::options::{OptionRules, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::{RunView, unsupported_message};
@@ -79,9 +79,6 @@ impl Declaration for RiakCounters {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["counted"]), &["unique-actors", "bucket-value", "survivors-kept", invariants::QUORUMS_MET])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "crdt/riak.toml",
         "crdt/riak-swarm.toml",
@@ -93,7 +90,7 @@ impl Declaration for RiakCounters {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
         declare_narrower_updates(rules, |job| fewer_copies(job, Self::NAME, "n-val"));
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.tunes("interval", Tuning::ResendInterval);
         // Anti-entropy picks its peer among all nodes, not among the vnodes of a key.
         let vnodes_meet = custom("5 rounds of anti-entropy per node after the last fault and update", |scope| {

@@ -1,12 +1,10 @@
 //! A Riak node, which coordinates client requests and stores the counters of its *vnodes* (virtual nodes, each a replica
 //! of some keys). A key's *preference list* names the nodes that store the key. A *put* is an increment, and a *get* is a read.
 
-use super::costs::Waste;
 use super::message::{Call, Message, Record, Request, Response, Tick};
 use super::monitor::{CounterMonitor, Fact};
 use super::options::{Mistake, Options};
 use crate::types::{Crdt, CrdtConfig, Origin, PnCounter, Tally};
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::retransmission::Resends;
@@ -214,7 +212,7 @@ impl RiakNode {
             return;
         }
         let Some(get) = self.pending_gets.remove(&read_number) else { return };
-        let repairs_all = is_planted(ctx, Waste::RepairsAll);
+        let repairs_all = ctx.options().mistake == Some(Mistake::RepairsAll);
         for (node, _) in get.replies.into_iter().filter(|(_, counter)| repairs_all || *counter != joined) {
             ctx.fact(Fact::Repaired { key: get.key, vnode: node });
             if node == ctx.node() {
@@ -318,6 +316,10 @@ impl Actor for RiakNode {
             peer_generations: ChunkMap::new(),
             resends: Resends::default(),
         }
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
     }
 
     /// A replacement disk may contain the tail of the lost disk's log. The node keeps those increments under their old actor id,

@@ -1,8 +1,10 @@
 //! Options of the Riak-style counters: the size of the ring, the replication factor, and the read and write quorums.
 
 use super::monitor::UNIQUE_ACTORS;
+use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_derive::{Options, Variant};
 use quorate_engine::random::mix;
 use quorate_engine::time::Nanos;
@@ -26,6 +28,8 @@ pub struct Options {
     /// Interval between anti-entropy exchanges, in which a node compares its counters with those of a random peer.
     #[option(name = "interval", default = "1s")]
     pub anti_entropy_interval: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(computed)]
     pub node_count: u32,
     #[option(mistake)]
@@ -33,13 +37,15 @@ pub struct Options {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::costs::Waste)]
 pub enum Mistake {
     /// A vnode that lost its disk keeps its old actor id and counts from zero again. Other vnodes drop its new increments as
     /// duplicates.
     #[variant(caught_by = UNIQUE_ACTORS)]
     #[exempt(worlds = "no disk is lost", search = "no disk is lost")]
     ActorIdReuse,
+    /// Read repair also writes to the vnodes that are up to date.
+    #[variant(caught_by = Cost::Messages.name())]
+    RepairsAll,
 }
 
 impl Options {
@@ -107,6 +113,7 @@ mod tests {
             write_quorum: 1,
             read_quorum: 1,
             anti_entropy_interval: 1,
+            adaptive_resend: false,
             node_count: 5,
             mistake: None,
         };

@@ -4,7 +4,6 @@ mod repeats;
 mod rounds;
 
 use quorate::costs::{CostEvent, Step};
-use quorate::options::Field;
 pub use quorate_engine::actions::costs::starts_handler;
 use quorate_engine::setup::Setup;
 use quorate_engine::topology::Graph;
@@ -27,11 +26,6 @@ pub(crate) fn flooding_message_count(setup: &Setup) -> Option<f64> {
     let graph = setup.network.topology.graph(setup.nodes, setup.seed).ok()?;
     let link_ends = graph.map_or(nodes * (nodes - 1.0), |graph| 2.0 * f64::from(graph.edge_count()));
     Some(link_ends - (nodes - 1.0))
-}
-
-/// The value of an added flag.
-pub fn is_enabled<A: Actor>(step: &Step<'_, A>, flag: &Field) -> bool {
-    step.run.added_option(flag.name).map_or(flag.default == quorate::options::Default::Flag(true), |value| value != 0)
 }
 
 /// What the running handler may still send or log.

@@ -1,10 +1,8 @@
 //! The cost of retransmission: a node repeats only unanswered requests, and only after a timeout.
 
-use super::is_enabled;
 use quorate::costs::no_longer;
 use quorate::costs::{Audit, Cost, Step};
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_engine::time::{SECOND, format_duration};
 use std::ops::RangeBounds;
 
@@ -52,7 +50,7 @@ impl<K: Ord + Copy> RepeatAudit<K> {
     /// Call this before [`RepeatAudit::judge_repeat`], if the protocol repeats a request after at most `limit`. With
     /// `adaptive-resend`, the limit follows from the round trips instead.
     pub fn judge_lateness<A: Actor>(&self, step: &Step<'_, A>, key: K, limit: Nanos, source: &str, audit: &mut Audit) {
-        let is_judged = audit.has_punctual_timers() && !is_enabled(step, &ADAPTIVE_RESEND);
+        let is_judged = audit.has_punctual_timers() && !A::adapts_resends(step.options);
         let open = if is_judged { self.open.get(&key) } else { None };
         audit.judge(Cost::Waits, open.map(|open| no_longer(step.at.since(open.sent_at.max(open.opened_at)), limit, source)));
     }
@@ -62,7 +60,7 @@ impl<K: Ord + Copy> RepeatAudit<K> {
         let Some(open) = self.open.get_mut(&key) else {
             return audit.judge(Cost::Messages, Err("it has the answer already".to_string()));
         };
-        let timeout = if is_enabled(step, &ADAPTIVE_RESEND) {
+        let timeout = if A::adapts_resends(step.options) {
             // An estimate starts from the initial timeout, and no sample takes it below the fastest answer.
             interval.saturating_mul(10).min(SECOND).min(self.round_trip_min).max(interval)
         } else if open.is_repeated {

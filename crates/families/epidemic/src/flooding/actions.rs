@@ -38,7 +38,8 @@ mod tests {
 
     #[test]
     fn an_acknowledgement_needs_its_entry() {
-        let (id, options) = (UpdateId { origin: NodeId(0), number: 1 }, Options { resend_interval: 1, mistake: None });
+        let (id, options) =
+            (UpdateId { origin: NodeId(0), number: 1 }, Options { resend_interval: 1, adaptive_resend: false, mistake: None });
         let holds =
             |disk: &OnDisk| disk.check_message(&options, NodeId(1), NodeId(0), &Message::Ack { id, is_retry: false }).is_ok();
         let mut disk = OnDisk::default();

@@ -15,8 +15,8 @@ pub(crate) mod options;
 
 use node::Node;
 use quorate::objects::broadcast::Broadcast;
+use quorate::options::OptionRules;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -36,9 +36,6 @@ impl Declaration for Flooding {
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
     const IS_QUIESCENT: bool = true;
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/flooding.toml",
         "gossip/flooding-swarm.toml",
@@ -49,7 +46,7 @@ impl Declaration for Flooding {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Options>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.tunes("resend", Tuning::ResendInterval);
         rules.allow_any_topology();
     }

@@ -116,6 +116,10 @@ impl Actor for Node {
         Node::default()
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Entry]) {
         self.journal = Journal::recovered(records.len());
         for entry in records {

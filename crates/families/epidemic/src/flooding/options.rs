@@ -2,6 +2,7 @@
 
 use quorate::costs::Cost;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub(super) struct Options {
@@ -9,6 +10,8 @@ pub(super) struct Options {
     /// after one to two intervals.
     #[option(name = "resend", default = "200ms")]
     pub(super) resend_interval: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub(super) adaptive_resend: bool,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,
 }

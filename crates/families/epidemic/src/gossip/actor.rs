@@ -1,16 +1,13 @@
 //! The gossip actor. In every round, a replica contacts `fanout` random peers and exchanges its full state (a key-value store)
 //! with them. The exchange tolerates lost, delayed and reordered messages.
 
-use super::costs::Waste;
 use super::message::{Message, Tick};
 use super::monitor::{Fact, OverwriteMonitor};
 use super::options::{Mode, Partners, Reply, Rounds, Start};
 use super::store::{Store, Write};
 use super::{ClockKind, Mistake, Options};
 use crate::state::{self, DATA, TIMESTAMPS};
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
-use quorate::group_commit::uses_group_commit;
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::Merged;
 use quorate_engine::state::{Datum, InitialError, State, StateVariable, past_operation};
@@ -110,7 +107,7 @@ impl Replica {
 
     /// Logs the first queued write or, with group commit, all of them, and forces the log. A write takes effect only when it is durable.
     fn start_writes(&mut self, ctx: &mut Ctx<'_>, mut queued: VecDeque<WriteRequest>) {
-        let count = if uses_group_commit(ctx) { queued.len() } else { 1 };
+        let count = if ctx.options().group_commit { queued.len() } else { 1 };
         let mut writes: Vec<Write> = Vec::with_capacity(count);
         // Each write must follow the earlier ones of its group.
         let mut store = Cow::Borrowed(self.store());
@@ -124,7 +121,7 @@ impl Replica {
             writes.push(write);
         }
         ctx.sync();
-        if is_planted(ctx, Waste::ForcesTwice) {
+        if ctx.options().mistake == Some(Mistake::ForcesTwice) {
             ctx.sync();
         }
         self.pending_write = Some(Box::new(PendingWrite { writes, queued }));
@@ -195,7 +192,7 @@ impl Actor for Replica {
             self.round_start_state = self.state.clone();
         }
         if rounds.mode != Mode::Push || self.state.is_some() {
-            let fanout = rounds.fanout + usize::from(is_planted(ctx, Waste::ExtraPeer));
+            let fanout = rounds.fanout + usize::from(ctx.options().mistake == Some(Mistake::ExtraPeer));
             rounds.contact_peers(ctx, fanout, |ctx, peer| self.exchange_with(ctx, peer));
         }
         ctx.set_timer(Tick, rounds.interval);

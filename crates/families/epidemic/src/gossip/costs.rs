@@ -3,9 +3,8 @@
 use super::actor::Replica;
 use super::message::Message;
 use super::options::{Mode, Partners};
-use crate::costs::{Allowance, Neighbours, RoundAudit, is_enabled};
+use crate::costs::{Allowance, Neighbours, RoundAudit};
 use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
-use quorate::group_commit::GROUP_COMMIT;
 use quorate::objects::register::Request;
 use quorate::prelude::*;
 
@@ -19,16 +18,6 @@ pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<Model>(&[
     (Cost::Idle, "a replica contacts at most `fanout` distinct peers, once per `interval`"),
     (Cost::Waits, "a round begins at most `interval` after the last"),
 ]);
-
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// A replica contacts one peer more than `fanout` in each round.
-    #[variant(caught_by = Cost::Idle.name())]
-    ExtraPeer,
-    /// A replica forces each write twice.
-    #[variant(caught_by = Cost::Syncs.name())]
-    ForcesTwice,
-}
 
 #[derive(Default)]
 struct Model {
@@ -79,7 +68,7 @@ impl CostModel<Replica> for Model {
                 Some(rest) => *waiting_count = rest,
                 None => audit.judge(Cost::Syncs, Err("no client's write is waiting".to_string())),
             },
-            CostEvent::Sync if is_enabled(step, &GROUP_COMMIT) => {
+            CostEvent::Sync if step.options.group_commit => {
                 audit.judge(Cost::Syncs, at_most(*waiting_count, 0, "waiting writes that group commit leaves out"));
             }
             CostEvent::Restart => *waiting_count = 0,

@@ -15,10 +15,11 @@ pub mod store;
 use actor::Replica;
 use monitor::NO_LOST_UPDATE;
 use options::Rounds;
+use quorate::costs::Cost;
 use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
 use quorate::internal::fast_protocol;
 use quorate::objects::register::Register;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 
@@ -47,8 +48,6 @@ impl Declaration for Gossip {
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["wrote"]), &["no-lost-update", "register"])];
     const METRICS: &'static [MetricInfo] =
         &[MetricInfo::number(ROUNDS_METRIC, "rounds from the last update until it reached every live replica")];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/push-pull-100.toml",
         "gossip/push.toml",
@@ -103,6 +102,8 @@ pub struct Options {
         when = custom("a variant other than \"wall-clock\"", |scope| scope.job.variant != "wall-clock")
     )]
     pub clock: ClockKind,
+    #[option(field = GROUP_COMMIT)]
+    pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -117,7 +118,6 @@ pub enum ClockKind {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = costs::Waste)]
 pub enum Mistake {
     /// Timestamps come from the local wall clock, so under clock skew an older write can replace a newer one.
     #[variant(caught_by = NO_LOST_UPDATE)]
@@ -126,4 +126,10 @@ pub enum Mistake {
     #[variant("strict-timestamp", caught_by = CONVERGES.name)]
     #[exempt(search = "a failure to converge shows only at the end of a run")]
     NoTieBreak,
+    /// A replica contacts one peer more than `fanout` in each round.
+    #[variant(caught_by = Cost::Idle.name())]
+    ExtraPeer,
+    /// A replica forces each write twice.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForcesTwice,
 }

@@ -31,7 +31,6 @@ pub struct Rounds {
 
 impl Rounds {
     /// The run leaves enough rounds for an update to reach all replicas, except with negligible probability.
-    #[doc(hidden)]
     pub fn suffice_to_converge() -> Condition {
         let needs = "12 + 2 log2(nodes) rounds after the last fault and update, or 15 rounds per node without a full mesh";
         quorate::options::conditions::custom(needs, |scope| {
@@ -53,7 +52,6 @@ pub(crate) fn update_on_a_round(job: &Job<'_>) -> Option<OptionError> {
 }
 
 /// How often the option `interval` fits between the last fault or operation and the end of the run.
-#[doc(hidden)]
 pub fn quiet_rounds(scope: &Scope<'_>) -> f64 {
     let setup = scope.job.setup;
     let faults = setup.faults.iter().map(|fault| fault.at);

@@ -40,7 +40,7 @@ impl Declaration for Plumtree {
     // The check of `Broadcast` needs final reads. `CONVERGES` checks delivery under any workload.
     const GUARANTEES: &'static [&'static str] = &[];
     const CONVERGES: bool = true;
-    const ADDED_EVENTS: &'static [&'static str] = message::REPAIR_KINDS;
+    const UNTARGETED_EVENTS: &'static [&'static str] = message::REPAIR_KINDS;
     const OBSERVED: &'static [&'static [ObservedMetrics]] = &[Measure::METRICS];
     const SCENARIOS: &'static [&'static str] =
         &["gossip/plumtree.toml", "gossip/plumtree-repair.toml", "gossip/plumtree-swarm.toml"];

@@ -5,10 +5,9 @@ use super::message::{Counter, Message};
 use super::monitor::Fact;
 use super::node::Node;
 use super::options::{Mode, NecessityTest, Options, Removal, Start};
-use crate::costs::{Allowance, RoundAudit, is_enabled, require, starts_handler};
+use crate::costs::{Allowance, RoundAudit, require, starts_handler};
 use crate::newest::{Entry, Timestamp};
 use quorate::costs::{Audit, Cost, CostChecks, CostEvent, CostModel, ForcedWrites, Step, at_most};
-use quorate::group_commit::GROUP_COMMIT;
 use quorate::prelude::*;
 
 pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[
@@ -21,13 +20,6 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<Model>(&[
     (Cost::Idle, "a node contacts one peer in each `interval`"),
     (Cost::Waits, "a cycle begins at most `interval` after the last"),
 ]);
-
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// A node ignores feedback, so it keeps spreading rumors that its peers know.
-    #[variant(caught_by = Cost::Messages.name())]
-    IgnoresFeedback,
-}
 
 /// A coin of 1/k fails `1 + COIN_MARGIN * (k - 1)` times in a row with a probability below 10⁻¹².
 const COIN_MARGIN: u32 = 40;
@@ -191,7 +183,7 @@ impl CostModel<Node> for Model {
     fn observe(&mut self, step: &Step<'_, Node>, event: CostEvent<'_, Node>, audit: &mut Audit) {
         self.rounds.observe(step, event, step.options.interval, audit);
         self.feedback.observe(event);
-        self.forced_writes.observe(step, event, is_enabled(step, &GROUP_COMMIT), audit);
+        self.forced_writes.observe(step, event, step.options.group_commit, audit);
         if starts_handler(event) {
             self.contact = Contact::default();
         }

@@ -34,10 +34,10 @@ mod report;
 
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
-use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
+use quorate::group_commit::declare_group_commit;
 use quorate::internal::fast_protocol;
 use quorate::objects::register::Register;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 
@@ -69,9 +69,6 @@ impl Declaration for RumorMongering {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["heard"]), &["newest-wins", "no-forgetting", "no-invention"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ options::Options::FIELDS.len() + 1 }>(&[options::Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] = &[
         "gossip/rumor.toml",
         "gossip/rumor-table.toml",

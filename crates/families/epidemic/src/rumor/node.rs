@@ -2,16 +2,13 @@
 //! (spreads it) or removed (knows it but has lost interest). A contact is *necessary* if the recipient did not know the rumor.
 //! In each *cycle*, a node evaluates the contacts of the previous cycle, and then contacts one random peer.
 
-use super::costs::Waste;
 use super::message::{Counter, Cycle, LoggedRumor, Message};
 use super::monitor::Fact;
 use super::options::{Mistake, Mode, NecessityTest, Options, Removal, Start};
 use crate::newest::{self, Entry, NewestEntryMonitor};
 use crate::state::{self, DATA, TIMESTAMPS};
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::fingerprint::Fingerprint;
-use quorate::group_commit::uses_group_commit;
 use quorate::objects::register::{Request, Response};
 use quorate::sorted_map::SortedMap;
 use quorate_engine::actions::ActionCheck;
@@ -84,7 +81,7 @@ impl Node {
     fn log_and_sync_rumor(&mut self, ctx: &mut Ctx<'_>, logged: LoggedRumor) {
         ctx.append(logged);
         // A sync is in progress exactly if a rumor is pending.
-        if self.pending_writes.is_empty() || !uses_group_commit(ctx) {
+        if self.pending_writes.is_empty() || !ctx.options().group_commit {
             ctx.sync();
         }
         self.pending_writes.push_back(logged);
@@ -317,7 +314,7 @@ impl Actor for Node {
         match message {
             Message::Rumor(rumor, counter) | Message::PullReply(rumor, counter) => self.handle_rumor(ctx, from, rumor, counter),
             Message::Pull(pushed) => self.handle_pull(ctx, from, &pushed),
-            Message::Feedback { .. } if is_planted(ctx, Waste::IgnoresFeedback) => {}
+            Message::Feedback { .. } if ctx.options().mistake == Some(Mistake::IgnoresFeedback) => {}
             Message::Feedback { key, rumor_id, was_necessary, counter } => {
                 if let Some(stats) = self.hot_rumor(key, rumor_id) {
                     stats.had_necessary_contact |= was_necessary;
@@ -341,7 +338,7 @@ impl Actor for Node {
 
     fn synced(&mut self, ctx: &mut Ctx<'_>, upto: u64) {
         self.accept_durable(ctx, upto);
-        if !self.pending_writes.is_empty() && uses_group_commit(ctx) {
+        if !self.pending_writes.is_empty() && ctx.options().group_commit {
             ctx.sync();
         }
     }

@@ -3,6 +3,8 @@
 //! *counter* of such contacts for each rumor, and stops spreading the rumor when the counter reaches k.
 
 use crate::newest::{NEWEST_WINS, NO_FORGETTING};
+use quorate::costs::Cost;
+use quorate::group_commit::GROUP_COMMIT;
 use quorate::prelude::*;
 
 #[derive(Clone, Debug, Options)]
@@ -34,6 +36,8 @@ pub struct Options {
     /// When a node's cycles begin.
     #[option(default = Start::Aligned)]
     pub start: Start,
+    #[option(field = GROUP_COMMIT)]
+    pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -78,7 +82,6 @@ pub enum Start {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::costs::Waste)]
 pub enum Mistake {
     /// An arriving rumor replaces the stored rumor for its key, even if the stored rumor is newer.
     #[variant("overwrites", caught_by = NEWEST_WINS)]
@@ -86,4 +89,7 @@ pub enum Mistake {
     /// A node acknowledges and spreads a rumor before forcing it to disk, so a restart can erase the rumor.
     #[variant("tells-before-force", caught_by = NO_FORGETTING)]
     AcknowledgesBeforeSync,
+    /// A node ignores feedback, so it keeps spreading rumors that its peers know.
+    #[variant(caught_by = Cost::Messages.name())]
+    IgnoresFeedback,
 }

@@ -2,7 +2,7 @@
 
 use super::message::{Block, BlockContent, Commit, Message, Proposal, Step, Vote};
 use quorate::prelude::*;
-use quorate_byzantine::shared::tamper_with_requests;
+use quorate_byzantine::forgery::tamper_with_requests;
 use quorate_byzantine::vote::Digest;
 
 const FORGED_ROUND_OFFSET: u32 = 100;

@@ -167,7 +167,7 @@ impl Actor for Validator {
     }
 
     fn forge_response(response: &Response, _: u64) -> Option<Response> {
-        quorate_byzantine::shared::forge_response(response)
+        quorate_byzantine::forgery::forge_response(response)
     }
 
     fn signature_costs(settings: &Settings) -> SignatureCosts {

@@ -38,7 +38,7 @@ impl Declaration for Replica {
     const SUMMARY: &'static str = "a graph of services with queues, balancers, retries, circuit breakers and load shedding";
     const SOURCE: &'static str = "Mitzenmacher, How Useful Is Old Information?, 2000; Dean and Barroso, The Tail at Scale, 2013; \
         Bronson et al., Metastable Failures in Distributed Systems, 2021";
-    const ADDED_EVENTS: &'static [&'static str] =
+    const UNTARGETED_EVENTS: &'static [&'static str] =
         &["reset", "connection-refused", "draining", "declined", "resend", "connect", "connected", "drained", "retry-denied"];
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const TIMED_CHECKS: &'static [&'static str] = &[
@@ -108,8 +108,8 @@ impl Declaration for Replica {
 
     fn nemesis_events(settings: &options::Settings) -> (&'static [FactKind], &'static [MessageKind]) {
         let has_shutdowns = settings.services.iter().any(|service| service.options.connections || service.options.drains());
-        let left_out = if has_shutdowns { &["retry-denied"] } else { Self::ADDED_EVENTS };
-        quorate_harness::extension::without_added(Event::KINDS, Msg::KINDS, left_out)
+        let left_out = if has_shutdowns { &["retry-denied"] } else { Self::UNTARGETED_EVENTS };
+        quorate_harness::extension::targeted_events(Event::KINDS, Msg::KINDS, left_out)
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {

@@ -10,7 +10,6 @@ use crate::verdicts::bounded_drift;
 use quorate::measurements::sent_counts_as_json;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate_consensus::raft::host_options::LogOptions;
 use quorate_engine::time::seconds;
 
 /// Policies that are agreed by Raft, cached, rolled out in stages and rolled back.
@@ -20,7 +19,6 @@ impl Declaration for Node {
     type Actor = Node;
     type Object = Policy;
 
-    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::WITHOUT_SNAPSHOTS.added;
     const NAME: &'static str = "policy-rollout";
     const FAMILY: &'static str = "operations";
     const SUMMARY: &'static str = "policies are agreed by Raft, cached, rolled out in stages and rolled back on errors";

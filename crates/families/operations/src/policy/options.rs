@@ -7,7 +7,7 @@ use quorate::options::conditions::{Condition, above, custom};
 use quorate::prelude::*;
 use quorate::settings::check_first_leader;
 use quorate_consensus::raft::host_options::LogOptions;
-use quorate_consensus::raft::{self, embedded};
+use quorate_consensus::raft::{self};
 use quorate_engine::random::{Probability, StreamKey};
 use quorate_engine::workload::LoadModel;
 
@@ -145,7 +145,7 @@ impl Options for RaftOptions {
             ("snapshots", Setting::Flag(false)),
             ("members", Setting::Integer(voter_count(job)?.into())),
         ];
-        embedded::options_from(job, &fixed).map(RaftOptions)
+        LogOptions::WITHOUT_SNAPSHOTS.read(job, &fixed).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

@@ -3,14 +3,12 @@
 
 use super::fact::Fact;
 use super::hold_back_queue::Announcement;
-use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Delivery, Process};
+use super::options::Mistake;
 use super::options::{Guarantee, Options};
 use crate::MessageId;
 use crate::request::Response;
-use crate::resending::is_adaptive;
-use quorate::compat::mistakes::is_planted;
 use quorate_engine::{NodeId, OpId, Wire};
 
 /// Adds a delivery to a digest. Only under total order (nonzero timestamps) does the digest depend on the order of deliveries.
@@ -81,7 +79,7 @@ impl Process {
     /// Stops waiting for `node`, which has lost its disk, and stops tracking the messages that only `node` lacked.
     pub(super) fn handle_lost_disk(&mut self, ctx: &mut Ctx<'_>, node: NodeId) {
         if self.ack_tracker.withdrawn.insert(node) {
-            self.waits.has_obsolete_acks = is_adaptive(ctx);
+            self.waits.has_obsolete_acks = ctx.options().adaptive_resend;
             for id in self.ack_tracker.tracked_ids() {
                 self.stop_tracking_if_held_by_all(ctx, id);
             }
@@ -94,7 +92,7 @@ impl Process {
         if upto > *known_upto {
             for number in *known_upto + 1..=upto {
                 if self.ack_tracker.forget(MessageId { origin, number }) {
-                    self.waits.has_obsolete_acks = is_adaptive(ctx);
+                    self.waits.has_obsolete_acks = ctx.options().adaptive_resend;
                 }
             }
             *known_upto = upto;
@@ -206,7 +204,8 @@ impl Process {
         let (others, interval) = (ctx.others().iter(), ctx.options().resend_interval);
         let try_resend = |id, peer| self.waits.of(ctx, id).acks.try_resend(ctx, peer, id, interval);
         for (id, receivers) in self.ack_tracker.next_retransmission_round(others, try_resend) {
-            let receivers = if is_planted(ctx, Waste::ResendsToAll) { ctx.others().iter().collect() } else { receivers };
+            let receivers =
+                if ctx.options().mistake == Some(Mistake::ResendsToAll) { ctx.others().iter().collect() } else { receivers };
             ctx.multicast(receivers, Message::Retransmission(self.logged_messages[&id].clone()));
         }
         if ctx.options().guarantee == Guarantee::Total {

@@ -22,22 +22,6 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     limits::WAITS,
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// A process retransmits a message to all others, including those that have acknowledged it.
-    #[variant(caught_by = Cost::Messages.name())]
-    ResendsToAll,
-    /// Messages carry a vector clock, although only causal order needs one.
-    #[variant(caught_by = Cost::Bytes.name())]
-    NeedlessVectorClock,
-}
-
-impl Waste {
-    pub(super) const fn variant_info(self) -> Variant {
-        <Waste as quorate::options::Variants>::VARIANTS[self as usize]
-    }
-}
-
 fn envelope_bytes(step: &Step<'_, Process>) -> usize {
     36 + if step.options.guarantee == Guarantee::Causal { 4 * step.nodes as usize } else { 0 }
 }

@@ -38,7 +38,6 @@ use crate::checks::{AGREEMENT_CHECK, CHECKS, NO_CREATION_CHECK, NO_DUPLICATION_C
 use crate::promises;
 use crate::request::ChannelBroadcast;
 use crate::resending;
-use limits::Waste;
 use node::Process;
 use options::{Guarantee, Mistake, Options};
 use quorate::options::OptionRules;
@@ -47,7 +46,6 @@ use quorate::options::{Field, OptionError};
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::DIGESTS_MATCH_STATES;
 use report::{METRICS, VALIDITY_CHECK};
 
@@ -80,7 +78,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         summary: "the sender sends its message to all processes; some may miss it if the sender crashes",
         source: DEFAULT_SOURCE,
         options: Options::LINK_OPTIONS,
-        variants: &[Mistake::ForgetsDelivered.variant_info(), Waste::ResendsToAll.variant_info()],
+        variants: &[Mistake::ForgetsDelivered.variant_info(), Mistake::ResendsToAll.variant_info()],
         scenarios: &[
             "order/broadcast-best-effort.toml",
             "order/best-effort-swarm.toml",
@@ -94,11 +92,11 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         name: "reliable-broadcast",
         summary: "if one correct process delivers a message, all do; messages are relayed always or when the sender is suspected",
         source: DEFAULT_SOURCE,
-        options: Options::RELAY_OPTIONS,
+        options: <Options as quorate::options::Options>::FIELDS,
         variants: &[
             Mistake::NoRelay.variant_info(),
             Mistake::ForgetsDelivered.variant_info(),
-            Waste::ResendsToAll.variant_info(),
+            Mistake::ResendsToAll.variant_info(),
         ],
         scenarios: &[
             "order/broadcast-reliable.toml",
@@ -117,7 +115,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         variants: &[
             Mistake::DeliversBeforeMajority.variant_info(),
             Mistake::ForgetsDelivered.variant_info(),
-            Waste::ResendsToAll.variant_info(),
+            Mistake::ResendsToAll.variant_info(),
         ],
         scenarios: &[
             "order/broadcast-uniform.toml",
@@ -131,11 +129,11 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         name: "fifo-broadcast",
         summary: "reliable broadcast that delivers each sender's messages in the order in which they were sent",
         source: DEFAULT_SOURCE,
-        options: Options::RELAY_OPTIONS,
+        options: <Options as quorate::options::Options>::FIELDS,
         variants: &[
             Mistake::FifoSkipsHoldBack.variant_info(),
             Mistake::ForgetsDelivered.variant_info(),
-            Waste::NeedlessVectorClock.variant_info(),
+            Mistake::NeedlessVectorClock.variant_info(),
         ],
         scenarios: &[
             "order/broadcast-fifo.toml",
@@ -149,11 +147,11 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         name: "causal-broadcast",
         summary: "reliable broadcast with vector clocks: a message is delivered after everything that its sender had delivered",
         source: DEFAULT_SOURCE,
-        options: Options::RELAY_OPTIONS,
+        options: <Options as quorate::options::Options>::FIELDS,
         variants: &[
             Mistake::CausalIgnoresOtherSenders.variant_info(),
             Mistake::ForgetsDelivered.variant_info(),
-            Waste::ResendsToAll.variant_info(),
+            Mistake::ResendsToAll.variant_info(),
         ],
         scenarios: &[
             "order/broadcast-causal.toml",
@@ -171,7 +169,7 @@ const PROTOCOL_TABLE: [ProtocolInfo; 6] = [
         variants: &[
             Mistake::LamportSkipsWait.variant_info(),
             Mistake::ForgetsDelivered.variant_info(),
-            Waste::ResendsToAll.variant_info(),
+            Mistake::ResendsToAll.variant_info(),
         ],
         scenarios: &[
             "order/broadcast-lamport.toml",
@@ -214,7 +212,6 @@ impl<const INDEX: usize> Declaration for BroadcastProtocol<INDEX> {
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const OPTIONS: &'static [Field] = Self::INFO.options;
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const VARIANTS: &'static [Variant] = Self::INFO.variants;
     const SCENARIOS: &'static [&'static str] = Self::INFO.scenarios;
 

@@ -6,7 +6,6 @@ use super::detector::FailureDetector;
 use super::fact::Fact;
 use super::handlers::extend_digest;
 use super::hold_back_queue::{Announcement, HoldBackQueue};
-use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Guarantee, Mistake, Options, Relay};
 use super::waits::Waits;
@@ -15,7 +14,6 @@ use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use crate::state;
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::dense_map::DenseMap;
 use quorate::prelude::*;
@@ -154,7 +152,7 @@ impl Process {
         let id = MessageId { origin: ctx.node(), number: self.update_contiguous_count(ctx.node()) + 1 };
         let guarantee = ctx.options().guarantee;
         let timestamp = if guarantee == Guarantee::Total { self.lamport_clock + 1 } else { 0 };
-        let has_vector_clock = guarantee == Guarantee::Causal || is_planted(ctx, Waste::NeedlessVectorClock);
+        let has_vector_clock = guarantee == Guarantee::Causal || ctx.options().mistake == Some(Mistake::NeedlessVectorClock);
         let vector_clock = if has_vector_clock { self.hold_back_queue.vector_clock(ctx.nodes()) } else { Vec::new() };
         let envelope = Envelope { id, operation, channel, value, timestamp, vector_clock };
         self.message_by_operation.insert(operation, id);
@@ -211,6 +209,10 @@ impl Actor for Process {
 
     fn new(_: NodeId, _: u32, _: &Options) -> Process {
         Process::default()
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {

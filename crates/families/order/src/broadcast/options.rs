@@ -1,6 +1,7 @@
 //! Options of the broadcast protocols, and their planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::checks::{AGREEMENT, NO_DUPLICATION, ORDERED};
+use quorate::costs::Cost;
 use quorate::options::{Field, OptionError, Options as _, Values, Variants, join_fields};
 use quorate::prelude::*;
 use quorate::registry::{Job, Variant};
@@ -27,6 +28,8 @@ pub struct Options {
     /// Number of missed heartbeats after which a process is suspected. Applies only to lazy relaying.
     #[option(name = "patience", default = 4, range = 1..=1000, when = is("relay", "lazy"))]
     pub missed_heartbeats_max: u32,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -68,7 +71,6 @@ pub enum Relay {
 
 /// The planted mistakes. Every protocol has [`Mistake::ForgetsDelivered`], and all but best effort have one more.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// No process relays messages: some processes miss the last messages of a sender that crashed.
     #[variant(caught_by = AGREEMENT)]
@@ -93,6 +95,12 @@ pub enum Mistake {
     #[variant(caught_by = NO_DUPLICATION)]
     #[exempt(search = "a first delivery takes acks or an election", only = ["uniform-broadcast", "lamport-broadcast"])]
     ForgetsDelivered,
+    /// A process retransmits a message to all others, including those that have acknowledged it.
+    #[variant(caught_by = Cost::Messages.name())]
+    ResendsToAll,
+    /// Messages carry a vector clock, although only causal order needs one.
+    #[variant(caught_by = Cost::Bytes.name())]
+    NeedlessVectorClock,
 }
 
 impl Mistake {
@@ -105,8 +113,6 @@ impl Mistake {
 impl Options {
     /// `links`, `resend` and `adaptive-resend`, for the protocols that have no `relay` option.
     pub(super) const LINK_OPTIONS: &'static [Field] = &join_fields::<3>(&[Options::FIELDS.split_at(2).0, &[ADAPTIVE_RESEND]]);
-    pub(super) const RELAY_OPTIONS: &'static [Field] =
-        &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, &[ADAPTIVE_RESEND]]);
 
     /// Reads a protocol's options. Options that the protocol does not expose get their defaults.
     pub(super) fn for_guarantee(job: &Job<'_>, guarantee: Guarantee) -> Result<Options, OptionError> {

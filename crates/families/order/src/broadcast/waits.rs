@@ -4,7 +4,6 @@ use super::message::Envelope;
 use super::node::{Ctx, Process};
 use super::options::Guarantee;
 use crate::MessageId;
-use crate::resending::is_adaptive;
 use quorate::retransmission::Resends;
 use quorate_engine::NodeId;
 
@@ -37,7 +36,7 @@ impl Waits {
 
 impl Process {
     pub(super) fn await_acks(&mut self, ctx: &mut Ctx<'_>, id: MessageId) {
-        if is_adaptive(ctx) {
+        if ctx.options().adaptive_resend {
             for peer in ctx.others().iter().filter(|peer| self.ack_tracker.may_lack(id, *peer)) {
                 let acks = &mut self.waits.of(ctx, id).acks;
                 // A lazy process may have relayed the message before.
@@ -49,7 +48,7 @@ impl Process {
 
     pub(super) fn await_clocks(&mut self, ctx: &mut Ctx<'_>, envelope: &Envelope) {
         let Envelope { id, timestamp, .. } = *envelope;
-        if ctx.options().guarantee == Guarantee::Total && is_adaptive(ctx) {
+        if ctx.options().guarantee == Guarantee::Total && ctx.options().adaptive_resend {
             for peer in ctx.others().iter().filter(|peer| !self.hold_back_queue.is_complete_upto(*peer, timestamp)) {
                 self.waits.of(ctx, id).clocks.sent(ctx, peer, timestamp, ctx.options().resend_interval);
             }

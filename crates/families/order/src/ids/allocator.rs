@@ -2,11 +2,9 @@
 //! *reserves* them by raising a high-water mark on disk.
 
 use super::high_water_mark::HighWaterMark;
-use super::limits::Waste;
 use super::message::AllocationRequest;
 use super::node::Ctx;
 use super::options::{Mistake, Options, Scheme};
-use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 use quorate_engine::collections::ChunkMap;
 use std::collections::VecDeque;
@@ -63,7 +61,7 @@ impl Allocator {
         let options = ctx.options();
         let (ids_per_request, reservation_size) = match options.scheme {
             Scheme::Blocks => (options.block_size, options.block_size),
-            _ if is_planted(ctx, Waste::ReservesTooFew) => (1, 1),
+            _ if ctx.options().mistake == Some(Mistake::ReservesTooFew) => (1, 1),
             Scheme::CounterService | Scheme::Snowflake => (1, options.reservation_size),
         };
         let mut grants = self.grant_reserved_ids(options, high_water_mark, ids_per_request);

@@ -16,13 +16,6 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<PerNode<Observed>>(
     limits::WAITS,
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// The allocator reserves only the ids that it needs now, so nearly every id takes a forced write.
-    #[variant(caught_by = Cost::Syncs.name())]
-    ReservesTooFew,
-}
-
 #[derive(Default)]
 struct Observed {
     client_requests: u64,

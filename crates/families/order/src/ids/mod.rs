@@ -41,9 +41,8 @@ use monitor::ISSUED_ONCE;
 use node::Node;
 use options::Options;
 use quorate::history;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::unsupported_message;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<UniqueIds>();
@@ -63,8 +62,6 @@ impl Declaration for UniqueIds {
         &[CheckInfo::new(ISSUED_ONCE, "no id is ever issued twice, by the same node or by different nodes")];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["gave"]), &["given-once"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "order/ids.toml",
         "order/ids-clock-step.toml",

@@ -194,6 +194,10 @@ impl Actor for Node {
         Node::default()
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     /// Each record is a high-water mark. Ids up to the last mark may have been issued, so the node continues above that mark.
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[u64]) {
         let persists_high_water_mark = ctx.node() == ALLOCATOR || ctx.options().scheme == Scheme::Snowflake;

@@ -2,9 +2,11 @@
 
 use super::monitor::ISSUED_ONCE;
 use super::snowflake::WORKERS_MAX;
+use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = Options::validate_node_count)]
@@ -25,6 +27,8 @@ pub struct Options {
     /// How long a node waits for the allocator before it retries. The wait doubles with each retry, up to 16 times this value.
     #[option(name = "resend", default = "100ms", when = is_not("scheme", "snowflake"))]
     pub resend_interval: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -40,7 +44,6 @@ pub enum Scheme {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// The allocator issues ids that are not reserved on disk yet, and issues them again after a crash.
     #[variant("counter-not-forced", caught_by = ISSUED_ONCE)]
@@ -57,6 +60,9 @@ pub enum Mistake {
     #[variant("worker-reused", caught_by = ISSUED_ONCE)]
     #[exempt(worlds = "by default, ids come from a counter", search = "by default, ids come from a counter")]
     SharedWorkerNumber,
+    /// The allocator reserves only the ids that it needs now, so nearly every id takes a forced write.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ReservesTooFew,
 }
 
 impl Options {

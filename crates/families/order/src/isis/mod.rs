@@ -22,7 +22,7 @@ use crate::request::ChannelBroadcast;
 use crate::{promises, resending};
 use node::Process;
 use options::Options;
-use quorate::options::{OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -48,8 +48,6 @@ impl Declaration for Isis {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["delivered"]), &[NO_CREATION, NO_DUPLICATION, ORDERED]), (Cases::Facts(&["broadcast"]), &[AGREEMENT])];
     const METRICS: &'static [MetricInfo] = costs::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] =
         &["order/isis.toml", "order/isis-cost.toml", "order/isis-swarm.toml", "order/isis-far-swarm.toml"];
 

@@ -10,7 +10,7 @@ use crate::request::{Request, Response};
 use crate::state::{DELIVERED, WAITING};
 use quorate::costs::CostChecks;
 use quorate::prelude::*;
-use quorate::retransmission::{ADAPTIVE_RESEND, ResendTimer, Resends};
+use quorate::retransmission::{ResendTimer, Resends};
 use quorate_engine::state::{Datum, State, StateVariable};
 use quorate_engine::trace::list_briefly;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -89,7 +89,7 @@ impl Open {
         if id.origin == ctx.node() {
             ctx.multicast(peers, Message::Data(self.envelope));
         } else if !peers.is_empty() {
-            let is_reminder = is_reminder && ADAPTIVE_RESEND.added_value(ctx) != 0;
+            let is_reminder = is_reminder && ctx.options().adaptive_resend;
             ctx.send(id.origin, Message::Propose { id, number: self.highest.number, is_reminder });
         }
     }
@@ -292,6 +292,10 @@ impl Actor for Process {
 
     fn new(_: NodeId, _: u32, _: &Options) -> Process {
         Process::default()
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {

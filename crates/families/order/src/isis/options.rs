@@ -3,6 +3,7 @@
 use crate::checks::ORDERED;
 use quorate::costs::Cost;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub(super) struct Options {
@@ -10,6 +11,8 @@ pub(super) struct Options {
     /// to two intervals.
     #[option(name = "resend", default = "200ms", range = "1us"..="24h")]
     pub(super) resend_interval: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub(super) adaptive_resend: bool,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,
 }

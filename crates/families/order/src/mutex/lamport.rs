@@ -11,23 +11,11 @@
 //! | "request queue" | `request_queue` |
 
 use super::invariants;
-use super::monitor::MUTUAL_EXCLUSION;
 use super::node::Node;
-use super::options::Options;
+use super::options::{Mistake, Options};
 use super::{AlgorithmContext, MutexAlgorithm, Timestamp};
 use quorate::prelude::*;
 use serde_json::json;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
-pub enum Mistake {
-    /// Links may reorder messages, so a reply can overtake an older request.
-    #[variant("lamport-mutex-nofifo", caught_by = MUTUAL_EXCLUSION)]
-    NoFifo,
-    /// A node enters as soon as its own request is the oldest that it has seen, without waiting for replies.
-    #[variant("hasty", caught_by = MUTUAL_EXCLUSION)]
-    EntersWithoutReplies,
-}
 
 /// Messages between nodes. Each one carries the sender's logical clock.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
@@ -64,8 +52,13 @@ impl Lamport {
 
 impl MutexAlgorithm for Lamport {
     type Message = Message;
-    type Mistake = Mistake;
 
+    const VARIANTS: &'static [Variant] = &[
+        Mistake::NoFifo.variant_info(),
+        Mistake::EntersWithoutReplies.variant_info(),
+        Mistake::ResendsTooSoon.variant_info(),
+        Mistake::ResendsTooLate.variant_info(),
+    ];
     const NAME: &'static str = "lamport-mutex";
     const SUMMARY: &'static str = "mutual exclusion with a replicated request queue, ordered by logical clocks";
     const SOURCE: &'static str =
@@ -85,7 +78,7 @@ impl MutexAlgorithm for Lamport {
     ];
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[invariants::check::<Self, invariants::Lamport>()];
 
-    fn has_fifo_links(options: &Options<Mistake>) -> bool {
+    fn has_fifo_links(options: &Options) -> bool {
         options.mistake != Some(Mistake::NoFifo)
     }
 
@@ -124,7 +117,7 @@ impl MutexAlgorithm for Lamport {
         }
     }
 
-    fn may_enter(&self, options: &Options<Mistake>) -> bool {
+    fn may_enter(&self, options: &Options) -> bool {
         let is_oldest_request = self.own_request.is_some() && self.own_request == self.request_queue.first().copied();
         // Links are FIFO, so no older request can arrive from a node that has sent a higher timestamp.
         let has_heard_from_all = || self.latest_timestamps.values().all(|latest| Some(*latest) > self.own_request);

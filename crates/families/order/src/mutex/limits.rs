@@ -25,16 +25,6 @@ pub(super) const fn checks<A: MutexAlgorithm>() -> CostChecks<Node<A>> {
     ])
 }
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// The links check for unacknowledged messages four times as often as `resend` says.
-    #[variant(caught_by = Cost::Retries.name())]
-    ResendsTooSoon,
-    /// The links check for unacknowledged messages half as often as `resend` says.
-    #[variant(caught_by = Cost::Waits.name())]
-    ResendsTooLate,
-}
-
 /// The built-in algorithms. Of any other, only the links are judged.
 #[derive(Clone, Copy, PartialEq)]
 enum Paper {
@@ -181,7 +171,7 @@ impl Observed {
 }
 
 impl<A: MutexAlgorithm> Limits<Node<A>> for Observed {
-    fn period(options: &Options<A::Mistake>, timer: Timer) -> Option<(Nanos, &'static str)> {
+    fn period(options: &Options, timer: Timer) -> Option<(Nanos, &'static str)> {
         (timer == Timer::Resend).then_some((options.resend_interval, "resend"))
     }
 

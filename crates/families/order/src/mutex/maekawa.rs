@@ -15,29 +15,11 @@
 //! distributed mutual exclusion algorithms", 1987), which adds that message.
 
 use super::invariants;
-use super::monitor::MUTUAL_EXCLUSION;
 use super::node::Node;
-use super::options::Options;
-use super::{AlgorithmContext, MutexAlgorithm, NO_STARVATION, Timestamp, quorums};
+use super::options::{Mistake, Options};
+use super::{AlgorithmContext, MutexAlgorithm, Timestamp, quorums};
 use quorate::prelude::*;
 use serde_json::json;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
-pub enum Mistake {
-    /// Voters never ask for their votes back, so nodes that each hold some of the votes deadlock.
-    #[variant(caught_by = NO_STARVATION)]
-    #[exempt(worlds = "starvation is judged only without crashes", search = "starvation shows only at the end of a run")]
-    NoInquiry,
-    /// When an older request overtakes a waiting request, the voter does not notify the overtaken node, so that node never
-    /// returns the votes that it holds. The published algorithm has this flaw.
-    #[variant("overtaken-untold", caught_by = NO_STARVATION)]
-    #[exempt(worlds = "starvation is judged only without crashes", search = "starvation shows only at the end of a run")]
-    OmitsFailed,
-    /// A quorum is only a column of the grid instead of a row and a column, so two quorums may not intersect.
-    #[variant(caught_by = MUTUAL_EXCLUSION)]
-    ColumnsOnly,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
@@ -160,8 +142,14 @@ impl Maekawa {
 
 impl MutexAlgorithm for Maekawa {
     type Message = Message;
-    type Mistake = Mistake;
 
+    const VARIANTS: &'static [Variant] = &[
+        Mistake::NoInquiry.variant_info(),
+        Mistake::OmitsFailed.variant_info(),
+        Mistake::ColumnsOnly.variant_info(),
+        Mistake::ResendsTooSoon.variant_info(),
+        Mistake::ResendsTooLate.variant_info(),
+    ];
     const NAME: &'static str = "maekawa";
     const SUMMARY: &'static str =
         "mutual exclusion by votes from a quorum of about 2√n nodes; voters recall votes to prevent deadlock";
@@ -225,7 +213,7 @@ impl MutexAlgorithm for Maekawa {
         }
     }
 
-    fn may_enter(&self, _: &Options<Mistake>) -> bool {
+    fn may_enter(&self, _: &Options) -> bool {
         self.granting_voters.len() == self.quorum_size
     }
 

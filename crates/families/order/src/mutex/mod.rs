@@ -35,10 +35,8 @@ use monitor::MUTUAL_EXCLUSION;
 use node::{Node, Request, Response};
 use options::Options;
 use quorate::history;
-use quorate::options::Variants;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
+use quorate::options::OptionRules;
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::run::unsupported_message;
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -54,21 +52,21 @@ pub const MAEKAWA: Protocol = Protocol::on_shared_engine::<Node<maekawa::Maekawa
 pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     /// The algorithm's messages. The enum must embed `LinkKinds`, so that reports count link-layer messages.
     type Message: Message;
-    /// The algorithm's planted mistakes: deliberate bugs that the checks must catch.
-    type Mistake: Variants + Clone + 'static;
 
     /// `NAME`, `SUMMARY`, `SOURCE` and `SCENARIOS` are copied into the protocol's [`Declaration`].
     const NAME: &'static str;
     const SUMMARY: &'static str;
     const SOURCE: &'static str;
     const SCENARIOS: &'static [&'static str];
+    /// The algorithm's planted mistakes: deliberate bugs that the checks must catch.
+    const VARIANTS: &'static [Variant];
     /// The checks of the algorithm's steps.
     const ACTION_CHECKS: &'static [ActionCheck<Node<Self>>] = &[];
 
     /// The cost of an entry according to the paper, for the report.
     fn theoretical_cost(node_count: u32) -> serde_json::Value;
 
-    fn has_fifo_links(_options: &Options<Self::Mistake>) -> bool {
+    fn has_fifo_links(_options: &Options) -> bool {
         true
     }
 
@@ -81,7 +79,7 @@ pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
     fn handle_message(&mut self, ctx: &mut AlgorithmContext<'_, Self>, from: NodeId, message: Self::Message);
 
     /// Whether the node may enter the critical section. Called only after `request_entry`.
-    fn may_enter(&self, options: &Options<Self::Mistake>) -> bool;
+    fn may_enter(&self, options: &Options) -> bool;
 
     /// Called when the node enters the critical section.
     fn enter(&mut self) {}
@@ -94,7 +92,7 @@ pub trait MutexAlgorithm: Clone + Eq + Hash + Debug + 'static {
 pub struct AlgorithmContext<'a, A: MutexAlgorithm> {
     pub node: NodeId,
     pub node_count: u32,
-    pub options: &'a Options<A::Mistake>,
+    pub options: &'a Options,
     /// The messages to send when the handler returns, each with its receiver.
     outbox: VecDeque<(NodeId, A::Message)>,
 }
@@ -124,9 +122,6 @@ pub struct Timestamp {
     pub node: NodeId,
 }
 
-/// The options do not depend on the planted mistakes.
-const FIELDS: &[Field] = Options::<lamport::Mistake>::FIELDS;
-
 const SECTIONS_DISJOINT: &str = "sections-apart";
 const NO_STARVATION: &str = "served";
 
@@ -152,12 +147,11 @@ impl<A: MutexAlgorithm> Declaration for Node<A> {
         (Cases::Facts(&["asked"]), &["served"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ FIELDS.len() + 1 }>(&[FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
+    const VARIANTS: &'static [Variant] = A::VARIANTS;
     const SCENARIOS: &'static [&'static str] = A::SCENARIOS;
 
     fn declare_rules(rules: &mut OptionRules) {
-        rules.include::<Options<A::Mistake>>();
+        rules.include::<Options>();
         resending::declare(rules, "resend");
         rules.promise(&[NO_STARVATION], crate::promises::messages_arrive());
     }

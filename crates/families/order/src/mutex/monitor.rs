@@ -32,7 +32,7 @@ pub struct MutualExclusionMonitor {
 impl<A: MutexAlgorithm> Monitor<Node<A>> for MutualExclusionMonitor {
     const PROPERTIES: &'static [&'static str] = &[MUTUAL_EXCLUSION];
 
-    fn fact(&mut self, _: &Options<A::Mistake>, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
+    fn fact(&mut self, _: &Options, node: NodeId, fact: &Fact) -> Result<(), PropertyViolation> {
         match fact {
             Fact::Requested | Fact::Withdrew => {}
             Fact::Left => _ = self.occupants.remove(&node),

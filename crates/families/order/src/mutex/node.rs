@@ -1,10 +1,9 @@
 //! The actor shared by all mutual exclusion algorithms. It serves client requests for the critical section one at a time.
 
-use super::limits::Waste;
 use super::monitor::{Fact, MutualExclusionMonitor};
+use super::options::Mistake;
 use super::options::{self, Options};
 use super::{AlgorithmContext, MutexAlgorithm};
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::links::inspection::early_arrivals;
 use quorate::prelude::*;
@@ -65,10 +64,10 @@ impl<A: MutexAlgorithm> Node<A> {
         LinkOptions {
             uses_acks: options.links == options::Links::Lossy,
             is_fifo: A::has_fifo_links(options),
-            resend_interval: match options.resend_interval {
-                interval if is_planted(ctx, Waste::ResendsTooSoon) => interval / 4,
-                interval if is_planted(ctx, Waste::ResendsTooLate) => interval * 2,
-                interval => interval,
+            resend_interval: match options.mistake {
+                Some(Mistake::ResendsTooSoon) => options.resend_interval / 4,
+                Some(Mistake::ResendsTooLate) => options.resend_interval * 2,
+                _ => options.resend_interval,
             },
             timer: Timer::Resend,
         }
@@ -116,7 +115,7 @@ impl<A: MutexAlgorithm> Node<A> {
 }
 
 impl<A: MutexAlgorithm> Actor for Node<A> {
-    type Options = Options<A::Mistake>;
+    type Options = Options;
     type Message = Packet<A::Message>;
     type Timer = Timer;
     type Record = ();
@@ -154,7 +153,7 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
         StateSummary::new(role, values).highlighted_if(self.state == NodeState::InCriticalSection)
     }
 
-    fn new(node: NodeId, node_count: u32, _: &Options<A::Mistake>) -> Node<A> {
+    fn new(node: NodeId, node_count: u32, _: &Options) -> Node<A> {
         Node {
             links: Links::default(),
             algorithm: A::new(node, node_count),
@@ -162,6 +161,10 @@ impl<A: MutexAlgorithm> Actor for Node<A> {
             pending_operations: VecDeque::new(),
             completed_operations: ChunkSet::new(),
         }
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
     }
 
     /// The published algorithms assume no crashes. A restarted node has forgotten which permissions it granted, so it withdraws.

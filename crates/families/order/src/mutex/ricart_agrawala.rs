@@ -12,24 +12,11 @@
 //! | `REQUEST`, `REPLY` | [`Message`](enum@Message) |
 
 use super::invariants;
-use super::monitor::MUTUAL_EXCLUSION;
 use super::node::Node;
-use super::options::Options;
+use super::options::{Mistake, Options};
 use super::{AlgorithmContext, MutexAlgorithm, Timestamp};
 use quorate::prelude::*;
 use serde_json::json;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
-pub enum Mistake {
-    /// A node defers replies only inside the critical section. While it is waiting, it replies at once even if its own request is
-    /// older.
-    #[variant("answers-always", caught_by = MUTUAL_EXCLUSION)]
-    RepliesWhileWaiting,
-    /// Ties between equal sequence numbers are not broken by node id, so both nodes reply and both enter.
-    #[variant("ties", caught_by = MUTUAL_EXCLUSION)]
-    NoTieBreak,
-}
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Message)]
 #[message(forge = Message::forged)]
@@ -56,7 +43,7 @@ pub struct RicartAgrawala {
 
 impl RicartAgrawala {
     /// Whether the reply to this request must wait until this node has left the critical section.
-    fn must_defer(&self, options: &Options<Mistake>, request: Timestamp) -> bool {
+    fn must_defer(&self, options: &Options, request: Timestamp) -> bool {
         let Some(own_request) = self.own_request else { return false };
         match options.mistake {
             Some(Mistake::RepliesWhileWaiting) => self.is_in_critical_section,
@@ -68,8 +55,13 @@ impl RicartAgrawala {
 
 impl MutexAlgorithm for RicartAgrawala {
     type Message = Message;
-    type Mistake = Mistake;
 
+    const VARIANTS: &'static [Variant] = &[
+        Mistake::RepliesWhileWaiting.variant_info(),
+        Mistake::NoTieBreak.variant_info(),
+        Mistake::ResendsTooSoon.variant_info(),
+        Mistake::ResendsTooLate.variant_info(),
+    ];
     const NAME: &'static str = "ricart-agrawala";
     const SUMMARY: &'static str =
         "mutual exclusion with permission from all nodes; a node with an older request defers its reply";
@@ -113,7 +105,7 @@ impl MutexAlgorithm for RicartAgrawala {
         }
     }
 
-    fn may_enter(&self, _: &Options<Mistake>) -> bool {
+    fn may_enter(&self, _: &Options) -> bool {
         self.outstanding_reply_count == 0
     }
 

@@ -11,26 +11,12 @@
 //! | `REQUEST(j, n)`, `PRIVILEGE(Q, LN)` | [`Message`](enum@Message) |
 
 use super::invariants;
-use super::monitor::MUTUAL_EXCLUSION;
 use super::node::Node;
-use super::options::Options;
-use super::{AlgorithmContext, MutexAlgorithm, NO_STARVATION};
+use super::options::{Mistake, Options};
+use super::{AlgorithmContext, MutexAlgorithm};
 use quorate::prelude::*;
 use serde_json::json;
 use std::collections::VecDeque;
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
-pub enum Mistake {
-    /// A node that passes the token on keeps a copy.
-    #[variant("token-doubled", caught_by = MUTUAL_EXCLUSION)]
-    #[exempt(search = "the owner of the copy must make another request")]
-    KeepsTokenCopy,
-    /// A node that leaves the critical section does not queue the requests that arrived meanwhile, so the token sits idle.
-    #[variant("forgetful", caught_by = NO_STARVATION)]
-    #[exempt(worlds = "starvation is judged only without crashes", search = "starvation shows only at the end of a run")]
-    IgnoresNewRequests,
-}
 
 /// The permission to enter the critical section.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Wire)]
@@ -77,8 +63,13 @@ impl SuzukiKasami {
 
 impl MutexAlgorithm for SuzukiKasami {
     type Message = Message;
-    type Mistake = Mistake;
 
+    const VARIANTS: &'static [Variant] = &[
+        Mistake::KeepsTokenCopy.variant_info(),
+        Mistake::IgnoresNewRequests.variant_info(),
+        Mistake::ResendsTooSoon.variant_info(),
+        Mistake::ResendsTooLate.variant_info(),
+    ];
     const NAME: &'static str = "suzuki-kasami";
     const SUMMARY: &'static str = "mutual exclusion with a single token; a node broadcasts a request to obtain it";
     const SOURCE: &'static str = "Suzuki and Kasami, A distributed mutual exclusion algorithm, ACM TOCS 3(4), 1985";
@@ -127,7 +118,7 @@ impl MutexAlgorithm for SuzukiKasami {
         }
     }
 
-    fn may_enter(&self, _: &Options<Mistake>) -> bool {
+    fn may_enter(&self, _: &Options) -> bool {
         self.token.is_some()
     }
 

@@ -98,8 +98,14 @@ mod tests {
 
     #[test]
     fn an_acknowledgement_needs_a_delivery_and_a_sender_needs_the_acknowledgement() {
-        let options =
-            Options { guarantee: Guarantee::ExactlyOnce, resend_interval: 1, window_size: 2, dedup_retention: 1, mistake: None };
+        let options = Options {
+            guarantee: Guarantee::ExactlyOnce,
+            resend_interval: 1,
+            window_size: 2,
+            dedup_retention: 1,
+            adaptive_resend: false,
+            mistake: None,
+        };
         let (sender, receiver) = (NodeId(0), NodeId(1));
         let mut disk = OnDisk::default();
         let envelope = Envelope { id: UpdateId { origin: sender, number: 1 }, number: 3, value: 0 };

@@ -17,13 +17,6 @@ pub(super) const CHECKS: CostChecks<Node> = CostChecks::of::<PerNode<Observed>>(
     limits::WAITS,
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// The sender forces the record of each acknowledgement, although losing that record would cost only a duplicate.
-    #[variant(caught_by = Cost::Syncs.name())]
-    ForcesAcknowledgements,
-}
-
 const ENVELOPE_BYTES: usize = 20;
 
 #[derive(Default)]

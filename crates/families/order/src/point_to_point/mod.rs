@@ -31,10 +31,9 @@ use crate::request::ChannelBroadcast;
 use crate::resending;
 use node::Node;
 use options::Options;
+use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
-use quorate::retransmission::ADAPTIVE_RESEND;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
 
@@ -53,8 +52,6 @@ impl Declaration for Node {
         (Cases::Facts(&["sent"]), &["arrives", invariants::WINDOW_KEPT]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "order/delivery.toml",
         "order/delivery-cost.toml",

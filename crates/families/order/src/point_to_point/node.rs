@@ -2,14 +2,13 @@
 
 use super::dedup_window::DedupWindow;
 use super::fact::Fact;
-use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Resend};
+use super::options::Mistake;
 use super::options::Options;
 use crate::MessageId;
 use crate::checks::DeliveryMonitor;
 use crate::log::{self, Log};
 use crate::request::{Request, Response};
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::prelude::*;
 use quorate::retransmission::{ResendTimer, Resends};
@@ -170,7 +169,7 @@ impl Node {
         let Some(outgoing) = self.remove_acked(from, number) else { return };
         self.resends.answered(ctx, from, number);
         let record = Record::Acknowledged { receiver: from, number };
-        if is_planted(ctx, Waste::ForcesAcknowledgements) {
+        if ctx.options().mistake == Some(Mistake::ForcesAcknowledgements) {
             self.log.append(ctx, record);
         } else {
             self.log.append_unforced(ctx, record);
@@ -240,6 +239,10 @@ impl Actor for Node {
 
     fn new(_: NodeId, _: u32, _: &Options) -> Node {
         Node::default()
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
     }
 
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {

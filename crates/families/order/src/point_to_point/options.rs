@@ -1,8 +1,10 @@
 //! Options of point-to-point delivery, and its planted mistakes. Strings in attributes are the names that scenarios use.
 
 use crate::checks::NO_DUPLICATION;
+use quorate::costs::Cost;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
@@ -25,6 +27,8 @@ pub struct Options {
         when = is("guarantee", "exactly-once").and(is_correct())
     )]
     pub dedup_retention: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -41,7 +45,6 @@ pub enum Guarantee {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// The receiver does not deduplicate, and delivers every copy of a message.
     #[variant(caught_by = NO_DUPLICATION)]
@@ -49,6 +52,9 @@ pub enum Mistake {
     /// The receiver forgets a delivery after half a resend interval, before the last duplicate arrives.
     #[variant("expiry", caught_by = NO_DUPLICATION)]
     ExpiresEarly,
+    /// The sender forces the record of each acknowledgement, although losing that record would cost only a duplicate.
+    #[variant(caught_by = Cost::Syncs.name())]
+    ForcesAcknowledgements,
 }
 
 /// Both planted mistakes override the retention time.
@@ -62,7 +68,7 @@ impl Options {
         match (self.guarantee, self.mistake) {
             (Guarantee::FireAndForget | Guarantee::AtLeastOnce, _) | (_, Some(Mistake::NoDedup)) => None,
             (_, Some(Mistake::ExpiresEarly)) => Some(self.resend_interval / 2),
-            (_, None) => Some(self.dedup_retention),
+            _ => Some(self.dedup_retention),
         }
     }
 

@@ -22,13 +22,6 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     (Cost::Idle, "a holder with nothing to number keeps the token for the time `pace`"),
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// A holder with nothing to number passes the token on at once.
-    #[variant(caught_by = Cost::Idle.name())]
-    IgnoresPace,
-}
-
 const ENVELOPE_BYTES: usize = 24;
 const ENTRY_BYTES: usize = 17 + ENVELOPE_BYTES;
 const POSITION_BYTES: usize = 16;

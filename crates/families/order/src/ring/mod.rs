@@ -53,12 +53,11 @@ use monitor::ASSIGNED_ONCE;
 use node::Process;
 use options::{Options, SequencingMode};
 use quorate::options::OptionError;
+use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is};
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::registry::{Job, concat_arrays};
-use quorate::retransmission::ADAPTIVE_RESEND;
 
 pub const TOKEN_RING: Protocol = Protocol::on_shared_engine::<TokenRing>();
 pub const MOVING_SEQUENCER: Protocol = Protocol::on_shared_engine::<MovingSequencer>();
@@ -83,8 +82,6 @@ impl Declaration for TokenRing {
         (Cases::Facts(&["numbered"]), &["numbered-once", invariants::TOKEN_RULES]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "order/token-ring.toml",
         "order/token-wait.toml",
@@ -140,8 +137,6 @@ impl Declaration for MovingSequencer {
     const CHECKS: &'static [CheckInfo] = TokenRing::CHECKS;
     const CASES: &'static [CasesOfChecks] = TokenRing::CASES;
     const METRICS: &'static [MetricInfo] = TokenRing::METRICS;
-    const OPTIONS: &'static [Field] = TokenRing::OPTIONS;
-    const ADDED_OPTIONS: &'static [Field] = TokenRing::ADDED_OPTIONS;
     const SCENARIOS: &'static [&'static str] = &[
         "order/moving-sequencer.toml",
         "order/moving-sequencer-swarm.toml",

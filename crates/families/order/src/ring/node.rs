@@ -203,6 +203,10 @@ impl Actor for Process {
         Process::default()
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.has_lost_disk = is_disk_lost(ctx);
         if self.has_lost_disk {

@@ -2,7 +2,9 @@
 
 use super::monitor::ASSIGNED_ONCE;
 use crate::checks::ORDERED;
+use quorate::costs::Cost;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub struct Options {
@@ -28,6 +30,8 @@ pub struct Options {
     /// the process tries to create a new token.
     #[option(default = "1s", when = is("regeneration", "quorum"))]
     pub token_timeout: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
@@ -50,7 +54,6 @@ pub enum RegenerationPolicy {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// A process ignores the token's hop count, and so accepts an old copy of the token.
     #[variant("token-doubled", caught_by = ASSIGNED_ONCE)]
@@ -68,6 +71,9 @@ pub enum Mistake {
     #[variant("drops-gap", caught_by = ORDERED)]
     #[exempt(search = "a third message must become stable above a gap")]
     SkipsGaps,
+    /// A holder with nothing to number passes the token on at once.
+    #[variant(caught_by = Cost::Idle.name())]
+    IgnoresPace,
 }
 
 impl Options {

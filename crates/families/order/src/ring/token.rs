@@ -3,14 +3,12 @@
 //! replaced by a token of a later epoch, and a process that has *promised* an epoch rejects tokens of earlier epochs. Without
 //! regeneration, a process logs each hand-over of the token.
 
-use super::limits::Waste;
 use super::message::{Envelope, Member, Message, Record, Timer, Token, TokenPosition};
 use super::monitor::Fact;
 use super::node::{AfterSync, Ctx, Process};
 use super::options::{Mistake, SequencingMode};
 use super::total_order::Stability;
 use crate::epoch::Epoch;
-use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 
 /// Maximum number of retransmission requests that a process adds per token visit. Totem also keeps this list short.
@@ -159,7 +157,7 @@ impl Process {
         let numbers = self.assign_numbers(ctx, &mut held.token);
         let (position, is_only_member, has_assigned_numbers) =
             (held.token.position, held.token.ring.len() < 2, !numbers.is_empty());
-        let keeps_pace = ctx.options().idle_hold_time > 0 && !is_planted(ctx, Waste::IgnoresPace);
+        let keeps_pace = ctx.options().idle_hold_time > 0 && ctx.options().mistake != Some(Mistake::IgnoresPace);
         let is_idle = !has_assigned_numbers && (keeps_pace || is_only_member);
         let becomes_idle = is_idle && !held.is_idle;
         self.held_token =

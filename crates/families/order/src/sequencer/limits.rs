@@ -10,7 +10,6 @@ use crate::MessageId;
 use crate::limits::{self, Judge, Limits, PerNode};
 use quorate::costs::{Cost, CostChecks, CostEvent, Step};
 use quorate::prelude::*;
-use quorate::retransmission::reordering::TOLERATE_REORDERING;
 
 pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed>>(&[
     (
@@ -23,16 +22,6 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     limits::WAITS,
     (Cost::Idle, "one heartbeat per interval and peer, from sequencers and their possible successors only"),
 ]);
-
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// The sequencer sends each message at once, whatever `batch` says.
-    #[variant(caught_by = Cost::Messages.name())]
-    NoBatching,
-    /// The sequencer answers a request for missing messages with all later ones too.
-    #[variant(caught_by = Cost::Messages.name())]
-    ResendsWholeTail,
-}
 
 const ENVELOPE_BYTES: usize = 20;
 const ENTRY_BYTES: usize = 17 + ENVELOPE_BYTES;
@@ -226,7 +215,7 @@ impl Observed {
         );
         let heard = |number: u64| observed.first_heard.range(number..).next().map(|(_, at)| *at);
         judge.require(Cost::Messages, heard(upto).is_some(), "it has not heard that they exist");
-        if step.run.added_option(TOLERATE_REORDERING.name) == Some(1) {
+        if step.options.tolerate_reordering {
             judge.require(Cost::Retries, heard(first) != Some(step.at), "they may only have been overtaken");
         }
         if judge.is_adaptive {

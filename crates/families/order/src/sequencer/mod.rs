@@ -56,11 +56,10 @@ use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
 use quorate::options::conditions::{Condition, custom};
 use quorate::options::conditions::{above, is};
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{Field, OptionError, OptionRules, Options as _, join_fields};
+use quorate::options::{Field, OptionError, OptionRules, Options as _};
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
 use quorate::registry::Job;
-use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use std::rc::Rc;
 
@@ -70,7 +69,7 @@ pub const PER_CHANNEL: Protocol = Protocol::on_shared_engine::<SequencerPerChann
 fn declare_waits(rules: &mut OptionRules) {
     resending::declare(rules, "resend");
     rules.tunes("heartbeat", Tuning::ResendInterval);
-    enable_in_schema_2(rules, &TOLERATE_REORDERING);
+    enable_in_schema_2(rules, TOLERATE_REORDERING.name);
     declare_candidate_backoff(rules);
     rules.require(CANDIDATE_BACKOFF.name, is("takeover", "quorum"));
 }
@@ -101,8 +100,6 @@ impl Declaration for FixedSequencer {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Facts(&["delivered"]), &["no-creation", "no-duplication", "ordered", "agreement", STORED_BY_MAJORITY])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 3 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, TOLERATE_REORDERING, CANDIDATE_BACKOFF];
     const SCENARIOS: &'static [&'static str] = &[
         "order/fixed-sequencer.toml",
         "order/sequencer-failover.toml",
@@ -163,9 +160,7 @@ impl Declaration for SequencerPerChannel {
         "order/channels-cost-swarm.toml",
         "order/channels-stress-swarm.toml",
     ];
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ PerChannelOptions::FIELDS.len() + 3 }>(&[PerChannelOptions::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = FixedSequencer::ADDED_OPTIONS;
+    const OPTIONS: &'static [Field] = PerChannelOptions::FIELDS;
 
     fn options(job: &Job<'_>) -> Result<Options, OptionError> {
         let PerChannelOptions { placement_options, common } = PerChannelOptions::from_job(job)?;

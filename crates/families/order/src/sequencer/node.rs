@@ -308,6 +308,10 @@ impl Actor for Process {
         }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         if ctx.disk_is_new() {
             self.has_lost_disk = true;

@@ -2,9 +2,13 @@
 
 use super::placement::{Placement, PlacementOptions};
 use crate::checks::{NO_DUPLICATION, ORDERED};
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
+use quorate::costs::Cost;
 use quorate::options::OptionError;
 use quorate::prelude::*;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use std::rc::Rc;
 
 #[derive(Clone, Debug, Options)]
@@ -32,6 +36,12 @@ pub struct Options {
     /// Number of missed heartbeats after which another node takes over a channel.
     #[option(name = "patience", default = 5, range = 2..=1_000, when = is("takeover", "quorum"))]
     pub missed_heartbeats_max: u32,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = TOLERATE_REORDERING)]
+    pub tolerate_reordering: bool,
+    #[option(field = CANDIDATE_BACKOFF)]
+    pub candidate_backoff: bool,
     /// Which nodes sequence, store and deliver each channel.
     #[option(computed)]
     pub placement: Rc<Placement>,
@@ -69,7 +79,6 @@ pub enum TakeoverPolicy {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// A new sequencer continues from its own highest sequence number, even if a majority has accepted higher numbers.
     #[variant("sequencer-failover", caught_by = ORDERED)]
@@ -92,6 +101,12 @@ pub enum Mistake {
     #[variant("drops-gap", caught_by = ORDERED)]
     #[exempt(search = "a third message must become stable above a gap")]
     SkipsGaps,
+    /// The sequencer sends each message at once, whatever `batch` says.
+    #[variant(caught_by = Cost::Messages.name())]
+    NoBatching,
+    /// The sequencer answers a request for missing messages with all later ones too.
+    #[variant(caught_by = Cost::Messages.name())]
+    ResendsWholeTail,
 }
 
 impl Options {

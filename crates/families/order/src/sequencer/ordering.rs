@@ -3,12 +3,10 @@
 
 use super::channel::AcceptedMessage;
 use super::epoch::Epoch;
-use super::limits::Waste;
 use super::message::{Entry, Envelope, Message, Record, Timer};
 use super::node::{AfterSync, Ctx, Process, first_sequencer};
 use super::options::{MessagePattern, Mistake};
 use crate::MessageId;
-use quorate::compat::mistakes::is_planted;
 use quorate_engine::NodeId;
 
 /// Maximum number of messages in one retransmission.
@@ -29,7 +27,7 @@ impl Process {
         }
         sequencer.batch.push(envelope);
         ctx.report_backlog("linger", (channel, epoch, ctx.restarts()), sequencer.batch.len() % batch_size);
-        if sequencer.batch.len() >= batch_size || is_planted(ctx, Waste::NoBatching) {
+        if sequencer.batch.len() >= batch_size || ctx.options().mistake == Some(Mistake::NoBatching) {
             self.flush_batch(ctx, channel);
         } else if !std::mem::replace(&mut self.is_linger_timer_set, true) {
             ctx.set_timer(Timer::Linger, ctx.options().batch_linger);
@@ -136,7 +134,7 @@ impl Process {
             return;
         }
         let epoch = channel_state.epoch;
-        let upto = if is_planted(ctx, Waste::ResendsWholeTail) { u64::MAX } else { upto };
+        let upto = if ctx.options().mistake == Some(Mistake::ResendsWholeTail) { u64::MAX } else { upto };
         let last = channel_state.durable_upto(epoch).min(upto);
         let messages: Vec<Envelope> =
             (first..=last).take(RETRANSMIT_BATCH_MAX).map_while(|number| channel_state.message_at(number)).collect();

@@ -130,7 +130,7 @@ impl Process {
             channel_state.sealed_epoch = epoch;
             if let Role::TakingOver(own) = &channel_state.role {
                 // Two candidates whose seals cross both give up. Only the lower one backs off, or they would meet again.
-                channel_state.backoff = CandidateBackoff::of(ctx);
+                channel_state.backoff = CandidateBackoff::new(ctx.options().candidate_backoff);
                 if epoch > own.epoch {
                     channel_state.backoff.note_contention(epoch.round.into());
                 }

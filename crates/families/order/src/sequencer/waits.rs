@@ -3,7 +3,6 @@
 
 use super::node::Ctx;
 use super::options::MessagePattern;
-use crate::resending::is_adaptive;
 use quorate::retransmission::Resends;
 use quorate::retransmission::reordering::ReorderWindow;
 
@@ -40,7 +39,7 @@ impl Waits {
     }
 
     pub(super) fn confirmed(&mut self, ctx: &mut Ctx<'_>, durable_upto: u64, stable_upto: u64) {
-        if is_adaptive(ctx) {
+        if ctx.options().adaptive_resend {
             self.confirmed_upto = self.confirmed_upto.max(stable_upto);
             self.available_upto = self.available_upto.max(durable_upto);
             self.acks.answered_upto(ctx, ctx.node(), stable_upto);
@@ -48,7 +47,7 @@ impl Waits {
     }
 
     pub(super) fn try_repeat_ack(&mut self, ctx: &mut Ctx<'_>, upto: u64) -> bool {
-        !is_adaptive(ctx)
+        !ctx.options().adaptive_resend
             || upto > self.confirmed_upto && self.acks.try_send(ctx, ctx.node(), upto, ctx.options().heartbeat_interval)
     }
 
@@ -61,10 +60,10 @@ impl Waits {
         let interval = ctx.options().heartbeat_interval;
         // If senders broadcast, the sequencer may lack the message too, and its silence would pass for a long round trip.
         let may_be_in_vain = ctx.options().pattern == MessagePattern::UnicastUnicastBroadcast
-            && is_adaptive(ctx)
+            && ctx.options().adaptive_resend
             && first_missing > self.available_upto;
-        self.reordering.patience(ctx, first_missing, highest_known, interval) == 0
-            && !may_be_in_vain
-            && self.requests.try_send(ctx, ctx.node(), first_missing, interval)
+        let is_lost =
+            !ctx.options().tolerate_reordering || self.reordering.patience(ctx, first_missing, highest_known, interval) == 0;
+        is_lost && !may_be_in_vain && self.requests.try_send(ctx, ctx.node(), first_missing, interval)
     }
 }

@@ -17,13 +17,6 @@ pub(super) const CHECKS: CostChecks<Process> = CostChecks::of::<PerNode<Observed
     limits::WAITS,
 ]);
 
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(super) enum Waste {
-    /// A process sends its proposal to all others, although only the leader uses it.
-    #[variant(caught_by = Cost::Messages.name())]
-    ProposesToAll,
-}
-
 const ENVELOPE_BYTES: usize = 20;
 
 #[derive(Default)]

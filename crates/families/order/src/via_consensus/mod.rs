@@ -28,7 +28,6 @@ use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::orders::{DeliveryOrder, declare_promised_order};
 use quorate::prelude::*;
-use quorate_consensus::raft::host_options::LogOptions;
 use serde_json::json;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Process>();
@@ -40,7 +39,6 @@ impl Declaration for Process {
     type Actor = Process;
     type Object = ChannelBroadcast;
 
-    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::ALL.added;
     const NAME: &'static str = "consensus-broadcast";
     const FAMILY: &'static str = "order";
     const SUMMARY: &'static str =

@@ -2,7 +2,6 @@
 //! messages in commit order. Each *channel* is a separate list of messages in Raft's state machine.
 
 use super::fact::Fact;
-use super::limits::Waste;
 use super::message::{Envelope, Message, Record, Timer};
 use super::options::{Mistake, Options};
 use crate::MessageId;
@@ -10,13 +9,11 @@ use crate::checks::DeliveryMonitor;
 use crate::log::{Log, detect_lost_disk};
 use crate::request::{Request, Response};
 use crate::state;
-use quorate::compat::mistakes::is_planted;
 use quorate::costs::CostChecks;
 use quorate::machine;
 use quorate::prelude::*;
 use quorate::retransmission::{ResendTimer, Resends};
 use quorate_consensus::raft::embedded::EmbeddedRaft;
-use quorate_consensus::raft::snapshots;
 use quorate_engine::disk::Retention;
 use quorate_engine::state::{Datum, State, StateVariable};
 
@@ -136,11 +133,11 @@ impl Process {
             return self.submit_to_raft(ctx, envelope);
         }
         // A new leader may lack the open proposals, and the wait for its election is no round trip.
-        if crate::resending::is_adaptive(ctx) && self.proposed_to.replace(leader) != Some(leader) {
+        if ctx.options().raft.0.adaptive_resend && self.proposed_to.replace(leader) != Some(leader) {
             self.proposals = Resends::default();
         }
         if self.proposals.try_send(ctx, ctx.node(), envelope.id.number, ctx.options().retry_interval) {
-            if is_planted(ctx, Waste::ProposesToAll) {
+            if ctx.options().mistake == Some(Mistake::ProposesToAll) {
                 return ctx.broadcast(to_message(envelope));
             }
             ctx.send(leader, to_message(envelope));
@@ -259,6 +256,10 @@ impl Actor for Process {
         }
     }
 
+    fn adapts_resends(options: &Options) -> bool {
+        options.raft.0.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::LostDisk);
         if self.has_lost_disk {
@@ -335,7 +336,7 @@ impl Actor for Process {
         (!self.has_lost_disk).then(|| digest_by_channel.into_iter().map(|entry| entry.wire_digest()).fold(0, u64::wrapping_add))
     }
 
-    fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
+    fn retention(options: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { EmbeddedRaft::retention(&options.raft.0, inner) } else { Retention::Forever }
     }
 }

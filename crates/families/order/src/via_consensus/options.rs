@@ -1,11 +1,12 @@
 //! Options of consensus-based broadcast: the retry interval for proposals, and the timeouts of the embedded Raft server.
 
 use crate::checks::ORDERED;
+use quorate::costs::Cost;
 use quorate::options::{Field, OptionError, Value};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
-use quorate_consensus::raft::{embedded, options as raft};
+use quorate_consensus::raft::options as raft;
 use quorate_engine::workload::writes::Writes;
 
 #[derive(Clone, Debug, Options)]
@@ -24,12 +25,14 @@ pub struct Options {
 pub struct RaftOptions(pub raft::Options);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Variant)]
-#[variant(also = super::limits::Waste)]
 pub enum Mistake {
     /// The leader delivers a message as soon as it has appended the message, although a later leader may overwrite that entry.
     #[variant("delivers-before-commit", caught_by = ORDERED)]
     #[exempt(search = "a first delivery takes acks or an election")]
     DeliversBeforeCommit,
+    /// A process sends its proposal to all others, although only the leader uses it.
+    #[variant(caught_by = Cost::Messages.name())]
+    ProposesToAll,
 }
 
 impl quorate::options::Options for RaftOptions {
@@ -41,7 +44,7 @@ impl quorate::options::Options for RaftOptions {
             return Err(OptionError { field: "workload.updates", message });
         }
         // Each channel is a list in Raft's state machine.
-        embedded::options_from(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

@@ -24,10 +24,10 @@ mod report;
 
 use node::Node;
 use options::{AnnounceTo, Options};
-use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
+use quorate::group_commit::declare_group_commit;
 use quorate::objects::register::Register;
+use quorate::options::OptionRules;
 use quorate::options::conditions::is_not;
-use quorate::options::{OptionRules, Options as _, join_fields};
 use quorate::prelude::*;
 use quorate_epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
 
@@ -52,8 +52,6 @@ impl Declaration for StateSync {
     ];
     const CASES: &'static [CasesOfChecks] = &[(Cases::Facts(&["has"]), &["newest-wins", "no-forgetting"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 1 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] =
         &["patterns/paranoid-sync.toml", "patterns/accidental-n2.toml", "patterns/sync-swarm.toml"];
 

@@ -5,7 +5,6 @@ use super::message::{AnnounceVersion, Message, Record, State};
 use super::monitor::Fact;
 use super::options::{AnnounceTo, Mistake, OnUpdate, Options};
 use crate::coordination::tree::Tree;
-use quorate::group_commit::uses_group_commit;
 use quorate::journal::Journal;
 use quorate::objects::register::{Request, Response};
 use quorate::prelude::*;
@@ -75,7 +74,7 @@ impl Node {
 
     /// Forces the log to disk. Entries are applied and forwarded only once they are durable.
     fn force_log(&mut self, ctx: &mut Ctx<'_>) {
-        self.journal.request_sync(ctx, uses_group_commit(ctx));
+        self.journal.request_sync(ctx, ctx.options().group_commit);
         if ctx.options().mistake == Some(Mistake::SendsBeforeSync) {
             self.apply_durable_entries(ctx, self.durable_record_count + self.pending_entries.len() as u64);
         }

@@ -1,5 +1,6 @@
 //! Options of state synchronisation: what nodes send after an update, and what they send periodically.
 
+use quorate::group_commit::GROUP_COMMIT;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 use quorate_epidemic::newest::{NEWEST_WINS, NO_FORGETTING};
@@ -19,6 +20,8 @@ pub struct Options {
     /// Interval between a node's version announcements.
     #[option(name = "interval", default = "10s", when = is_not("versions", "nothing"))]
     pub announce_interval: Nanos,
+    #[option(field = GROUP_COMMIT)]
+    pub group_commit: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }

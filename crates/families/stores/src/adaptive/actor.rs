@@ -12,7 +12,6 @@ use quorate::machine::{Request, Response};
 use quorate::prelude::*;
 use quorate::retransmission::ResendTimer;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
-use quorate_consensus::raft::snapshots;
 use quorate_engine::disk::Retention;
 
 pub(super) type Ctx<'a> = Context<'a, Node>;
@@ -295,7 +294,7 @@ impl Actor for Node {
         StateSummary::new(mode, [("buffered", self.modes.buffer.len() as u64)]).highlighted_if(mode != "normal")
     }
 
-    fn retention(_: &Self::Options, record: &Record) -> Retention {
-        if let Record::Raft(inner) = record { snapshots::retention(inner) } else { Retention::Forever }
+    fn retention(options: &Self::Options, record: &Record) -> Retention {
+        if let Record::Raft(inner) = record { EmbeddedRaft::retention(&options.raft.0, inner) } else { Retention::Forever }
     }
 }

@@ -26,7 +26,6 @@ use quorate::machine::Request;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{above, custom};
 use quorate::prelude::*;
-use quorate_consensus::raft::host_options::LogOptions;
 
 pub const PROTOCOL: Protocol = Protocol::on_shared_engine::<Node>();
 
@@ -34,7 +33,6 @@ impl Declaration for Node {
     type Actor = Node;
     type Object = objects::Counter;
 
-    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::ALL.added;
     const NAME: &'static str = "adaptive-store";
     const FAMILY: &'static str = "stores";
     const SUMMARY: &'static str =

@@ -7,7 +7,7 @@ use quorate::options::Value;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
 use quorate_consensus::raft::host_options::LogOptions;
-use quorate_consensus::raft::{self, embedded};
+use quorate_consensus::raft::{self};
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = validate)]
@@ -67,7 +67,7 @@ impl Options for RaftOptions {
     const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        embedded::options_from(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

@@ -58,7 +58,7 @@ impl Declaration for Node {
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("it has no leader");
     /// Empty because the guarantees depend on the options.
     const GUARANTEES: &'static [&'static str] = &[];
-    const ADDED_EVENTS: &'static [&'static str] = &["hint-expired", "withheld", "heartbeat"];
+    const UNTARGETED_EVENTS: &'static [&'static str] = &["hint-expired", "withheld", "heartbeat"];
     const CHECKS: &'static [CheckInfo] = checks::CHECKS;
     const TIMED_CHECKS: &'static [&'static str] = &["grace-kept"];
     const CASES: &'static [CasesOfChecks] = &[

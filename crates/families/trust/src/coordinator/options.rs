@@ -7,7 +7,7 @@ use crate::streams::stream;
 use quorate::options::Value as Setting;
 use quorate::prelude::*;
 use quorate_consensus::raft::host_options::LogOptions;
-use quorate_consensus::raft::{self, embedded};
+use quorate_consensus::raft::{self};
 
 const DEFAULT_COORDINATORS: u32 = 3;
 const RANDOM_VALUE_MAX: u64 = 9;
@@ -133,7 +133,7 @@ impl Options for RaftOptions {
             ("snapshots", Setting::Flag(false)),
             ("members", Setting::Integer(coordinator_count(job)?.into())),
         ];
-        embedded::options_from(job, &fixed).map(RaftOptions)
+        LogOptions::WITHOUT_SNAPSHOTS.read(job, &fixed).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

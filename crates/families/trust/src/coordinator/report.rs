@@ -12,7 +12,6 @@ use quorate::measurements::mean_of;
 use quorate::options::OptionRules;
 use quorate::options::conditions::{custom, is_zero};
 use quorate::prelude::*;
-use quorate_consensus::raft::host_options::LogOptions;
 
 /// The number of participants whose shares the evidence lists.
 const HOLDERS_SHOWN_MAX: usize = 20;
@@ -21,7 +20,6 @@ impl Declaration for Node {
     type Actor = Node;
     type Object = objects::Register;
 
-    const ADDED_OPTIONS: &'static [quorate::options::Field] = LogOptions::WITHOUT_SNAPSHOTS.added;
     const NAME: &'static str = "global-coordinator";
     const FAMILY: &'static str = "trust";
     const SUMMARY: &'static str =

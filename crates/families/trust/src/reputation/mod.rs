@@ -16,7 +16,6 @@ mod view;
 use crate::requests::{Request, Response};
 pub(crate) use options::Mistake;
 use options::{Attack, INITIAL_POINTS, Settings};
-use quorate::group_commit::uses_group_commit;
 use quorate::journal::Journal;
 use quorate::prelude::*;
 use std::collections::VecDeque;
@@ -126,7 +125,7 @@ impl Peer {
 
     fn rate(&mut self, ctx: &mut Ctx<'_>, operation: OpId, rating: (NodeId, i64)) {
         self.journal.append(ctx, rating);
-        self.journal.request_sync(ctx, uses_group_commit(ctx));
+        self.journal.request_sync(ctx, ctx.options().group_commit);
         if ctx.options().mistake == Some(Mistake::SignsBeforeSync) {
             return self.announce(ctx, &[(operation, rating)]);
         }

@@ -2,6 +2,7 @@
 
 use super::report::{BANS_TRUE, COLLUSION_BOUNDED, ECLIPSE_ESCAPED};
 use crate::judging::validate;
+use quorate::group_commit::GROUP_COMMIT;
 use quorate::prelude::*;
 
 /// The sum of a peer's ratings at the start.
@@ -40,6 +41,8 @@ pub(crate) struct Settings {
     /// Whether a peer bans the signer of two lists of ratings with the same version, and passes the proof on.
     #[option(default = true)]
     pub(super) ban_equivocators: bool,
+    #[option(field = GROUP_COMMIT)]
+    pub(super) group_commit: bool,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,
     #[option(computed)]

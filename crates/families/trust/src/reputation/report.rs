@@ -6,10 +6,10 @@ use super::view::{Ratings, Standing};
 use super::{Fact, Peer, metrics};
 use crate::judging::{NO_LEADER, dishonesty, slowest_latency};
 use crate::requests::Requests;
-use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
+use quorate::group_commit::declare_group_commit;
 use quorate::judge::{FALSE_ALARM_RATE, overdue, require};
+use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, above, custom, is_any, is_not, is_on};
-use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 
 pub(super) const COLLUSION_BOUNDED: CheckInfo = CheckInfo::new(
@@ -80,8 +80,6 @@ impl Declaration for Peer {
     ];
     const METRICS: &'static [MetricInfo] = metrics::METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Settings::FIELDS.len() + 1 }>(&[Settings::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[GROUP_COMMIT];
     const SCENARIOS: &'static [&'static str] = &[
         "trust/colluders.toml",
         "trust/equivocation.toml",

@@ -24,7 +24,7 @@ impl Declaration for Node {
     const SUMMARY: &'static str =
         "an append-only log signs its heads and proves inclusion and consistency; auditors gossip to expose a split view";
     const SOURCE: &'static str = "Laurie, Langley and Kasper, RFC 6962, \"Certificate Transparency\", 2013";
-    const ADDED_EVENTS: &'static [&'static str] = &["spot-checked", "ignored"];
+    const UNTARGETED_EVENTS: &'static [&'static str] = &["spot-checked", "ignored"];
     const CHECKS: &'static [CheckInfo] = &[APPEND_ONLY, ENTRIES_INCLUDED, ACCUSATIONS_TRUE, SPLIT_EXPOSED, SPOT_CHECKS_ANSWERED];
     const CASES: &'static [CasesOfChecks] = &[
         (Cases::Facts(&["trusted"]), &["append-only", "split-exposed"]),

@@ -177,6 +177,10 @@ impl Actor for Voter {
         Voter::default()
     }
 
+    fn adapts_resends(settings: &Settings) -> bool {
+        settings.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[(Motion, i64)]) {
         self.outbox = Outbox::recovered(records);
         if ctx.options().mistake != Some(Mistake::VoteAmnesia) {

@@ -5,6 +5,7 @@ use super::weights::Weights;
 use quorate::options::conditions::{Condition, Scope, custom, is};
 use quorate::options::{Choices, OptionRules};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = finalize)]
@@ -41,6 +42,8 @@ pub(crate) struct Settings {
     /// How long a proposer waits at least before it asks again for missing votes.
     #[option(default = "200ms", tunes = ResendInterval)]
     pub(super) resend: Nanos,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub(super) adaptive_resend: bool,
     #[option(mistake)]
     pub(super) mistake: Option<Mistake>,
     #[option(computed)]

@@ -8,9 +8,9 @@ use crate::clients::{Decisions, Request, Response};
 use crate::verdicts::{NO_LEADER, holds_for, is_planned_liar};
 use quorate::judge::{lost_disk, overdue};
 use quorate::measurements::mean_of;
+use quorate::options::OptionRules;
 use quorate::options::conditions::{Scope, custom};
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -37,8 +37,6 @@ impl Declaration for Voter {
     ];
     const METRICS: &'static [MetricInfo] = METRICS;
     const FIRST_LEADER_REFUSAL: Option<&'static str> = NO_LEADER;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Settings::FIELDS.len() + 1 }>(&[Settings::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "voting/weighted.toml",
         "voting/weighted-attack.toml",
@@ -56,7 +54,7 @@ impl Declaration for Voter {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         let no_fork =
             custom("an attacker with less weight than 2 quorum - 1", |scope| attacker_is_below(scope, Weights::overlap));
         let no_quorum = custom("an attacker without a quorum", |scope| attacker_is_below(scope, |weights| weights.quorum));

@@ -35,9 +35,9 @@ use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
 use quorate::assumptions::long_messages;
+use quorate::options::OptionRules;
 use quorate::options::conditions::is_any;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -65,9 +65,6 @@ impl Declaration for Node {
         (Cases::Messages(&["route"]), &["clocks-learn", "decisions-caused"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ options::Settings::FIELDS.len() + 1 }>(&[options::Settings::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "workflows/conflict-resolution-cart.toml",
         "workflows/conflict-resolution-kinds.toml",
@@ -78,7 +75,7 @@ impl Declaration for Node {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.assume(intact_disks());
         // A document travels as one message.
         rules.promise(&["sites-agree"], long_messages());

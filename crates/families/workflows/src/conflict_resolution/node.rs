@@ -55,6 +55,10 @@ impl Actor for Node {
         }
     }
 
+    fn adapts_resends(settings: &Settings) -> bool {
+        settings.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.transport.outbox = Outbox::recovered(records);
         for record in records {

@@ -3,6 +3,7 @@
 use super::checks::{ANSWERS_TRUE, CAUSAL_TIMESTAMPS, POLICY_OBEYED, SCHEMA_KEPT, SITES_AGREE, STRATEGY_FOLLOWED};
 use quorate::options::conditions::{Condition, above, custom, is};
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = finalize)]
@@ -37,6 +38,8 @@ pub(crate) struct Settings {
     /// How often that wait doubles while a message stays unanswered.
     #[option(default = 3, range = 0..=20)]
     pub resend_doublings: u32,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
     #[option(computed)]

@@ -56,6 +56,10 @@ impl Actor for SagaNode {
         SagaNode::default()
     }
 
+    fn adapts_resends(settings: &Settings) -> bool {
+        settings.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: &mut Ctx<'_>, records: &[Record]) {
         self.runtime = Runtime::recovered(records);
         records.iter().for_each(|record| _ = self.apply(ctx, record));

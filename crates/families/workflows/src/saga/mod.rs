@@ -21,9 +21,9 @@ use crate::assumptions::intact_disks;
 use actor::SagaNode;
 pub(crate) use options::Mistake;
 use options::{Content, Settings};
+use quorate::options::OptionRules;
 use quorate::options::conditions::is_on;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 use steps::{Sagas, Steps};
@@ -53,8 +53,6 @@ impl Declaration for SagaNode {
         (Cases::Answers, &["read-committed", "read-atomic"]),
     ];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] = &join_fields::<{ Settings::FIELDS.len() + 1 }>(&[Settings::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND];
     const SCENARIOS: &'static [&'static str] = &[
         "workflows/saga-order.toml",
         "workflows/saga-compensation.toml",
@@ -86,7 +84,7 @@ impl Declaration for SagaNode {
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Settings>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         rules.assume(intact_disks());
         rules.promise(&["read-committed", "read-atomic", "strict-serializable"], is_on("semantic-locks"));
     }

@@ -2,6 +2,7 @@
 
 use super::steps::Step;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 #[options(finalize = count_nodes)]
@@ -36,6 +37,8 @@ pub(super) struct Settings {
     /// compensation, nor on a credit, which may already be spent. A choreography never gives up.
     #[option(default = 4, range = 0..=1_048_576, when = is("coordination", "orchestration"))]
     pub step_attempts: u32,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
     #[option(computed, default = 0)]
     pub orchestrator_count: u32,
     #[option(mistake)]

@@ -23,8 +23,8 @@ mod worker;
 use crate::assumptions::intact_disks;
 use node::Node;
 pub(crate) use options::Mistake;
+use quorate::options::OptionRules;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{OptionRules, join_fields};
 use quorate::prelude::*;
 use quorate::retransmission::ADAPTIVE_RESEND;
 
@@ -46,17 +46,14 @@ impl Declaration for Node {
     const CASES: &'static [CasesOfChecks] =
         &[(Cases::Answers, &["serial-commits"]), (Cases::Messages(&["commit", "locked", "found"]), &["versions-true"])];
     const METRICS: &'static [MetricInfo] = report::METRICS;
-    const OPTIONS: &'static [Field] =
-        &join_fields::<{ options::Settings::FIELDS.len() + 2 }>(&[options::Settings::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[ADAPTIVE_RESEND, options::RELEASE_LOCKS];
-    const ADDED_EVENTS: &'static [&'static str] = &["release"];
+    const UNTARGETED_EVENTS: &'static [&'static str] = &["release"];
     const SCENARIOS: &'static [&'static str] =
         &["workflows/speculation-rollback.toml", "workflows/speculation-hot-keys.toml", "workflows/speculation-swarm.toml"];
 
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<options::Settings>();
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
-        enable_in_schema_2(rules, &options::RELEASE_LOCKS);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
+        enable_in_schema_2(rules, "release-locks");
         rules.assume(intact_disks());
     }
 

@@ -35,6 +35,10 @@ impl Actor for Node {
         Node { worker: Worker::new(), store: Store::recovered(&[]) }
     }
 
+    fn adapts_resends(settings: &Settings) -> bool {
+        settings.adaptive_resend
+    }
+
     fn recover(&mut self, _: &mut Ctx<'_>, records: &[Write]) {
         self.store = Store::recovered(records);
     }

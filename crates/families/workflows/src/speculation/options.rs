@@ -2,6 +2,7 @@
 
 use super::report::SERIAL_COMMITS;
 use quorate::prelude::*;
+use quorate::retransmission::ADAPTIVE_RESEND;
 
 #[derive(Clone, Debug, Options)]
 pub(crate) struct Settings {
@@ -29,16 +30,15 @@ pub(crate) struct Settings {
     /// How often that wait doubles while a message stays unanswered.
     #[option(default = 3, range = 0..=20)]
     pub resend_doublings: u32,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    /// Whether a worker returns the lock of a transaction that it has lost in a crash. Otherwise each such transaction blocks its
+    /// key for lock-timeout.
+    #[option(default = false)]
+    pub release_locks: bool,
     #[option(mistake)]
     pub mistake: Option<Mistake>,
 }
-
-pub(super) const RELEASE_LOCKS: Field = Field::flag(
-    "release-locks",
-    false,
-    "Whether a worker returns the lock of a transaction that it has lost in a crash. Otherwise each such transaction blocks its \
-     key for lock-timeout.",
-);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Choice)]
 pub(crate) enum Prediction {

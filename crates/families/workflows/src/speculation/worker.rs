@@ -1,7 +1,7 @@
 //! A worker runs its clients' transactions, any number at a time. A crash loses all its state.
 
 use super::message::{Fact, Message, Timer, Versioned, Write};
-use super::options::{Mistake, RELEASE_LOCKS};
+use super::options::Mistake;
 use super::predictor::Predictor;
 use super::{Ctx, STORE};
 use crate::backoff::Backoff;
@@ -91,7 +91,7 @@ impl Worker {
 
     pub(super) fn handle_locked(&mut self, ctx: &mut Ctx<'_>, operation: OpId, mut state: Versioned) {
         let Some(transaction) = self.transactions.get_mut(&operation) else {
-            if RELEASE_LOCKS.added_value(ctx) != 0 {
+            if ctx.options().release_locks {
                 ctx.send(STORE, Message::Release { operation });
             }
             return;

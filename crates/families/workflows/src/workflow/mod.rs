@@ -39,7 +39,7 @@ impl Declaration for WorkflowNode {
     const SUMMARY: &'static str = "a server (node 0) logs each workflow's history; workers (from node 2) replay it and run steps that charge a provider (node 1)";
     const SOURCE: &'static str = "Temporal's durable execution";
     const FIRST_LEADER_REFUSAL: Option<&'static str> = Some("its server is always node 0");
-    const ADDED_EVENTS: &'static [&'static str] = &["heartbeat", "attempt-unknown"];
+    const UNTARGETED_EVENTS: &'static [&'static str] = &["heartbeat", "attempt-unknown"];
     const CHECKS: &'static [CheckInfo] = report::CHECKS;
     const TIMED_CHECKS: &'static [&'static str] = &["waits-kept", "changes-caused"];
     const CASES: &'static [CasesOfChecks] = &[

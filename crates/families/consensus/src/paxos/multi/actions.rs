@@ -4,7 +4,6 @@ use super::message::{Batch, HeartbeatResponse, Message, Record, Slot};
 use super::options::{Options, ReadMode};
 use super::server::MultiPaxos;
 use crate::paxos::durable::DurableBallots;
-use crate::paxos::quorums::Quorums;
 use quorate_engine::NodeId;
 use quorate_engine::actions::{ActionCheck, DurableState, LeaderActions, LeaderClaim, PromiseResult, Reply, require_durable};
 
@@ -76,7 +75,7 @@ impl LeaderActions<MultiPaxos> for Claims {
             ReadMode::Log => None,
             ReadMode::Lease => Some(LeaderClaim::LatestLeader),
             ReadMode::ReadIndex => {
-                let quorum = Quorums::of_run(reply.run).phase_2(options.nodes);
+                let quorum = options.quorums.phase_2(options.nodes);
                 Some(LeaderClaim::ConfirmedBy(quorum as u32 - 1))
             }
         }

@@ -1,7 +1,6 @@
 //! What Multi-Paxos may send and force: phase 1 once for each leader, and then only phase 2 ("Paxos made simple", §3), with one
 //! forced write for each batch ("Paxos made live", §4.2).
 
-use super::election::POSTPONE_ONCE;
 use super::message::{Batch, HeartbeatResponse, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::Fact;
 use super::options::{Options, ReadMode};
@@ -11,9 +10,7 @@ use crate::costs::{
 };
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
-use crate::paxos::quorums::Quorums;
 use crate::reads::lease_duration_ns;
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::{Cost, CostChecks, CostEvent};
 use quorate::retransmission::SMALL_TRANSFER_ENTRIES_MAX;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -195,21 +192,20 @@ impl Server {
         let options = step.options;
         match timer {
             Timer::Election => {
-                let postpones_once = step.run.added_option(POSTPONE_ONCE.name) == Some(1);
-                self.elections.judge_length(step, delay, options.election_max, judge);
-                self.elections.judge_restart(postpones_once || delay > options.election_max, judge);
+                self.elections.judge_length(step, delay, options.election_timeouts(), judge);
+                self.elections.judge_restart(options.postpone_once || delay > options.election_max, judge);
             }
             // The first check of a leader still has the timeouts of its campaign.
             Timer::QuorumCheck => {
-                self.elections.judge_length(step, delay, options.election_max, judge);
-                self.elections.note_leader(step);
+                self.elections.judge_length(step, delay, options.election_timeouts(), judge);
+                self.elections.note_leader(step, step.options.election_timeouts());
             }
             Timer::Heartbeat => judge.no_longer(delay, options.heartbeat_interval, "heartbeat"),
             // The server has accepted the sender as its leader.
             Timer::LeaderSilence => {
                 judge.no_longer(delay, options.election_min, "election-min");
                 self.campaign = None;
-                self.elections.note_leader(step);
+                self.elections.note_leader(step, step.options.election_timeouts());
             }
         }
     }
@@ -347,8 +343,7 @@ impl Server {
                 true
             }
             Record::Promised(ballot) => {
-                let is_off = |name| step.run.added_option(name) != Some(1);
-                if ballot.proposer != step.node.0 && is_off(CANDIDATE_BACKOFF.name) && is_off(POSTPONE_ONCE.name) {
+                if ballot.proposer != step.node.0 && !step.options.candidate_backoff && !step.options.postpone_once {
                     self.quiet_since = step.at;
                 }
                 *ballot > std::mem::replace(&mut self.promised, *ballot)
@@ -400,7 +395,7 @@ impl Server {
                 }
             }
             (Fact::Snapshot { slot, .. }, _) => {
-                self.snapshots.take(*slot, Some(options.snapshot_every).filter(|every| *every > 0), step.run, judge)
+                self.snapshots.take(*slot, Some(options.snapshot_every).filter(|every| *every > 0), options.snapshot_tail, judge)
             }
             (Fact::Installed { slot, .. }, _) => {
                 judge.require(Cost::Syncs, *slot > std::mem::replace(&mut self.applied, *slot), "it has applied those slots");
@@ -410,7 +405,7 @@ impl Server {
                 self.campaign = None;
                 let Options { heartbeat_interval, election_min, election_max, drift_ppm, .. } = *options;
                 let lease = if options.read_mode == ReadMode::Lease { lease_duration_ns(election_min, drift_ppm) } else { 0 };
-                let followers_needed = Some(Quorums::of_run(step.run).phase_2(step.nodes) - 1);
+                let followers_needed = Some(step.options.quorums.phase_2(step.nodes) - 1);
                 let limits = LeadershipLimits { heartbeat_interval, election_max, lease, followers_needed };
                 let leadership = Leadership::new(limits, step.at, self.has_seen_read);
                 (self.office, self.cause) = (Some(Office { ballot: *ballot, leadership, ..Office::default() }), Cause::Elected);

@@ -11,15 +11,7 @@ use super::server::{AfterSync, Candidate, Ctx, MultiPaxos, Role};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
 use crate::round_trips::CAMPAIGN;
-use quorate::options::Field;
 use quorate_engine::NodeId;
-
-pub(super) const POSTPONE_ONCE: Field = Field::flag(
-    "postpone-once",
-    false,
-    "Whether each candidate restarts an acceptor's election timer only once, until there is a leader. Otherwise a candidate that \
-     hears nobody can keep the others from campaigning.",
-);
 
 impl MultiPaxos {
     pub(super) fn handle_election_timeout(&mut self, ctx: Ctx<'_, '_>) {

@@ -7,11 +7,9 @@ use super::message::{Batch, HeartbeatResponse, Message, Record, SharedSnapshot, 
 use super::monitor::Fact;
 use super::options::ReadMode;
 use super::server::{AfterSync, Ctx, MultiPaxos, Role};
-use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::ballot::{Ballot, Proposal};
 use crate::paxos::monitor::ProtocolStep;
-use crate::paxos::options::Waste;
-use quorate::compat::mistakes::is_planted;
+use crate::paxos::options::Mistake;
 use quorate::machine::{Command, UPDATE_ORIGIN};
 use quorate::retransmission::RepeatedRequest;
 use quorate_engine::{NodeId, SharedContent};
@@ -24,8 +22,9 @@ impl MultiPaxos {
         }
         self.learn_upto(ctx, ballot, leader_commit);
         let (first_missing, interval) = (self.commit_index + 1, ctx.options().heartbeat_interval);
-        let is_behind =
-            first_missing <= leader_commit && self.reorder_window.patience(ctx, first_missing, leader_commit, interval) == 0;
+        let is_behind = first_missing <= leader_commit
+            && (!ctx.options().tolerate_reordering
+                || self.reorder_window.patience(ctx, first_missing, leader_commit, interval) == 0);
         let response = self.heartbeat_response(ballot, round, is_behind);
         if ctx.options().read_mode != ReadMode::Lease {
             return ctx.send(from, response);
@@ -75,7 +74,7 @@ impl MultiPaxos {
     /// learn the chosen values again.
     pub(super) fn log_commit_and_compact(&mut self, ctx: Ctx<'_, '_>) {
         self.journal.append(ctx, Record::CommitIndex(self.commit_index));
-        if is_planted(ctx, Waste::ForceDecisions) {
+        if ctx.options().mistake == Some(Mistake::ForceDecisions) {
             self.journal.sync_if_idle(ctx);
         }
         ctx.report_digest(self.machine.digest());
@@ -84,7 +83,7 @@ impl MultiPaxos {
             let snapshot = SharedContent::new(Snapshot { last: self.commit_index, machine: self.machine.clone() });
             ctx.fact(Fact::Snapshot { slot: self.commit_index, digest: self.machine.digest() });
             self.journal.append(ctx, Record::Snapshot(snapshot.clone()));
-            self.replace_log_prefix(snapshot, SNAPSHOT_TAIL.added_value(ctx));
+            self.replace_log_prefix(snapshot, ctx.options().snapshot_tail);
         }
     }
 

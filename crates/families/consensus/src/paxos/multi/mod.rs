@@ -31,10 +31,9 @@ mod state;
 use crate::assumptions::{elections_can_finish, unlimited_queues};
 use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
-use crate::paxos::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
+use crate::paxos::quorums::{self};
 use crate::tuning::{self, NETWORK_AND_DISKS};
 use crate::{PROGRESS, reads};
-use election::POSTPONE_ONCE;
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
 use quorate::history::HistoryAdapter;
@@ -42,9 +41,9 @@ use quorate::internal::fast_protocol;
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
+use quorate::options::OptionRules;
 use quorate::options::conditions::above;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::{LeaderQuorum, Tuning};
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::run::RunView;
@@ -88,9 +87,6 @@ impl Declaration for MultiPaxos {
         (Cases::Facts(&["candidate"]), &["ballot-monotone"]),
         (Cases::Facts(&["elected"]), &["leader-actions"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 9 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] =
-        &join_fields::<9>(&[&[SNAPSHOT_TAIL, QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM], NETWORK_AND_DISKS, &[POSTPONE_ONCE]]);
     const MARKS: &'static [&'static str] = marks::ALL;
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
@@ -118,7 +114,7 @@ impl Declaration for MultiPaxos {
         rules.include::<Options>();
         rules.require(SNAPSHOT_TAIL.name, above("snapshot-every", 0));
         tuning::declare_rules(NETWORK_AND_DISKS, rules);
-        enable_in_schema_2(rules, &POSTPONE_ONCE);
+        enable_in_schema_2(rules, "postpone-once");
         rules.require("reclaim-space", above("snapshot-every", 0));
         rules.tunes("group-commit", Tuning::GroupCommit);
         quorums::declare_rules(rules);
@@ -127,8 +123,8 @@ impl Declaration for MultiPaxos {
         rules.promise(PROGRESS, unlimited_queues());
     }
 
-    fn leader_quorum(_: &Options, run: &quorate_engine::RunDescription) -> LeaderQuorum {
-        LeaderQuorum::Nodes(quorums::Quorums::of_run(run).phase_2(run.nodes) as u32)
+    fn leader_quorum(options: &Options, run: &quorate_engine::RunDescription) -> LeaderQuorum {
+        LeaderQuorum::Nodes(options.quorums.phase_2(run.nodes) as u32)
     }
 
     fn request(options: &Options, operation_number: u64, operation: &ClientOperation) -> Result<Request, String> {

@@ -7,6 +7,7 @@ use super::server::MultiPaxos;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::initial::Instances;
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
+use crate::paxos::quorums::Quorums;
 use crate::{CheckResult, ensure};
 use quorate::dense_map::DenseMap;
 use quorate_derive::Fact;
@@ -59,6 +60,12 @@ pub struct Invariants {
     digest_by_slot: DenseMap<Slot, u64>,
     /// The last ballot in which each server campaigned.
     last_campaign_ballots: ChunkMap<NodeId, Ballot>,
+}
+
+impl Invariants {
+    pub(super) fn new(quorums: Quorums) -> Invariants {
+        Invariants { consensus: ConsensusMonitor::new(quorums), ..Invariants::default() }
+    }
 }
 
 impl Monitor<MultiPaxos> for Invariants {

@@ -1,11 +1,17 @@
 //! Options of Multi-Paxos. Options shared with Raft have the same names. Users see the doc comments as help texts.
 
+use crate::election_timer::ElectionTimeouts;
+use crate::log_tail::SNAPSHOT_TAIL;
 use crate::paxos::initial::Instances;
 use crate::paxos::options::{Mistake, check_min_max};
-use crate::paxos::quorums;
+use crate::paxos::quorums::Quorums;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::machine::Object;
 use quorate::options::OptionError;
+use quorate::reclaim_space::RECLAIM_SPACE;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
+use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_derive::{Choice, Options};
 use quorate_engine::time::Nanos;
 
@@ -46,6 +52,22 @@ pub struct Options {
     /// The data type that each key stores.
     #[option(default = Object::Kv)]
     pub object: Object,
+    #[option(field = SNAPSHOT_TAIL)]
+    pub snapshot_tail: u64,
+    #[option(group)]
+    pub(in crate::paxos) quorums: Quorums,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = TOLERATE_REORDERING)]
+    pub tolerate_reordering: bool,
+    #[option(field = CANDIDATE_BACKOFF)]
+    pub candidate_backoff: bool,
+    #[option(field = RECLAIM_SPACE)]
+    pub reclaim_space: bool,
+    /// Whether each candidate restarts an acceptor's election timer only once, until there is a leader. Otherwise a candidate
+    /// that hears nobody can keep the others from campaigning.
+    #[option(default = false)]
+    pub postpone_once: bool,
     /// The number of acceptors.
     #[option(computed)]
     pub nodes: u32,
@@ -66,10 +88,14 @@ pub enum ReadMode {
 }
 
 impl Options {
+    pub(super) fn election_timeouts(&self) -> ElectionTimeouts {
+        ElectionTimeouts { max: self.election_max, has_backoff: self.candidate_backoff, keeping_time: 0 }
+    }
+
     /// Fills in the derived settings, and rejects options that contradict each other.
     fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
-        quorums::check_sizes(job, Instances::Slots)?;
+        self.quorums.check_sizes(job, Instances::Slots)?;
         self.check_quorum |= self.read_mode == ReadMode::Lease;
         check_min_max::<Options>(job, "election-min", "election-max")?;
         if self.heartbeat_interval >= self.election_min {

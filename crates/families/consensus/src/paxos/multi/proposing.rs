@@ -74,7 +74,8 @@ impl MultiPaxos {
 
     /// Records an acceptance of `count` slots, and applies the values that a quorum has now accepted (§2.1).
     pub(super) fn handle_accepted(&mut self, ctx: Ctx<'_, '_>, from: NodeId, ballot: Ballot, first: Slot, count: u32) {
-        let (me, commit_index, quorum) = (self.me, self.commit_index, self.quorums.awaited_acceptances(ctx));
+        let (me, commit_index, quorum) =
+            (self.me, self.commit_index, self.quorums.awaited_acceptances(ctx.nodes(), ctx.options().mistake));
         let leader = match &mut self.role {
             Role::Leader(leader) if leader.ballot == ballot => leader,
             _ => return,

@@ -1,7 +1,6 @@
 //! A Multi-Paxos server: an acceptor and learner, and also the proposer while it leads. This module handles persistence and
 //! dispatches events to `election`, `proposing` and `learning`.
 
-use super::election::POSTPONE_ONCE;
 use super::leader::Leader;
 use super::message::{Batch, Message, Proposals, Record, SharedSnapshot, Slot, Timer, Value};
 use super::monitor::{Fact, Invariants, WHOLE_LOG};
@@ -168,10 +167,19 @@ impl Actor for MultiPaxos {
         }
     }
 
+    fn new_monitor(options: &Options) -> Invariants {
+        Invariants::new(options.quorums)
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
-        self.quorums = Quorums::of_actor(ctx);
+        self.quorums = ctx.options().quorums;
         self.journal = Journal::recovered(records.len());
-        self.election_timer = ElectionTimer::of(ctx).with_postpone_once(POSTPONE_ONCE.added_value(ctx) != 0);
+        self.election_timer =
+            ElectionTimer::new(ctx.options().election_timeouts()).with_postpone_once(ctx.options().postpone_once);
         self.round_trips = RoundTrips::of(ctx, ctx.options().heartbeat_interval);
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
@@ -255,8 +263,9 @@ impl Actor for MultiPaxos {
         }
     }
 
-    fn retention(_: &Options, record: &Record) -> Retention {
+    fn retention(options: &Options, record: &Record) -> Retention {
         match record {
+            _ if !options.reclaim_space => Retention::Forever,
             // To store a proposal is to promise its ballot, and no other record may hold that promise.
             Record::Accepted(slot, Proposal { ballot, .. }) | Record::Chosen(slot, Proposal { ballot, .. }) => {
                 Retention::Ranked { position: *slot, rank: u128::from(ballot.round) << 32 | u128::from(ballot.proposer) }

@@ -9,8 +9,6 @@ use super::proposer::BACKOFF_DOUBLINGS_MAX;
 use crate::costs::{Exchange, Judge, Model, Need, NodeCosts, Storage, starts_handler};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::monitor::ProtocolStep;
-use crate::paxos::quorums::Quorums;
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::{Cost, CostChecks, CostEvent};
 use quorate::machine::Request;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -171,7 +169,7 @@ impl Node {
             (Timer::CatchUp, _) => judge.no_longer(delay, options.catch_up_interval_max, "catch-up"),
             (Timer::Proposer(_), None) => judge.no_longer(delay, options.retry_max, "retry-max"),
             (Timer::Proposer(_), Some(count)) => {
-                let is_on = step.run.added_option(CANDIDATE_BACKOFF.name) == Some(1);
+                let is_on = step.options.candidate_backoff;
                 let doublings = if is_on { count.min(BACKOFF_DOUBLINGS_MAX.into()) } else { 0 };
                 let source = format_args!("backoff-max, and {doublings} earlier refusals");
                 // The same handler may start another ballot.
@@ -288,7 +286,7 @@ impl Node {
                 let Some(phase) = self.phase(instance as u32, ballot) else { return };
                 judge.require(Cost::Messages, !phase.is_second, "it has proposed in that ballot already");
                 judge.require_prompt(
-                    phase.answered.len() <= Quorums::of_run(step.run).phase_1(step.nodes),
+                    phase.answered.len() <= step.options.quorums.phase_1(step.nodes),
                     "a quorum had promised earlier",
                 );
                 *phase = Phase { ballot, is_second: true, started_at: step.at, outbid_at: phase.outbid_at, ..Phase::default() };
@@ -296,7 +294,7 @@ impl Node {
             Fact::Decided { key } => {
                 let Some(phase) = self.instances.get_mut(&key).and_then(|instance| instance.phase.take()) else { return };
                 judge.require_prompt(
-                    phase.answered.len() <= Quorums::of_run(step.run).phase_2(step.nodes),
+                    phase.answered.len() <= step.options.quorums.phase_2(step.nodes),
                     "a quorum had accepted earlier",
                 );
                 self.allowance = Allowance::Announcement(key);
@@ -310,7 +308,7 @@ impl Instance {
     fn start_ballot(&mut self, step: &Step<'_>, ballot: Ballot, restarted_at: Option<Time>, judge: &mut Judge<'_>) {
         judge.require(Cost::Messages, !self.is_chosen, "it knows the chosen value");
         // A ballot that finds nothing to propose ends after phase 1.
-        let has_ended = |phase: &Phase| !phase.is_second && phase.answered.len() >= Quorums::of_run(step.run).phase_1(step.nodes);
+        let has_ended = |phase: &Phase| !phase.is_second && phase.answered.len() >= step.options.quorums.phase_1(step.nodes);
         let unfinished = self.phase.as_ref().filter(|phase| !has_ended(phase));
         judge.require(Cost::Retries, unfinished.is_none_or(|phase| phase.outbid_at.is_some()), "its last ballot can still win");
         if let Some(outbid_at) = unfinished.and_then(|phase| phase.outbid_at) {

@@ -4,8 +4,7 @@
 use super::message::{Message, Page, Record, Timer};
 use super::node::{Ctx, Fact, Paxos};
 use crate::paxos::monitor::ProtocolStep;
-use crate::paxos::options::Waste;
-use quorate::compat::mistakes::is_planted;
+use crate::paxos::options::Mistake;
 use quorate::machine::{Command, Request, Response, UPDATE_ORIGIN};
 use quorate_engine::{NodeId, OpId, Wire};
 
@@ -21,7 +20,7 @@ impl Paxos {
         }
         ctx.fact(Fact::Step(ProtocolStep::Learned { instance: key.into(), value: Some(command.wire_digest()) }));
         let record_number = self.journal.append(ctx, Record::Chosen(key, command.clone()));
-        if is_planted(ctx, Waste::ForceDecisions) {
+        if ctx.options().mistake == Some(Mistake::ForceDecisions) {
             self.journal.sync_if_idle(ctx);
         }
         self.open_decisions.answered(ctx, self.me, key);

@@ -23,18 +23,18 @@ mod report;
 mod state;
 
 use super::monitor::{AGREEMENT, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, VALIDITY};
-use super::quorums::{self, PHASE_1_QUORUM, PHASE_2_QUORUM, QUORUM};
+use super::quorums::{self};
 use crate::PROGRESS;
 use crate::assumptions::{unlimited_queues, usual_time};
 use node::Paxos;
 use options::Options;
-use quorate::candidate_backoff::{CANDIDATE_BACKOFF, declare_candidate_backoff};
+use quorate::candidate_backoff::declare_candidate_backoff;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::judge::{LINEARIZABLE, READS_WERE_WRITTEN};
 use quorate::machine::Request;
+use quorate::options::OptionRules;
 use quorate::options::conditions::custom;
 use quorate::options::schemas::enable_in_schema_2;
-use quorate::options::{Field, OptionRules, Options as _, join_fields};
 use quorate::prelude::Tuning;
 use quorate::registry::{CheckInfo, ClientOperation, MetricInfo, Protocol, Report};
 use quorate::retransmission::ADAPTIVE_RESEND;
@@ -67,8 +67,6 @@ impl Declaration for Paxos {
         (Cases::Facts(&["decided"]), &["agreement", "validity"]),
         (Cases::Facts(&["began"]), &["promise-monotone", "one-value-per-ballot"]),
     ];
-    const OPTIONS: &'static [Field] = &join_fields::<{ Options::FIELDS.len() + 5 }>(&[Options::FIELDS, Self::ADDED_OPTIONS]);
-    const ADDED_OPTIONS: &'static [Field] = &[QUORUM, PHASE_1_QUORUM, PHASE_2_QUORUM, ADAPTIVE_RESEND, CANDIDATE_BACKOFF];
     const METRICS: &'static [MetricInfo] = report::METRICS;
     const SCENARIOS: &'static [&'static str] = &[
         "paxos/dueling.toml",
@@ -94,7 +92,7 @@ impl Declaration for Paxos {
     fn declare_rules(rules: &mut OptionRules) {
         rules.include::<Options>();
         quorate_harness::options::reach::declare_narrower_updates(rules, report::narrower_updates);
-        enable_in_schema_2(rules, &ADAPTIVE_RESEND);
+        enable_in_schema_2(rules, ADAPTIVE_RESEND.name);
         declare_candidate_backoff(rules);
         rules.tunes("retry-min", Tuning::ResendInterval);
         rules.tunes("group-commit", Tuning::GroupCommit);

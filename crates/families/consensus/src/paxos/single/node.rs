@@ -9,7 +9,6 @@ use crate::paxos::initial::Instances;
 use crate::paxos::monitor::{AGREEMENT, ConsensusMonitor, ONE_VALUE_PER_BALLOT, PROMISE_MONOTONE, ProtocolStep, VALIDITY};
 use crate::paxos::options::Mistake;
 use crate::paxos::quorums::Quorums;
-use quorate::candidate_backoff::CandidateBackoff;
 use quorate::costs::CostChecks;
 use quorate::journal::{Journal, SyncQueue};
 use quorate::lost_disk::detect_lost_disk;
@@ -157,8 +156,16 @@ impl Actor for Paxos {
         }
     }
 
+    fn new_monitor(options: &Options) -> ConsensusMonitor {
+        ConsensusMonitor::new(options.quorums)
+    }
+
+    fn adapts_resends(options: &Options) -> bool {
+        options.adaptive_resend
+    }
+
     fn recover(&mut self, ctx: Ctx<'_, '_>, records: &[Record]) {
-        self.quorums = Quorums::of_actor(ctx);
+        self.quorums = ctx.options().quorums;
         self.journal = Journal::recovered(records.len());
         self.has_lost_disk = detect_lost_disk(ctx, records, Record::DiskLost);
         if self.has_lost_disk {
@@ -271,7 +278,7 @@ impl Paxos {
         if ballot > previous_promise {
             self.log_acceptor_state(ctx, Record::Promised(key, ballot));
             // A proposer is at work on the key. A ballot of this node would only spoil its attempt.
-            if <CandidateBackoff>::of(ctx).is_on() {
+            if ctx.options().candidate_backoff {
                 self.undecided_keys.remove(&key);
             }
         }

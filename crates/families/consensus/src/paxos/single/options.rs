@@ -2,9 +2,11 @@
 
 use crate::paxos::initial::Instances;
 use crate::paxos::options::{Mistake, check_min_max};
-use crate::paxos::quorums;
+use crate::paxos::quorums::Quorums;
+use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::options::OptionError;
 use quorate::registry::Job;
+use quorate::retransmission::ADAPTIVE_RESEND;
 use quorate_derive::Options;
 use quorate_engine::time::Nanos;
 
@@ -32,6 +34,12 @@ pub struct Options {
     /// If true, all records that are appended during one forced write (fsync) share the next forced write.
     #[option(default = true)]
     pub group_commit: bool,
+    #[option(group)]
+    pub(in crate::paxos) quorums: Quorums,
+    #[option(field = ADAPTIVE_RESEND)]
+    pub adaptive_resend: bool,
+    #[option(field = CANDIDATE_BACKOFF)]
+    pub candidate_backoff: bool,
     /// The number of acceptors.
     #[option(computed)]
     pub nodes: u32,
@@ -44,7 +52,7 @@ impl Options {
     /// Fills in `nodes`, and rejects options that contradict each other.
     fn resolve_and_validate(&mut self, job: &Job<'_>) -> Result<(), OptionError> {
         self.nodes = job.setup.nodes;
-        quorums::check_sizes(job, Instances::Keys)?;
+        self.quorums.check_sizes(job, Instances::Keys)?;
         check_min_max::<Options>(job, "retry-min", "retry-max")?;
         check_min_max::<Options>(job, "backoff-min", "backoff-max")
     }

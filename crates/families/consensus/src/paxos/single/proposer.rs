@@ -50,7 +50,10 @@ impl Paxos {
         let Some(timer_slot) = (0..PROPOSERS_MAX).find(|timer_slot| !used_slots.contains(timer_slot)) else {
             return self.waiting_keys.push_back(key);
         };
-        self.proposers.insert(key, Proposer { timer_slot, backoff: CandidateBackoff::of(ctx), ..Proposer::default() });
+        self.proposers.insert(
+            key,
+            Proposer { timer_slot, backoff: CandidateBackoff::new(ctx.options().candidate_backoff), ..Proposer::default() },
+        );
         self.start_ballot(ctx, key);
     }
 
@@ -147,7 +150,7 @@ impl Paxos {
         let Some(proposer) = self.proposers.get_mut(&key).filter(|proposer| proposer.ballot == ballot) else { return };
         let Phase::Accepting(value, acceptors) = &mut proposer.phase else { return };
         acceptors.insert(from);
-        if acceptors.len() >= self.quorums.awaited_acceptances(ctx) {
+        if acceptors.len() >= self.quorums.awaited_acceptances(ctx.nodes(), ctx.options().mistake) {
             let value = value.clone();
             self.open_phases.answered(ctx, self.me, key);
             ctx.fact(Fact::Decided { key });

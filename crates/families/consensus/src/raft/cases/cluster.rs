@@ -2,7 +2,6 @@
 //! crashes servers. Servers are numbered from 1, as in the JSON case files.
 
 use super::fields::CaseResult;
-use crate::log_tail::SNAPSHOT_TAIL;
 use crate::raft::config::{Configuration, Server};
 use crate::raft::leader::SendState;
 use crate::raft::log::{Entries, Entry, Index, Payload, Position, Term};
@@ -16,7 +15,7 @@ use quorate::registry::{Job, ReportDetail};
 use quorate_engine::bench::{Bench, InFlight};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::latency::Distribution;
-use quorate_engine::setup::{Settings, Setup};
+use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_engine::workload::AdminCommand;
 use quorate_engine::{NodeId, NodeSet, SharedContent};
@@ -83,6 +82,7 @@ pub(super) fn test_options(voters: impl IntoIterator<Item = ServerId>, learners:
         pre_vote: false,
         check_quorum: false,
         takes_snapshots: false,
+        snapshot_tail: 0,
         initial_members: Configuration::new(voters.into_iter().map(node_of), learners.into_iter().map(node_of)),
         membership: Membership::SingleServer,
         mistake: MISTAKE.get(),
@@ -97,9 +97,8 @@ impl Cluster {
             let term_record = (state.term > 0).then(|| Record::Term(state.term, state.voted_for.map(node_of)));
             term_record.into_iter().chain((1..).zip(&state.log).map(entry)).collect()
         };
-        let without_tail = Settings::default().with_added_option(SNAPSHOT_TAIL.name, 0);
         Cluster {
-            bench: Bench::with_settings(options, states.iter().map(to_records).collect(), without_tail),
+            bench: Bench::new(options, states.iter().map(to_records).collect()),
             server_count: states.len() as u64,
             isolated_servers: ChunkSet::new(),
             delayed_servers: ChunkSet::new(),

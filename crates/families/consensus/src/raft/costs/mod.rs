@@ -12,7 +12,6 @@ use crate::costs::{
     ElectionWaits, Exchange, Judge, Leadership, LeadershipLimits, Model, Need, NodeCosts, Snapshots, Storage, starts_handler,
 };
 use follower::Follower;
-use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::costs::{Cost, CostChecks, CostEvent};
 use quorate::machine::Request;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -220,10 +219,12 @@ impl Server {
         let options = step.options;
         match timer {
             Timer::Election => {
-                self.elections.judge_length(step, delay, options.election_max, judge);
+                self.elections.judge_length(step, delay, options.election_timeouts(), judge);
                 self.elections.judge_restart(delay > options.election_max, judge);
             }
-            Timer::QuorumCheck if self.office.is_none() => self.elections.judge_length(step, delay, options.election_max, judge),
+            Timer::QuorumCheck if self.office.is_none() => {
+                self.elections.judge_length(step, delay, options.election_timeouts(), judge)
+            }
             Timer::QuorumCheck | Timer::Transfer => judge.no_longer(delay, options.election_max, "election-max"),
             Timer::LeaderSilence => judge.no_longer(delay, options.election_min, "election-min"),
             Timer::Heartbeat => judge.no_longer(delay, options.heartbeat_interval, "heartbeat"),
@@ -259,7 +260,7 @@ impl Server {
                 self.storage.await_log();
                 if term >= self.term {
                     (self.quiet_since, self.leader_heard_at) = (step.at, Some(step.at));
-                    self.elections.note_leader(step);
+                    self.elections.note_leader(step, step.options.election_timeouts());
                 }
                 term
             }
@@ -407,7 +408,7 @@ impl Server {
                 if let Some(candidate) = voted_for.filter(|candidate| *candidate != step.node) {
                     self.elections.support(candidate);
                 }
-                if voted_for.is_some() && step.run.added_option(CANDIDATE_BACKOFF.name) != Some(1) {
+                if voted_for.is_some() && !step.options.candidate_backoff {
                     self.quiet_since = step.at;
                 }
             }
@@ -448,7 +449,7 @@ impl Server {
                 }
             }
             Fact::Snapshot { last, .. } => {
-                self.snapshots.take(last, options.takes_snapshots.then_some(options.snapshot_every), step.run, judge)
+                self.snapshots.take(last, options.takes_snapshots.then_some(options.snapshot_every), options.snapshot_tail, judge)
             }
             Fact::Installed { last, keeps_suffix, .. } => {
                 judge.require(Cost::Syncs, last.index > self.applied, "it has applied those entries");
@@ -474,7 +475,7 @@ impl Server {
                 self.has_seen_change |= !self.has_vote;
             }
             Fact::Elected(_) => {
-                self.elections.note_leader(step);
+                self.elections.note_leader(step, step.options.election_timeouts());
                 let lease = if options.read_mode == ReadMode::Lease { options.lease_duration() } else { 0 };
                 let Options { heartbeat_interval, election_max, .. } = *options;
                 let limits = LeadershipLimits { heartbeat_interval, election_max, lease, followers_needed };

@@ -3,14 +3,12 @@
 
 use super::super::Replica;
 use super::super::message::{Message, Sessions};
-use super::super::options::AVOID_BACK_PROPAGATION;
 use crate::data::AnyCrdt;
 use crate::types::Crdt;
 use quorate::costs::{Audit, Cost, Step, at_most};
-use quorate::retransmission::reordering::TOLERATE_REORDERING;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::{NodeId, Wire};
-use quorate_epidemic::costs::{RepeatAudit, is_enabled, require};
+use quorate_epidemic::costs::{RepeatAudit, require};
 use quorate_epidemic::gossip::options::Partners;
 
 /// One session of a replica.
@@ -50,7 +48,7 @@ impl DeltaAudit {
             Message::StateRequest => self.peers.entry(from).or_default().acknowledged = 0,
             Message::Acknowledge { sessions, up_to } if Some(sessions.receiver) == self.session => {
                 let peer = self.peers.entry(from).or_default();
-                if (sessions.sender, up_to) > (peer.session, peer.acknowledged) || !is_enabled(step, &TOLERATE_REORDERING) {
+                if (sessions.sender, up_to) > (peer.session, peer.acknowledged) || !step.options.refinements.tolerate_reordering {
                     (peer.session, peer.acknowledged) = (sessions.sender, up_to);
                 }
                 peer.acknowledged_max = peer.acknowledged_max.max(up_to);
@@ -107,7 +105,7 @@ impl DeltaAudit {
         let Message::Delta { sessions, after, up_to, delta } = message else { return Ok(()) };
         at_most(up_to.saturating_sub(1), self.deltas.len() as u64, "buffered deltas")?;
         let (Some(delta), Some(skipped_count)) = (delta, after.checked_sub(1)) else { return Ok(()) };
-        let avoids_source = is_enabled(step, &AVOID_BACK_PROPAGATION);
+        let avoids_source = step.options.refinements.avoid_back_propagation;
         let mut joined = AnyCrdt::new(step.options.kind);
         for (source, delta) in self.deltas.iter().skip(skipped_count as usize) {
             if !(avoids_source && *source == Some((to, sessions.receiver))) {

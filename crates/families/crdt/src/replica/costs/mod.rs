@@ -10,7 +10,6 @@ use super::Replica;
 use super::options::{Comparison, Dissemination, Options, Replication};
 use quorate::costs::{Cost, CostChecks};
 use quorate::prelude::{ClosedForm, Report, RunView};
-use quorate_derive::Variant;
 use quorate_epidemic::costs::closed_form_of_rounds;
 
 pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<model::Model>(&[
@@ -36,22 +35,6 @@ pub(super) const CHECKS: CostChecks<Replica> = CostChecks::of::<model::Model>(&[
         "a round begins at most `interval` after the last, and `adaptive-resend` holds a delta back only as long as the measured round trips justify",
     ),
 ]);
-
-#[derive(Clone, Copy, PartialEq, Variant)]
-pub(crate) enum Waste {
-    /// A replica sends its whole state where a delta would do.
-    #[variant(caught_by = Cost::Bytes.name())]
-    StateForDelta,
-    /// A replica keeps sending to a peer that has acknowledged all deltas.
-    #[variant(caught_by = Cost::Messages.name())]
-    IgnoresAcks,
-    /// A comparison of Merkle trees also descends into equal subtrees.
-    #[variant(caught_by = Cost::Bytes.name())]
-    EqualSubtrees,
-    /// A replica forces each merged state to disk, although a peer could send it again.
-    #[variant(caught_by = Cost::Syncs.name())]
-    ForcesMerges,
-}
 
 /// Only exchanges of whole states have a fixed number of messages. The others depend on the differences that they find.
 pub(crate) fn closed_form(run: &RunView<'_, Replica>, report: &Report) -> Option<ClosedForm> {

@@ -2,17 +2,16 @@
 
 use super::super::Replica;
 use super::super::message::{Envelope, Fact, Message, Record, SharedState};
-use super::super::options::{Dissemination, Options, REMOVE_REDUNDANCY, Replication};
+use super::super::options::{Dissemination, Options, Replication};
 use super::answers::{Inbox, Situation};
 use super::compares_digests;
 use super::deltas::DeltaAudit;
 use crate::data::AnyCrdt;
 use crate::types::{Crdt, Dot, Request, VersionVector};
 use quorate::costs::{Audit, Cost, CostEvent, CostModel, ForcedWrites, Step, at_most};
-use quorate::group_commit::GROUP_COMMIT;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::{NodeId, Wire};
-use quorate_epidemic::costs::{Neighbours, RoundAudit, is_enabled, require, starts_handler};
+use quorate_epidemic::costs::{Neighbours, RoundAudit, require, starts_handler};
 use quorate_epidemic::gossip::options::{Mode, Partners};
 
 /// A delta grows with its operation, and not with the state. It adds ids, totals and lengths, and the most for a tombstone:
@@ -64,7 +63,7 @@ struct Observed {
 }
 
 fn groups_writes(step: &Step<'_, Replica>) -> bool {
-    is_enabled(step, &GROUP_COMMIT) && step.options.recording.is_none()
+    step.options.refinements.group_commit && step.options.recording.is_none()
 }
 
 impl Observed {
@@ -216,7 +215,7 @@ impl Model {
         let (Message::Acknowledge { sessions, .. }, Some((_, request))) = (message, handled.last()) else { return };
         replica.deltas.note_acknowledged(to, request, *sessions);
         if let (Some(new_part), Message::Delta { delta: Some(received), .. }) = (self.handler.merged.take(), request) {
-            let delta = if is_enabled(step, &REMOVE_REDUNDANCY) { new_part } else { received.data.clone() };
+            let delta = if step.options.refinements.remove_redundancy { new_part } else { received.data.clone() };
             replica.deltas.push(Some((to, sessions.receiver)), delta);
         }
     }

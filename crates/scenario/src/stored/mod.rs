@@ -1,0 +1,3 @@
+//! What only the files of earlier versions need.
+
+pub mod schema_1;
