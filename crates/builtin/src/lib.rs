@@ -10,7 +10,6 @@ use quorate_lab_core::bundle::Bundle;
 pub use quorate_protocols::registry::builtin as registry;
 
 /// The built-in parts, as `quorate-sdk` takes them.
-#[doc(hidden)]
 pub static BUNDLE: Bundle = Bundle {
     families: quorate_protocols::FAMILIES,
     files: include!(concat!(env!("OUT_DIR"), "/files.rs")),

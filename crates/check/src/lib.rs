@@ -18,7 +18,6 @@ pub mod wording;
 pub mod describe;
 pub mod history;
 mod keys;
-#[doc(hidden)]
 pub mod loads;
 #[cfg(test)]
 mod testing;
@@ -57,9 +56,6 @@ pub mod visibility;
 
 // Layer: registry
 pub mod checks;
-pub mod compat;
-#[doc(hidden)]
-pub mod internal;
 pub mod recorded;
 
 pub use verdict::Verdict;

@@ -134,7 +134,7 @@ pub fn list_append(transactions: usize, seed: u64) -> History {
 
 /// Like [`list_append`], also for registers, whose reads do not reveal the order of writes. A key is replaced after `writes_max`
 /// writes.
-pub(crate) fn serial_transactions(model: Model, writes_max: usize, transactions: usize, seed: u64) -> History {
+pub fn serial_transactions(model: Model, writes_max: usize, transactions: usize, seed: u64) -> History {
     const KEYS: u64 = 10;
     let mut random = TestRandom::new(seed);
     let mut names = ValueTable::default();

@@ -8,6 +8,6 @@ use std::process::ExitCode;
 static ALLOCATOR: allocator::Mimalloc = allocator::Mimalloc;
 
 fn main() -> ExitCode {
-    quorate_sdk::internal::embed_python();
+    quorate_sdk::embed_python();
     quorate::command(quorate::builtin())
 }

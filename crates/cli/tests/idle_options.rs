@@ -2,9 +2,9 @@
 //! converse: that an option with a warning changes no run.
 
 use crate::common::is_thorough;
-use quorate::harness::options::conditions::Condition;
-use quorate::harness::options::{Field, OptionType};
-use quorate::harness::registry::{Protocol, Registry};
+use quorate_harness::options::conditions::Condition;
+use quorate_harness::options::{Field, OptionType};
+use quorate_harness::registry::{Protocol, Registry};
 use quorate_run::describe::option_default;
 use quorate_scenario::scenario::{parse_with, warnings};
 use quorate_scenario::text::{Files, Override, Source};

@@ -1,11 +1,11 @@
 //! Tests the rules by which every protocol is judged: in idle runs, under lasting faults, and in runs that are too short.
 
 use crate::common::{TestFolder, assert_contains, collapse_whitespace, effort, is_thorough, root, sample, select, words};
-use quorate::checkers::Verdict;
-use quorate::harness::judge::{Finding, Status};
-use quorate::harness::options::OptionType;
-use quorate::harness::registry::{Nature, Protocol};
+use quorate::prelude::Verdict;
 use quorate_harness::judge::verdict::WORDING;
+use quorate_harness::judge::{Finding, Status};
+use quorate_harness::options::OptionType;
+use quorate_harness::registry::{Nature, Protocol};
 use quorate_protocols::registry::protocols;
 use quorate_run::run::{RunReport, Unanswered, Verify, run_seed};
 use quorate_scenario::expect::{RunResults, VerdictStatus};

@@ -2,7 +2,7 @@
 
 use crate::common::{TestFolder, assert_contains, check, is_thorough, sample, tables, words};
 use quorate_engine::outcome::Digest;
-use quorate_lab_core::figures::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable};
+use quorate_lab_core::figures::{SweepChart, SweepFigureOptions, SweepMeasure, SweepTable};
 use quorate_lab_core::sweep::{Axis, Column, Manifest, MetricSummary, Partitioning, PointSummary};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::statistics::Interval;
@@ -286,16 +286,6 @@ fn a_point_without_a_value_is_marked_above_the_plot() {
     let [.., second, fourth, _, mark, _] = circles(&svg)[..] else { panic!("{svg}") };
     assert!(mark.1 < second.1 && (2 * mark.0 - second.0 - fourth.0).abs() <= 2, "{svg}");
     assert_eq!(["line", "x", "y"].map(|column| rows[3][column].as_str()), ["no value: mean of availability", "300", ""]);
-}
-
-#[test]
-fn the_released_figure_of_a_sweep_still_has_its_points() {
-    let options = SweepFigureOptions { y: Some("op.latency".into()), ..Default::default() };
-    let planned = SweepFigure::new(&constructed_sweep(), &options).unwrap();
-    let panel = &planned.figure(&summaries(planned.column)).panels[0];
-    let points: Vec<_> = panel.series[0].points.iter().map(|point| (point.x, point.y)).collect();
-    assert_eq!(points, [(100.0, 0.01), (200.0, 0.02), (300.0, 0.03), (400.0, 60.0)]);
-    assert_eq!(panel.x.label, "load per second");
 }
 
 /// A table of each kind, one with hostile texts, and the summary of a sweep.

@@ -2,7 +2,7 @@
 
 use crate::axis::ScaledAxis;
 use crate::canvas::Position;
-use crate::{Plot, Point, Sample, Scale, Unit};
+use crate::{Plot, Point, Scale, Unit};
 
 /// An axis grows by at most this factor to include overloaded points.
 const OVERLOAD_FACTOR_MAX: f64 = 2.0;
@@ -24,26 +24,26 @@ pub(crate) struct PlotArea {
 
 /// Returns the values that the horizontal or the vertical axis must contain.
 pub(crate) fn axis_values(plot: &Plot, is_x: bool) -> Vec<f64> {
-    let value = |sample: &Sample| if is_x { sample.point.x } else { sample.point.y };
+    let value = |point: &Point| if is_x { point.x } else { point.y };
     let axis = if is_x { &plot.x } else { &plot.y };
-    let floor = match axis.is_measured && axis.axis.scale == Scale::Log {
-        true => plot.samples().map(value).filter(|value| *value > 0.0).fold(f64::INFINITY, f64::min) / LOG_INTERVAL_FACTOR_MAX,
+    let floor = match axis.is_measured && axis.scale == Scale::Log {
+        true => plot.points().map(value).filter(|value| *value > 0.0).fold(f64::INFINITY, f64::min) / LOG_INTERVAL_FACTOR_MAX,
         false => f64::NEG_INFINITY,
     };
-    let with_interval = |sample: &Sample| {
-        let interval = if is_x == plot.is_horizontal() { sample.point.interval } else { sample.x_interval.filter(|_| is_x) };
+    let with_interval = |point: &Point| {
+        let interval = if is_x == plot.is_horizontal() { point.interval } else { point.x_interval.filter(|_| is_x) };
         let (low, high) = interval.unwrap_or((f64::NAN, f64::NAN));
-        [value(sample), if low.is_finite() { low.max(floor) } else { low }, high]
+        [value(point), if low.is_finite() { low.max(floor) } else { low }, high]
     };
-    let mut values: Vec<f64> = plot.samples().filter(|sample| !sample.is_overloaded).flat_map(with_interval).collect();
+    let mut values: Vec<f64> = plot.points().filter(|point| !point.is_overloaded).flat_map(with_interval).collect();
     // Under overload, waiting times and queues grow with the duration of the run, whereas rates and shares level off.
-    let is_unlimited = axis.is_measured && axis.per_second.is_none() && axis.axis.unit != Unit::Share;
+    let is_unlimited = axis.is_measured && axis.per_second.is_none() && axis.unit != Unit::Share;
     let may_cut = is_unlimited && axis.limits[1].is_none();
-    let factor_max = if axis.axis.scale == Scale::Log { LOG_OVERLOAD_FACTOR_MAX } else { OVERLOAD_FACTOR_MAX };
-    let largest = plot.samples().filter(|sample| !sample.is_overloaded).map(value).fold(0.0, f64::max);
-    for sample in plot.samples().filter(|sample| sample.is_overloaded) {
-        let is_cut = may_cut && largest > 0.0 && value(sample) > largest * factor_max;
-        values.push(if is_cut { largest * HEADROOM_FACTOR } else { value(sample) });
+    let factor_max = if axis.scale == Scale::Log { LOG_OVERLOAD_FACTOR_MAX } else { OVERLOAD_FACTOR_MAX };
+    let largest = plot.points().filter(|point| !point.is_overloaded).map(value).fold(0.0, f64::max);
+    for point in plot.points().filter(|point| point.is_overloaded) {
+        let is_cut = may_cut && largest > 0.0 && value(point) > largest * factor_max;
+        values.push(if is_cut { largest * HEADROOM_FACTOR } else { value(point) });
     }
     values.extend(plot.curves.iter().filter(|_| is_x).flat_map(|curve| &curve.missing));
     values.extend(plot.bounds.iter().filter(|bound| bound.is_vertical == is_x).map(|bound| bound.value));

@@ -1,7 +1,7 @@
 //! Maps values to positions on an axis, and places ticks at round numbers.
 
 use crate::number::{self, format_decimal, power_of_ten};
-use crate::{PlotAxis, Scale, Unit};
+use crate::{Axis, Scale, Unit};
 
 /// Positions beyond an axis are limited to this many of its lengths, so that canvas coordinates cannot overflow.
 const POSITION_MAX: f64 = 1_000.0;
@@ -27,9 +27,8 @@ pub(crate) struct Tick {
 
 impl ScaledAxis {
     /// Creates an axis that contains these values, with about `tick_count` ticks. Ignores values that the scale cannot show.
-    pub(crate) fn new(plot_axis: &PlotAxis, values: impl Iterator<Item = f64>, tick_count: usize) -> ScaledAxis {
-        let axis = &plot_axis.axis;
-        let [floor, ceiling] = plot_axis.limits;
+    pub(crate) fn new(axis: &Axis, values: impl Iterator<Item = f64>, tick_count: usize) -> ScaledAxis {
+        let [floor, ceiling] = axis.limits;
         let is_usable = |value: &f64| match axis.scale {
             _ if floor.is_some_and(|floor| *value < floor) || ceiling.is_some_and(|ceiling| *value > ceiling) => false,
             Scale::Log => value.is_finite() && *value > 0.0,
@@ -48,11 +47,11 @@ impl ScaledAxis {
             _ => (low, high),
         };
         match &axis.scale {
-            Scale::Names(names) => ScaledAxis::categorical(plot_axis, names),
-            _ if !axis.ticks.is_empty() => ScaledAxis::with_given_ticks(plot_axis, low, high),
-            Scale::Linear => ScaledAxis::linear(plot_axis, low, high, tick_count),
-            Scale::Log => ScaledAxis::log(plot_axis, low, high, tick_count),
-            Scale::Nines => ScaledAxis::nines(plot_axis, high),
+            Scale::Names(names) => ScaledAxis::categorical(axis, names),
+            _ if !axis.ticks.is_empty() => ScaledAxis::with_given_ticks(axis, low, high),
+            Scale::Linear => ScaledAxis::linear(axis, low, high, tick_count),
+            Scale::Log => ScaledAxis::log(axis, low, high, tick_count),
+            Scale::Nines => ScaledAxis::nines(axis, high),
         }
     }
 
@@ -76,36 +75,33 @@ impl ScaledAxis {
     }
 
     /// `low` and `high` are the scaled values at the ends that are not fixed.
-    fn without_ticks(plot_axis: &PlotAxis, low: f64, high: f64) -> ScaledAxis {
-        let axis = &plot_axis.axis;
-        let [floor, ceiling] = plot_axis.limits.map(|limit| limit.map(|limit| apply_scale(&axis.scale, limit)));
+    fn without_ticks(axis: &Axis, low: f64, high: f64) -> ScaledAxis {
+        let [floor, ceiling] = axis.limits.map(|limit| limit.map(|limit| apply_scale(&axis.scale, limit)));
         let (low, high) = (floor.unwrap_or(low), ceiling.unwrap_or(high));
         ScaledAxis { scale: axis.scale.clone(), low, high, ticks: Vec::new(), label: axis.label.clone() }
     }
 
-    fn categorical(plot_axis: &PlotAxis, names: &[String]) -> ScaledAxis {
-        let scaled_axis = ScaledAxis::without_ticks(plot_axis, -0.5, names.len() as f64 - 0.5);
+    fn categorical(axis: &Axis, names: &[String]) -> ScaledAxis {
+        let scaled_axis = ScaledAxis::without_ticks(axis, -0.5, names.len() as f64 - 0.5);
         scaled_axis.with_ticks((0..).map(f64::from).zip(names.iter().cloned()))
     }
 
     /// Uses the ticks of `axis`, with a margin beyond the first and the last.
-    fn with_given_ticks(plot_axis: &PlotAxis, low: f64, high: f64) -> ScaledAxis {
-        let axis = &plot_axis.axis;
+    fn with_given_ticks(axis: &Axis, low: f64, high: f64) -> ScaledAxis {
         let (low, high) = (apply_scale(&axis.scale, low), apply_scale(&axis.scale, high));
         let margin = if high > low { (high - low) * 0.06 } else { 1.0 };
-        let tick = |(value, label): &(f64, String)| (*value, in_stated_unit(plot_axis, *value).unwrap_or_else(|| label.clone()));
-        ScaledAxis::without_ticks(plot_axis, low - margin, high + margin).with_ticks(axis.ticks.iter().map(tick))
+        let tick = |(value, label): &(f64, String)| (*value, in_stated_unit(axis, *value).unwrap_or_else(|| label.clone()));
+        ScaledAxis::without_ticks(axis, low - margin, high + margin).with_ticks(axis.ticks.iter().map(tick))
     }
 
-    fn linear(plot_axis: &PlotAxis, low: f64, high: f64, tick_count: usize) -> ScaledAxis {
-        let axis = &plot_axis.axis;
-        let (unit_size, unit_symbol) = match stated_unit_size(plot_axis) {
+    fn linear(axis: &Axis, low: f64, high: f64, tick_count: usize) -> ScaledAxis {
+        let (unit_size, unit_symbol) = match stated_unit_size(axis) {
             Some(size) => (size, String::new()),
-            None => automatic_unit(plot_axis, high.abs().max(low.abs())),
+            None => automatic_unit(axis, high.abs().max(low.abs())),
         };
         let (mut low, mut high) = (low / unit_size, high / unit_size);
         // Extend the axis to 0 if the lowest value is close to it.
-        if low > 0.0 && low <= high * 0.35 && plot_axis.limits[0].is_none() {
+        if low > 0.0 && low <= high * 0.35 && axis.limits[0].is_none() {
             low = 0.0;
         }
         if low == high {
@@ -117,11 +113,11 @@ impl ScaledAxis {
         let (mut scaled_axis, first, last) = if axis.is_tight {
             // A tight axis ends at the extreme values, and has only the ticks between them.
             let (first, last) = (libm::ceil(low / step - 1e-6) as i64, libm::floor(high / step + 1e-6) as i64);
-            (ScaledAxis::without_ticks(plot_axis, low * unit_size, high * unit_size), first, last)
+            (ScaledAxis::without_ticks(axis, low * unit_size, high * unit_size), first, last)
         } else {
             // The axis ends at the nearest ticks outside the values. The 1e-6 terms absorb rounding errors.
             let (first, last) = (libm::floor(low / step + 1e-6) as i64, libm::ceil(high / step - 1e-6) as i64);
-            (ScaledAxis::without_ticks(plot_axis, tick_value(first), tick_value(last)), first, last)
+            (ScaledAxis::without_ticks(axis, tick_value(first), tick_value(last)), first, last)
         };
         scaled_axis.label = match (axis.label.as_str(), unit_symbol.as_str()) {
             (label, "") => label.to_string(),
@@ -133,7 +129,7 @@ impl ScaledAxis {
 
     /// Builds a logarithmic axis with ticks at 1, 2 and 5 times powers of ten. If there are too many ticks, only every n-th power
     /// of ten is labelled.
-    fn log(plot_axis: &PlotAxis, low: f64, high: f64, tick_count: usize) -> ScaledAxis {
+    fn log(axis: &Axis, low: f64, high: f64, tick_count: usize) -> ScaledAxis {
         let first_exponent = libm::floor(libm::log10(low) + 1e-9) as i32 - 1;
         let last_exponent = libm::ceil(libm::log10(high) - 1e-9) as i32;
         let candidates: Vec<(i64, i32)> =
@@ -153,18 +149,15 @@ impl ScaledAxis {
         let labels_all_ticks = ticks.len() <= tick_count + 1;
         let tick_label = |(digit, exponent): (i64, i32)| {
             let is_labelled = labels_all_ticks || (digit == 1 && exponent.rem_euclid(label_interval.max(1)) == 0);
-            if is_labelled { log_label(plot_axis, (digit, exponent)) } else { String::new() }
+            if is_labelled { log_label(axis, (digit, exponent)) } else { String::new() }
         };
-        let scaled_axis = ScaledAxis::without_ticks(
-            plot_axis,
-            libm::log10(tick_value(ticks[0])),
-            libm::log10(tick_value(ticks[ticks.len() - 1])),
-        );
+        let scaled_axis =
+            ScaledAxis::without_ticks(axis, libm::log10(tick_value(ticks[0])), libm::log10(tick_value(ticks[ticks.len() - 1])));
         scaled_axis.with_ticks(ticks.iter().map(|tick| (tick_value(*tick), tick_label(*tick))))
     }
 
     /// Places ticks at 50 %, 90 %, 99 %, 99.9 % and so on, up to the greatest value.
-    fn nines(plot_axis: &PlotAxis, high: f64) -> ScaledAxis {
+    fn nines(axis: &Axis, high: f64) -> ScaledAxis {
         let nines_max = count_nines(high).max(1.0);
         let nines = (1..=9).take_while(|count| f64::from(*count) <= nines_max + 1e-9).map(|count| {
             let label = match count {
@@ -175,7 +168,7 @@ impl ScaledAxis {
             (1.0 - power_of_ten(-count), label)
         });
         let ticks = [(0.5, "50 %".to_string())].into_iter().chain(nines);
-        ScaledAxis::without_ticks(plot_axis, 0.0, nines_max).with_ticks(ticks)
+        ScaledAxis::without_ticks(axis, 0.0, nines_max).with_ticks(ticks)
     }
 }
 
@@ -189,8 +182,8 @@ fn apply_scale(scale: &Scale, value: f64) -> f64 {
 }
 
 /// Returns the size and the symbol of the unit for a linear axis whose largest value is `value_max`.
-fn automatic_unit(axis: &PlotAxis, value_max: f64) -> (f64, String) {
-    let (size, symbol) = axis.axis.unit.axis_unit(value_max);
+fn automatic_unit(axis: &Axis, value_max: f64) -> (f64, String) {
+    let (size, symbol) = axis.unit.axis_unit(value_max);
     let symbol = match (axis.per_second, symbol) {
         (None, symbol) => symbol.to_string(),
         (Some(""), "") => "1/s".to_string(),
@@ -203,10 +196,10 @@ fn automatic_unit(axis: &PlotAxis, value_max: f64) -> (f64, String) {
 
 /// Returns the size of the unit with which the label ends, as in `Latency (ms)` or `Throughput [kops/s]`. The ticks must then be in
 /// that unit.
-fn stated_unit_size(PlotAxis { axis, per_second, .. }: &PlotAxis) -> Option<f64> {
+fn stated_unit_size(axis: &Axis) -> Option<f64> {
     let (_, symbol) = axis.label.trim_end().strip_suffix([')', ']'])?.rsplit_once(['(', '['])?;
     let size_of = |symbol: &str| axis.unit.with_symbol(symbol.trim()).map(|(size, _)| size);
-    if per_second.is_none() {
+    if axis.per_second.is_none() {
         return size_of(symbol);
     }
     let of_bits = symbol.strip_suffix("ps").filter(|amount| axis.unit == Unit::Bytes && amount.ends_with('b'));
@@ -222,7 +215,7 @@ fn stated_unit_size(PlotAxis { axis, per_second, .. }: &PlotAxis) -> Option<f64>
 }
 
 /// Formats a tick without a unit, if the label states one.
-fn in_stated_unit(axis: &PlotAxis, value: f64) -> Option<String> {
+fn in_stated_unit(axis: &Axis, value: f64) -> Option<String> {
     stated_unit_size(axis).map(|size| number::format_value(value / size, Unit::Count))
 }
 
@@ -239,12 +232,12 @@ fn round_up_step(step_min: f64) -> (i64, i32) {
 }
 
 /// Formats a tick of a logarithmic axis. Each tick has its own unit, because ticks span orders of magnitude: 100 µs, 1 ms, 1 s.
-fn log_label(axis: &PlotAxis, (digit, exponent): (i64, i32)) -> String {
+fn log_label(axis: &Axis, (digit, exponent): (i64, i32)) -> String {
     let value = number::scale_digits(digit, exponent);
     if let Some(label) = in_stated_unit(axis, value) {
         return label;
     }
-    if axis.axis.unit == Unit::Count && exponent >= 6 {
+    if axis.unit == Unit::Count && exponent >= 6 {
         let (prefix_exponent, prefix) = if exponent >= 9 { (9, "G") } else { (6, "M") };
         let period = if axis.per_second.is_some() { "/s" } else { "" };
         return format!("{} {prefix}{period}", format_decimal(digit, exponent - prefix_exponent));
@@ -259,7 +252,7 @@ mod tests {
     #[test]
     fn a_label_may_state_bits_per_second() {
         for label in ["Throughput (Mbit/s)", "Throughput (Mbps)", "Throughput [Mb/s]"] {
-            let mut axis = PlotAxis::from(crate::Axis::new(label, Unit::Bytes, Scale::Linear));
+            let mut axis = Axis::new(label, Unit::Bytes, Scale::Linear);
             axis.per_second = Some("");
             let scaled_axis = ScaledAxis::new(&axis, [0.0, 12.5e6].into_iter(), 6);
             assert_eq!((scaled_axis.label.as_str(), scaled_axis.ticks.last().unwrap().label.as_str()), (label, "100"));
@@ -268,7 +261,7 @@ mod tests {
 
     /// Returns the labels of the ticks and the label of the axis.
     fn labels(unit: Unit, scale: Scale, values: &[f64]) -> (Vec<String>, String) {
-        let scaled_axis = ScaledAxis::new(&crate::Axis::new("x", unit, scale).into(), values.iter().copied(), 6);
+        let scaled_axis = ScaledAxis::new(&Axis::new("x", unit, scale), values.iter().copied(), 6);
         assert!(scaled_axis.ticks.windows(2).all(|pair| pair[0].position < pair[1].position), "{:?}", scaled_axis.ticks);
         assert!(values.iter().all(|value| (0.0..=1.0).contains(&scaled_axis.position(*value))));
         (scaled_axis.ticks.into_iter().map(|tick| tick.label).collect(), scaled_axis.label)

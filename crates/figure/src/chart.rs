@@ -1,43 +1,62 @@
-//! The model that is drawn. A [`Chart`] is a [`Figure`] that can also have rates, bounds, overloaded points, and intervals in both
-//! directions. The types of a figure are exhaustive and cannot take these, so each has an extensible counterpart here.
+//! The model that is drawn: a chart has plots, a plot has axes and curves, and a curve has points.
 
-use crate::{Axis, Figure, Lane, Mark, Panel, Point, Scale, Series, Unit, Width, csv, layout};
+use crate::{Unit, csv, layout};
 
 /// A title, a legend, and vertically stacked plots.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct Chart {
+    /// One or two lines that state what the chart shows.
     pub title: String,
     /// Small print below the plots.
     pub note: String,
     /// The plots from top to bottom. Must not be empty.
     pub plots: Vec<Plot>,
+    /// Printed in the lower right corner, such as a digest of the results.
     pub corner_text: Option<String>,
     pub width: Width,
     /// Pairs of an entry of [`Chart::legend`] and the text that replaces it. An empty text removes the entry.
     pub renamed: Vec<(String, String)>,
     /// What is amiss with the runs behind all curves; see [`Chart::add_caveats`].
-    pub(crate) caveats: Vec<String>,
+    pub caveats: Vec<String>,
 }
 
-/// The counterpart of a [`Panel`].
+/// The width of a figure in a paper with two columns.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Width {
+    /// One column: 3.4 inches.
+    #[default]
+    Single,
+    /// Both columns: 7 inches.
+    Double,
+}
+
+/// One plot area: a pair of axes with curves and shaded periods.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct Plot {
-    pub x: PlotAxis,
-    pub y: PlotAxis,
+    pub x: Axis,
+    pub y: Axis,
+    /// In drawing order.
     pub curves: Vec<Curve>,
+    /// Periods to shade in the plot area. Each lane also has its own row of bars above the plot area.
     pub lanes: Vec<Lane>,
     pub bounds: Vec<Bound>,
     /// Whether the plot has half the usual height, which suits a stack of time series.
     pub is_flat: bool,
 }
 
-/// The counterpart of an [`Axis`].
+/// The label, unit and scale of an axis.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct PlotAxis {
-    pub axis: Axis,
+pub struct Axis {
+    /// The name of the quantity, without the unit.
+    pub label: String,
+    pub unit: Unit,
+    pub scale: Scale,
+    /// Values that the axis must contain, besides those of the curves.
+    pub included_values: Vec<f64>,
+    /// Whether the axis ends at its outermost values instead of at ticks.
+    pub is_tight: bool,
+    /// Explicit ticks as (value, label). If empty, ticks are placed at round numbers.
+    pub ticks: Vec<(f64, String)>,
     /// Set if the values are per second. For a count, the text says what is counted, such as `ops`, and may be empty.
     pub per_second: Option<&'static str>,
     /// Whether the values are results of runs, not their settings. Such an axis may leave out overloaded points.
@@ -46,9 +65,21 @@ pub struct PlotAxis {
     pub limits: [Option<f64>; 2],
 }
 
-/// The counterpart of a [`Series`].
+/// How the values of an axis are converted to positions.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
+pub enum Scale {
+    /// Equal distances for equal differences.
+    Linear,
+    /// Equal distances for equal ratios. Values must be positive.
+    Log,
+    /// A scale for fractions close to 1, on which 90 %, 99 % and 99.9 % are equally far apart.
+    Nines,
+    /// A categorical axis with evenly spaced names. A value is an index into the list.
+    Names(Vec<String>),
+}
+
+/// Points that share a name and a style.
+#[derive(Clone, PartialEq, Debug)]
 pub struct Curve {
     /// The name in the CSV.
     pub name: String,
@@ -59,16 +90,15 @@ pub struct Curve {
     /// An index that selects the dash pattern. 0 is a solid line.
     pub dashes: Option<usize>,
     pub mark: Mark,
-    pub samples: Vec<Sample>,
+    pub points: Vec<Point>,
     /// The x of each point that has no finite value. Such points are marked above the plot, and interrupt the line.
     pub missing: Vec<f64>,
-    /// Empty, or one for each of `samples` and then of `missing`.
+    /// Empty, or one for each of `points` and then of `missing`.
     pub bases: Vec<Basis>,
 }
 
 /// The runs behind a point that is a statistic over runs.
 #[derive(Clone, PartialEq, Default, Debug)]
-#[non_exhaustive]
 pub struct Basis {
     /// Stands beside the marker, such as `*` or `> 3.5 s`.
     pub label: String,
@@ -80,12 +110,34 @@ pub struct Basis {
     pub caveats: Vec<String>,
 }
 
-/// The counterpart of a [`Point`].
+/// How a curve is drawn.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Mark {
+    /// A line, with a marker at each point if there are few. Intervals are error bars.
+    Line,
+    /// A line without markers. Intervals form a band.
+    Band,
+    /// Like [`Mark::Band`], but each value holds until the next point.
+    Steps,
+    /// Filled markers without a line. Intervals are error bars.
+    Dots,
+    /// Hollow markers without a line, larger than [`Mark::Dots`].
+    Rings,
+    /// Crosses that are visible around a dot at the same position.
+    Crosses,
+    /// A thin dashed line, for a formula instead of measured values.
+    Formula,
+}
+
+/// A value of a curve, with its confidence interval or range if there is one.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[non_exhaustive]
-pub struct Sample {
-    pub point: Point,
-    /// An interval along the horizontal axis, in addition to that of the point.
+pub struct Point {
+    pub x: f64,
+    pub y: f64,
+    /// The lower and upper end of an interval around the value, which may be infinite. The interval lies along the vertical axis,
+    /// or along the horizontal one if the vertical axis has names.
+    pub interval: Option<(f64, f64)>,
+    /// An interval along the horizontal axis, in addition to `interval`.
     pub x_interval: Option<(f64, f64)>,
     /// Whether the backlog grew in the runs, so that a latency depends on their duration. The marker is then hollow.
     pub is_overloaded: bool,
@@ -93,9 +145,17 @@ pub struct Sample {
     pub varied: Option<(f64, &'static str)>,
 }
 
+/// The periods during which a condition held, such as a node being down.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Lane {
+    /// The name of the condition.
+    pub name: String,
+    /// The start and end of each period on the horizontal axis.
+    pub spans: Vec<(f64, f64)>,
+}
+
 /// A straight line across a plot.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct Bound {
     /// The name in the CSV and the legend, which adds the value.
     pub name: String,
@@ -111,7 +171,8 @@ impl Chart {
     /// The entry of the legend that explains the marks above a plot.
     pub const NO_VALUE: &'static str = "no value";
 
-    pub fn new(title: String, note: String, plots: Vec<Plot>) -> Chart {
+    pub fn new(title: impl Into<String>, note: String, plots: Vec<Plot>) -> Chart {
+        let title = title.into();
         Chart { title, note, plots, corner_text: None, width: Width::Single, renamed: Vec::new(), caveats: Vec::new() }
     }
 
@@ -135,7 +196,7 @@ impl Chart {
         canvas.document(height, &self.title)
     }
 
-    /// Like [`Figure::to_element`].
+    /// The chart as an SVG element with a transparent background, for an HTML page that contains [`crate::dark_page_css`] once.
     pub fn to_element(&self) -> String {
         let (canvas, height) = layout::draw_chart(self);
         canvas.element(height, &self.title, "")
@@ -145,30 +206,10 @@ impl Chart {
     pub fn to_csv(&self) -> String {
         csv::format_csv(self)
     }
-
-    /// Drops whatever a [`Figure`] cannot hold.
-    pub fn into_figure(self) -> Figure {
-        let axis = |PlotAxis { axis, per_second, .. }| match per_second {
-            Some(_) => Axis { label: format!("{} per second", axis.label), ..axis },
-            None => axis,
-        };
-        let series = |Curve { name, legend, style, mark, samples, .. }| {
-            let points = samples.iter().map(|sample| sample.point).collect();
-            Series { name, in_legend: legend.is_some(), style, mark, points }
-        };
-        let panel = |Plot { x, y, curves, lanes, .. }| Panel {
-            x: axis(x),
-            y: axis(y),
-            series: curves.into_iter().map(series).collect(),
-            lanes,
-        };
-        let Chart { title, note, plots, corner_text, width, .. } = self;
-        Figure { title, note, panels: plots.into_iter().map(panel).collect(), corner_text, width }
-    }
 }
 
 impl Plot {
-    pub fn new(x: PlotAxis, y: PlotAxis, curves: Vec<Curve>) -> Plot {
+    pub fn new(x: Axis, y: Axis, curves: Vec<Curve>) -> Plot {
         Plot { x, y, curves, lanes: Vec::new(), bounds: Vec::new(), is_flat: false }
     }
 
@@ -181,19 +222,45 @@ impl Plot {
         self.curves.iter().filter(|curve| !curve.missing.is_empty())
     }
 
-    pub(crate) fn samples(&self) -> impl Iterator<Item = &Sample> + Clone {
-        self.curves.iter().flat_map(|curve| &curve.samples)
+    pub(crate) fn points(&self) -> impl Iterator<Item = &Point> + Clone {
+        self.curves.iter().flat_map(|curve| &curve.points)
     }
 }
 
-impl PlotAxis {
+impl Axis {
+    /// Creates an axis with ticks at round numbers.
+    pub fn new(label: impl Into<String>, unit: Unit, scale: Scale) -> Axis {
+        Axis {
+            label: label.into(),
+            unit,
+            scale,
+            included_values: Vec::new(),
+            is_tight: false,
+            ticks: Vec::new(),
+            per_second: None,
+            is_measured: false,
+            limits: [None; 2],
+        }
+    }
+
+    /// Ends the axis at its outermost values.
+    pub fn with_tight_ends(self) -> Axis {
+        Axis { is_tight: true, ..self }
+    }
+
+    /// Ensures that the axis contains these values.
+    pub fn including(mut self, values: impl IntoIterator<Item = f64>) -> Axis {
+        self.included_values.extend(values);
+        self
+    }
+
     pub fn has_names(&self) -> bool {
-        matches!(self.axis.scale, Scale::Names(_))
+        matches!(self.scale, Scale::Names(_))
     }
 
     /// The name of the unit in the CSV. It is empty for names and plain numbers.
     pub fn unit_name(&self) -> &'static str {
-        match (self.axis.unit, self.per_second) {
+        match (self.unit, self.per_second) {
             _ if self.has_names() => "",
             (Unit::Bytes, Some(_)) => "bytes/s",
             (_, Some(_)) => "1/s",
@@ -206,18 +273,23 @@ impl PlotAxis {
 
     /// Like [`crate::format_value`], in the unit of this axis.
     pub fn format_value(&self, value: f64) -> String {
-        crate::format_value(value, self.axis.unit) + if self.per_second.is_some() { "/s" } else { "" }
+        crate::format_value(value, self.unit) + if self.per_second.is_some() { "/s" } else { "" }
     }
 }
 
 impl Curve {
     /// Creates a curve that the legend lists under its name.
-    pub fn new(name: String, style: usize, mark: Mark, samples: Vec<Sample>) -> Curve {
-        Curve { legend: Some(name.clone()), name, style, dashes: None, mark, samples, missing: Vec::new(), bases: Vec::new() }
+    pub fn new(name: String, style: usize, mark: Mark, points: Vec<Point>) -> Curve {
+        Curve { legend: Some(name.clone()), name, style, dashes: None, mark, points, missing: Vec::new(), bases: Vec::new() }
     }
 
     pub fn with_legend(self, legend: Option<String>) -> Curve {
         Curve { legend, ..self }
+    }
+
+    /// Leaves the curve out of the legend unless `is_listed`.
+    pub fn listed_if(self, is_listed: bool) -> Curve {
+        Curve { legend: self.legend.filter(|_| is_listed), ..self }
     }
 
     pub fn with_dashes(self, dashes: Option<usize>) -> Curve {
@@ -225,37 +297,18 @@ impl Curve {
     }
 }
 
+impl Point {
+    pub fn new(x: f64, y: f64) -> Point {
+        Point { x, y, interval: None, x_interval: None, is_overloaded: false, varied: None }
+    }
+
+    pub fn with_interval(self, interval: Option<(f64, f64)>) -> Point {
+        Point { interval, ..self }
+    }
+}
+
 impl Bound {
     pub fn new(name: String, value: f64, is_vertical: bool) -> Bound {
         Bound { name, value, is_vertical }
-    }
-}
-
-impl From<Figure> for Chart {
-    fn from(Figure { title, note, panels, corner_text, width }: Figure) -> Chart {
-        let plot = |Panel { x, y, series, lanes }| Plot {
-            lanes,
-            ..Plot::new(x.into(), y.into(), series.into_iter().map(Curve::from).collect())
-        };
-        Chart { corner_text, width, ..Chart::new(title, note, panels.into_iter().map(plot).collect()) }
-    }
-}
-
-impl From<Axis> for PlotAxis {
-    fn from(axis: Axis) -> PlotAxis {
-        PlotAxis { axis, per_second: None, is_measured: false, limits: [None; 2] }
-    }
-}
-
-impl From<Series> for Curve {
-    fn from(Series { name, in_legend, style, mark, points }: Series) -> Curve {
-        let legend = in_legend.then(|| name.clone());
-        Curve::new(name, style, mark, points.into_iter().map(Sample::from).collect()).with_legend(legend)
-    }
-}
-
-impl From<Point> for Sample {
-    fn from(point: Point) -> Sample {
-        Sample { point, x_interval: None, is_overloaded: false, varied: None }
     }
 }

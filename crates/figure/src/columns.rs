@@ -31,7 +31,7 @@ pub(crate) fn fill_columns(plots: &[Plot], count: usize, width: i32, pitch: i32)
 
 fn measure(plot: &Plot, width: i32, pitch: i32) -> Size {
     let height = draw_panel(&mut Canvas::new(width), plot, 0, label_width(plot), pitch) + PANEL_GAP;
-    match &plot.y.axis.scale {
+    match &plot.y.scale {
         Scale::Names(names) if !names.is_empty() => {
             let row = row_height(plot, width, pitch);
             Size { frame: height - row * names.len() as i32, row, row_count: names.len() }
@@ -63,14 +63,14 @@ fn split(sizes: &[Size], height: i32) -> Vec<Vec<(usize, Range<usize>)>> {
 
 fn select_rows(plot: &Plot, rows: Range<usize>) -> Plot {
     let mut part = plot.clone();
-    let Scale::Names(names) = &mut part.y.axis.scale else { return part };
+    let Scale::Names(names) = &mut part.y.scale else { return part };
     *names = names.get(rows.clone()).unwrap_or_default().to_vec();
-    part.x.axis.included_values.extend(axis_values(plot, true).into_iter().filter(|value| value.is_finite()));
+    part.x.included_values.extend(axis_values(plot, true).into_iter().filter(|value| value.is_finite()));
     for curve in &mut part.curves {
-        let is_kept = Vec::from_iter(curve.samples.iter().map(|sample| rows.contains(&(libm::round(sample.point.y) as usize))));
-        retain_marked(&mut curve.samples, &is_kept);
+        let is_kept = Vec::from_iter(curve.points.iter().map(|point| rows.contains(&(libm::round(point.y) as usize))));
+        retain_marked(&mut curve.points, &is_kept);
         retain_marked(&mut curve.bases, &is_kept);
-        curve.samples.iter_mut().for_each(|sample| sample.point.y -= rows.start as f64);
+        curve.points.iter_mut().for_each(|point| point.y -= rows.start as f64);
     }
     part
 }

@@ -1,6 +1,6 @@
 //! Writes the data of a figure as CSV, for plotting tools such as pgfplots, matplotlib and R.
 
-use crate::{Axis, Basis, Chart, Plot, PlotAxis, Point, Sample, Scale, Unit};
+use crate::{Axis, Basis, Chart, Plot, Point, Scale, Unit};
 use quorate_check::visible::{is_formula, is_hidden};
 
 const HEADER: &str = "panel,line,x,y,low,high,x_low,x_high,x_unit,y_unit,varied,varied_unit,overloaded,\
@@ -15,24 +15,22 @@ pub(crate) fn format_csv(chart: &Chart) -> String {
     };
     for plot in &chart.plots {
         let (name, units) = (cell(&panel_name(plot)), format!("{},{}", plot.x.unit_name(), plot.y.unit_name()));
-        let samples = plot.curves.iter().flat_map(|curve| {
-            curve.samples.iter().enumerate().map(|(index, sample)| (curve.name.as_str(), *sample, curve.bases.get(index)))
+        let points = plot.curves.iter().flat_map(|curve| {
+            curve.points.iter().enumerate().map(|(index, point)| (curve.name.as_str(), *point, curve.bases.get(index)))
         });
-        for (line, Sample { point, x_interval, is_overloaded, varied }, basis) in
-            samples.chain(bound_ends(plot).map(|(name, end)| (name, end, None)))
-        {
-            let (x, y) = (format_coordinate(&plot.x.axis, point.x), format_coordinate(&plot.y.axis, point.y));
-            let intervals = [point.interval, x_interval].map(format_interval).join(",");
-            let varied = varied.map_or(",".to_string(), |(value, unit)| format!("{},{unit}", format_number(value)));
+        for (line, point, basis) in points.chain(bound_ends(plot).map(|(name, end)| (name, end, None))) {
+            let (x, y) = (format_coordinate(&plot.x, point.x), format_coordinate(&plot.y, point.y));
+            let intervals = [point.interval, point.x_interval].map(format_interval).join(",");
+            let varied = point.varied.map_or(",".to_string(), |(value, unit)| format!("{},{unit}", format_number(value)));
             text += &format!(
                 "{name},{},{x},{y},{intervals},{units},{varied},{},{}",
                 cell(line),
-                u8::from(is_overloaded),
+                u8::from(point.is_overloaded),
                 line_end(basis)
             );
         }
         for curve in &plot.curves {
-            for (x, index) in curve.missing.iter().map(|x| format_coordinate(&plot.x.axis, *x)).zip(curve.samples.len()..) {
+            for (x, index) in curve.missing.iter().map(|x| format_coordinate(&plot.x, *x)).zip(curve.points.len()..) {
                 let basis = curve.bases.get(index);
                 let (line, y) = match basis {
                     Some(Basis { is_infinite: true, .. }) => (cell(&curve.name), "inf"),
@@ -52,12 +50,12 @@ pub(crate) fn format_csv(chart: &Chart) -> String {
 }
 
 /// Returns two points for each bound, level with the outermost points of the curves.
-fn bound_ends(plot: &Plot) -> impl Iterator<Item = (&str, Sample)> {
+fn bound_ends(plot: &Plot) -> impl Iterator<Item = (&str, Point)> {
     plot.bounds.iter().flat_map(|bound| {
-        let across = plot.samples().map(|sample| if bound.is_vertical { sample.point.y } else { sample.point.x });
+        let across = plot.points().map(|point| if bound.is_vertical { point.y } else { point.x });
         [across.clone().fold(f64::NAN, f64::min), across.fold(f64::NAN, f64::max)].map(|end| {
             let (x, y) = if bound.is_vertical { (bound.value, end) } else { (end, bound.value) };
-            (bound.name.as_str(), Sample::from(Point { x, y, interval: None }))
+            (bound.name.as_str(), Point::new(x, y))
         })
     })
 }
@@ -70,10 +68,10 @@ fn format_interval(interval: Option<(f64, f64)>) -> String {
 /// Names a panel after its axes and their units, such as "latency (s) by number of nodes".
 fn panel_name(panel: &Plot) -> String {
     let (measured_axis, parameter_axis) = if panel.is_horizontal() { (&panel.x, &panel.y) } else { (&panel.y, &panel.x) };
-    let label_with_unit = |axis: &PlotAxis| match (axis.unit_name(), axis.axis.unit) {
-        ("", _) => axis.axis.label.clone(),
-        (_, Unit::Share) => format!("{} (share)", axis.axis.label),
-        (unit, _) => format!("{} ({unit})", axis.axis.label),
+    let label_with_unit = |axis: &Axis| match (axis.unit_name(), axis.unit) {
+        ("", _) => axis.label.clone(),
+        (_, Unit::Share) => format!("{} (share)", axis.label),
+        (unit, _) => format!("{} ({unit})", axis.label),
     };
     match (label_with_unit(measured_axis), label_with_unit(parameter_axis)) {
         (measured_label, parameter_label) if parameter_label.is_empty() => measured_label,

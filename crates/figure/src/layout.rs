@@ -61,16 +61,16 @@ pub(crate) fn draw_chart(figure: &Chart) -> (Canvas, i32) {
 
 /// Draws all panels in one row, at `percent` of their size. `None` unless they have the same categories, which appear only once.
 fn draw_beside_names(figure: &Chart, percent: i32) -> Option<(Canvas, i32)> {
-    let axis = &figure.plots.first()?.y.axis;
+    let axis = &figure.plots.first()?.y;
     let Scale::Names(names) = &axis.scale else { return None };
     let page_width = Width::Double.in_canvas_units();
     let canvas_width = page_width * 100 / percent;
     let names_end = MARGIN + names.iter().map(|name| text::width(name, TEXT_STYLE.size)).max()?;
     let width = (canvas_width - names_end) / figure.plots.len() as i32;
     let mut panels = figure.plots.clone();
-    panels.iter_mut().for_each(|panel| panel.y.axis.scale = Scale::Names(vec![String::new(); names.len()]));
+    panels.iter_mut().for_each(|panel| panel.y.scale = Scale::Names(vec![String::new(); names.len()]));
     let row = panel::row_height(&panels[0], page_width, POINT);
-    let has_only_rows = |plot: &Plot| plot.y.axis == *axis && plot.lanes.is_empty() && plot.curves_with_gaps().next().is_none();
+    let has_only_rows = |plot: &Plot| plot.y == *axis && plot.lanes.is_empty() && plot.curves_with_gaps().next().is_none();
     let are_aligned =
         figure.plots.iter().all(has_only_rows) && panels.iter().all(|panel| panel::row_height(panel, page_width, POINT) == row);
     if !are_aligned || !axis.label.is_empty() || width < PANEL_WIDTH_MIN {
@@ -168,10 +168,10 @@ mod tests {
     fn table(row_count: u32, column_count: u32) -> Plot {
         let names = (0..row_count).map(|row| format!("the messages of one update with protocol {row}")).collect();
         let curve = |column: u32| {
-            let point = |row: u32| Point { x: row.into(), y: f64::from(row) + f64::from(column) / 20.0 - 0.2, interval: None };
-            Curve::new(column.to_string(), column as usize, Mark::Dots, (0..row_count).map(|row| point(row).into()).collect())
+            let point = |row: u32| Point::new(row.into(), f64::from(row) + f64::from(column) / 20.0 - 0.2);
+            Curve::new(column.to_string(), column as usize, Mark::Dots, (0..row_count).map(point).collect())
         };
-        let [x, y] = [Scale::Linear, Scale::Names(names)].map(|scale| Axis::new("", Unit::Count, scale).into());
+        let [x, y] = [Scale::Linear, Scale::Names(names)].map(|scale| Axis::new("", Unit::Count, scale));
         Plot::new(x, y, (0..column_count).map(curve).collect())
     }
 
@@ -180,7 +180,7 @@ mod tests {
         for plots in
             [vec![table(48, 5)], vec![table(60, 6)], vec![table(120, 1); 6], vec![table(3, 4), table(40, 4), table(7, 4)]]
         {
-            let (_, height) = draw_chart(&Chart::new("Title".into(), "Note".into(), plots));
+            let (_, height) = draw_chart(&Chart::new("Title", "Note".into(), plots));
             assert!((PAGE_HEIGHT * 2 / 3..=PAGE_HEIGHT).contains(&height), "{height}");
         }
     }
@@ -188,22 +188,22 @@ mod tests {
     #[test]
     fn a_continued_plot_keeps_each_point_in_its_row_and_the_whole_axis() {
         let parts = fill_columns(&[table(31, 3)], 2, 250 * POINT, PITCHES[0]).concat();
-        assert_eq!(Vec::from_iter(parts.iter().map(|part| part.samples().count())), [16 * 3, 15 * 3]);
+        assert_eq!(Vec::from_iter(parts.iter().map(|part| part.points().count())), [16 * 3, 15 * 3]);
         for part in &parts {
-            let Scale::Names(names) = &part.y.axis.scale else { panic!("the rows have names") };
-            for Point { x, y, .. } in part.samples().map(|sample| sample.point) {
+            let Scale::Names(names) = &part.y.scale else { panic!("the rows have names") };
+            for &Point { x, y, .. } in part.points() {
                 assert!(names[libm::round(y) as usize].ends_with(&format!(" {x}")));
             }
-            assert!([0.0, 30.0].iter().all(|end| part.x.axis.included_values.contains(end)));
+            assert!([0.0, 30.0].iter().all(|end| part.x.included_values.contains(end)));
         }
     }
 
     #[test]
     fn panels_that_would_overflow_a_page_stand_side_by_side() {
-        let axis = || Axis::new("time", Unit::Seconds, Scale::Linear).including([0.0, 1.0]).into();
+        let axis = || Axis::new("time", Unit::Seconds, Scale::Linear).including([0.0, 1.0]);
         for (count, width) in [(3, Width::Single), (5, Width::Double), (9, Width::Double)] {
             let (canvas, height) =
-                draw_chart(&Chart::new("Title".into(), String::new(), vec![Plot::new(axis(), axis(), Vec::new()); count]));
+                draw_chart(&Chart::new("Title", String::new(), vec![Plot::new(axis(), axis(), Vec::new()); count]));
             assert!(height <= PAGE_HEIGHT && canvas.width == width.in_canvas_units(), "{count} panels are {height} high");
         }
     }

@@ -5,7 +5,7 @@ use crate::layout::{LINE_HEIGHT, MARGIN, TEXT_STYLE};
 use crate::marks::{draw_bound, draw_line, draw_mark, draw_missing};
 use crate::{Chart, Curve, Mark, NEUTRAL, text};
 
-/// The width of a sample line.
+/// The width of a point line.
 const SAMPLE_WIDTH: i32 = 19 * POINT;
 
 pub(crate) struct Entry<'c> {
@@ -31,7 +31,7 @@ pub(crate) fn entries(chart: &Chart) -> Vec<Entry<'_>> {
             Entry { text: format!("{}: {value}", bound.name), symbol: Symbol::Bound(index) }
         })
     });
-    let has_overload = chart.plots.iter().any(|plot| plot.samples().any(|sample| sample.is_overloaded));
+    let has_overload = chart.plots.iter().any(|plot| plot.points().any(|point| point.is_overloaded));
     let overloaded = has_overload.then(|| Entry { text: Chart::OVERLOADED.to_string(), symbol: Symbol::Overloaded });
     let has_gaps = chart.plots.iter().any(|plot| plot.curves_with_gaps().next().is_some());
     let missing = has_gaps.then(|| Entry { text: Chart::NO_VALUE.to_string(), symbol: Symbol::Missing });

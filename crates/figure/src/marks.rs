@@ -4,7 +4,7 @@ use crate::area::PlotArea;
 use crate::canvas::{Anchor, Canvas, Fill, POINT, Position, TextStyle};
 use crate::layout::TEXT_STYLE;
 use crate::palette::{self, BOUND_DASHES, Colour, MUTED_COLOUR};
-use crate::{Curve, Mark, Plot, Point, Sample, Scale};
+use crate::{Curve, Mark, Plot, Point, Scale};
 
 /// Lines with more points than this have markers only at overloaded points.
 const MARKED_POINTS_MAX: usize = 24;
@@ -19,7 +19,7 @@ const OPEN_BAR_LENGTH: i32 = 11 * POINT;
 
 pub(crate) fn draw_data(canvas: &mut Canvas, area: &PlotArea, plot: &Plot) {
     for (index, bound) in plot.bounds.iter().enumerate() {
-        let (x, y) = area.position_of(&Point { x: bound.value, y: bound.value, interval: None });
+        let (x, y) = area.position_of(&Point::new(bound.value, bound.value));
         let ends = if bound.is_vertical { [(x, area.bottom), (x, area.top)] } else { [(area.left, y), (area.right, y)] };
         if area.nearest(ends[0]) == ends[0] {
             draw_bound(canvas, ends, index);
@@ -54,7 +54,7 @@ fn draw_cross(canvas: &mut Canvas, (x, y): Position, radius: i32, style: usize) 
 /// both directions.
 fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, is_light: bool) {
     let colour = palette::colour(curve.style);
-    let intervals = || curve.samples.iter().filter_map(|sample| Some((sample.point, sample.point.interval?)));
+    let intervals = || curve.points.iter().filter_map(|point| Some((*point, point.interval?)));
     if matches!(curve.mark, Mark::Band | Mark::Steps) && intervals().count() > 1 {
         let edge = |end: fn((f64, f64)) -> f64| {
             let positions = intervals().map(|(point, interval)| (area.x_of(point.x), area.y_of(end(interval))));
@@ -64,11 +64,9 @@ fn draw_intervals(canvas: &mut Canvas, area: &PlotArea, curve: &Curve, is_light:
         upper.reverse();
         return canvas.polygon(&[edge(|(low, _)| low), upper].concat(), colour, 22);
     }
-    for sample in &curve.samples {
-        for (interval, is_along_x) in [(sample.point.interval, area.is_horizontal), (sample.x_interval, true)] {
-            interval
-                .into_iter()
-                .for_each(|ends| draw_error_bar(canvas, area, sample.point, ends, is_along_x, (colour, is_light)));
+    for point in &curve.points {
+        for (interval, is_along_x) in [(point.interval, area.is_horizontal), (point.x_interval, true)] {
+            interval.into_iter().for_each(|ends| draw_error_bar(canvas, area, *point, ends, is_along_x, (colour, is_light)));
         }
     }
 }
@@ -113,21 +111,20 @@ fn draw_cap(canvas: &mut Canvas, (x, y): Position, (right, down): (i32, i32), de
 
 /// Draws the line and the markers of a curve. A point beyond an axis gets its marker on the edge, with an arrow.
 fn draw_curve(canvas: &mut Canvas, area: &PlotArea, curve: &Curve) {
-    let positions = || curve.samples.iter().map(|sample| area.position_of(&sample.point));
+    let positions = || curve.points.iter().map(|point| area.position_of(point));
     // A line to a value that a logarithmic axis cannot show would be vertical, like an error bar.
-    let can_show = |sample: &Sample| area.y.scale != Scale::Log || sample.point.y > 0.0;
-    let is_unbroken = |from: &Sample, to: &Sample| {
-        can_show(from) && can_show(to) && !curve.missing.iter().any(|x| from.point.x < *x && *x < to.point.x)
-    };
-    for stretch in curve.samples.chunk_by(is_unbroken) {
-        let points = line_points(stretch.iter().map(|sample| area.position_of(&sample.point)), curve.mark == Mark::Steps);
+    let can_show = |point: &Point| area.y.scale != Scale::Log || point.y > 0.0;
+    let is_unbroken =
+        |from: &Point, to: &Point| can_show(from) && can_show(to) && !curve.missing.iter().any(|x| from.x < *x && *x < to.x);
+    for stretch in curve.points.chunk_by(is_unbroken) {
+        let points = line_points(stretch.iter().map(|point| area.position_of(point)), curve.mark == Mark::Steps);
         area.clip(&points).iter().for_each(|piece| draw_line(canvas, piece, curve));
     }
-    let is_crowded = curve.mark == Mark::Line && curve.samples.len() > MARKED_POINTS_MAX;
-    for (sample, position) in curve.samples.iter().zip(positions()).filter(|(sample, _)| !is_crowded || sample.is_overloaded) {
+    let is_crowded = curve.mark == Mark::Line && curve.points.len() > MARKED_POINTS_MAX;
+    for (point, position) in curve.points.iter().zip(positions()).filter(|(point, _)| !is_crowded || point.is_overloaded) {
         let (x, y) = area.nearest(position);
         // Beyond the horizontal axis, a marker would pile up with the others of its curve, whose line shows where it goes.
-        if position.0 != x && !area.is_horizontal && !sample.is_overloaded {
+        if position.0 != x && !area.is_horizontal && !point.is_overloaded {
             continue;
         }
         let direction = if position.1 == y { ((position.0 - x).signum(), 0) } else { (0, (position.1 - y).signum()) };
@@ -136,7 +133,7 @@ fn draw_curve(canvas: &mut Canvas, area: &PlotArea, curve: &Curve) {
             canvas.line(&[(x, y), tip], palette::colour(curve.style), POINT * 3 / 4, "");
             draw_cap(canvas, tip, direction, 40, palette::colour(curve.style));
         }
-        draw_mark(canvas, (x, y), curve.mark, curve.style, sample.is_overloaded);
+        draw_mark(canvas, (x, y), curve.mark, curve.style, point.is_overloaded);
     }
     for (basis, (x, y)) in curve.bases.iter().zip(positions().map(|position| area.nearest(position))) {
         let fits_on_right = x + LABEL_GAP + crate::text::width(&basis.label, TEXT_STYLE.size) <= area.right;

@@ -11,7 +11,7 @@ use crate::{Plot, Scale, text};
 const LANE_HEIGHT: i32 = 8 * POINT;
 
 fn vertical_axis(panel: &Plot) -> ScaledAxis {
-    let tick_count = match panel.y.axis.scale {
+    let tick_count = match panel.y.scale {
         _ if panel.is_flat => 4,
         Scale::Log => 8,
         _ => 5,
@@ -41,7 +41,7 @@ pub(crate) fn draw_panel(canvas: &mut Canvas, panel: &Plot, mut top: i32, label_
         }
     }
     // Half of the top tick's label extends above the axes, as do the arrows of points beyond them.
-    let has_arrows = panel.samples().any(|sample| y.unclamped_position(sample.point.y) > 1.001);
+    let has_arrows = panel.points().any(|point| y.unclamped_position(point.y) > 1.001);
     top += if is_horizontal {
         2 * POINT
     } else if has_arrows {
@@ -82,7 +82,7 @@ fn row_names(panel: &Plot, canvas_width: i32) -> Vec<Vec<String>> {
 /// The height of each category in a horizontal panel: the largest that any needs for its wrapped name or its stacked points.
 pub(crate) fn row_height(panel: &Plot, canvas_width: i32, pitch: i32) -> i32 {
     let row_names = row_names(panel, canvas_width);
-    let mut vertical_values: Vec<f64> = panel.samples().map(|sample| sample.point.y).collect();
+    let mut vertical_values: Vec<f64> = panel.points().map(|point| point.y).collect();
     vertical_values.sort_unstable_by(f64::total_cmp);
     vertical_values.dedup();
     let count_in_row = |row: usize| vertical_values.iter().filter(|value| libm::round(**value) as usize == row).count() as i32;

@@ -4,8 +4,7 @@
 use crate::judge::Finding;
 use crate::options::OptionRules;
 use crate::registry::{CheckInfo, Job, Report};
-use quorate_check::internal::find_disorder;
-use quorate_check::order::{Action, Event, Process, Property, Run, Scope};
+use quorate_check::order::{Action, Event, Process, Property, Run, Scope, find_disorder};
 use quorate_engine::additions::HasAdditions;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::deliveries::{DeliveryEvent, expected_orders};

@@ -18,14 +18,15 @@ fn main() -> Result<(), Box<dyn Error>> {
     let (Some(seed), Some(program)) = (arguments.next(), arguments.next()) else {
         return Err("usage: supervise SEED PROGRAM [ARGUMENTS]".into());
     };
-    let mut process = quorate_host::start_supervised(&Launch {
+    let launch = Launch {
         program: program.into(),
         arguments: arguments.collect(),
         environment: std::env::vars_os().filter(|(key, _)| key == "PATH" || key == "HOME").collect(),
         folder: std::env::current_dir()?,
         seed: seed.to_string_lossy().parse()?,
         compute_limit: Duration::from_secs(5),
-    })?;
+    };
+    let mut process = quorate_host::start_supervised(&launch, &Default::default())?;
     let mut lines = stdin().lock().lines().peekable();
     let (mut now, mut next_line) = (0, 0);
     loop {

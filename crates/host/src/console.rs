@@ -7,7 +7,7 @@ use crate::TestLaunch;
 
 /// The controls of a machine. See [`crate::Process::console`].
 pub trait Console {
-    /// Adds a program that runs once, like those of [`crate::start_machine_with_tests`].
+    /// Adds a program that runs once, and whose end does not end the machine.
     ///
     /// # Errors
     /// Like [`crate::start_supervised`].

@@ -1,14 +1,13 @@
-//! The settings of a node that the released launches have no field for, and what the supervisor observes for the caller.
+//! The computer that all programs of a node see, and what the supervisor observes for the caller.
 
 use std::cell::RefCell;
 use std::ffi::{OsStr, OsString};
-use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 
 use quorate_collections::{ChunkMap, ChunkSet};
 
-use crate::{Launch, MachineLaunch, Process, supervisor};
+use crate::supervisor;
 
 /// Where portable programs see the scenario's folder. Each `up` stands for one real folder above it, so that the supervisor notices
 /// a program that reaches other files of its project by cutting a path.
@@ -71,24 +70,6 @@ pub struct Observations {
     pub opened: Option<ChunkSet<PathBuf>>,
     /// Each call whose answer was made up, with what the answer was.
     pub made_up: ChunkSet<(String, &'static str)>,
-}
-
-impl Hosting {
-    /// See [`crate::start_supervised`].
-    ///
-    /// # Errors
-    /// The same.
-    pub fn start_program(&self, launch: &Launch) -> io::Result<Box<dyn Process>> {
-        supervisor::start(launch, self)
-    }
-
-    /// See [`crate::start_machine`].
-    ///
-    /// # Errors
-    /// The same.
-    pub fn start_machine<'l>(&self, launch: &'l MachineLaunch) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
-        supervisor::start_machine(launch, &[], self)
-    }
 }
 
 /// The properties of the real computer that programs can see, with their values.

@@ -6,7 +6,6 @@
 #![warn(missing_docs)]
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "real processes need real clocks and threads")]
 
-pub mod compat;
 mod console;
 mod counting_loops;
 mod ending;
@@ -14,11 +13,11 @@ pub mod hosting;
 mod machine;
 mod real_time;
 pub mod records;
-#[doc(hidden)]
 pub mod storage;
 #[cfg_attr(not(all(target_os = "linux", target_arch = "x86_64", target_pointer_width = "64")), path = "unsupported.rs")]
 mod supervisor;
 
+use hosting::Hosting;
 use std::cell::Cell;
 use std::ffi::OsString;
 use std::io;
@@ -26,10 +25,9 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-#[doc(hidden)]
 pub use console::Console;
-#[doc(hidden)]
 pub use counting_loops::CountingLoops;
+pub use ending::Ending;
 pub use machine::{MachineLaunch, Packet, PacketKind, TestEnd, TestLaunch, TestSlice};
 
 /// How to start one life of a node.
@@ -96,6 +94,8 @@ pub struct Lacking {
     pub program: String,
     /// The name of the call.
     pub call: String,
+    /// The name of the error that the program got.
+    pub error: String,
     /// What the user can try.
     pub advice: &'static str,
     /// Whether common runtimes try the call and do without it.
@@ -103,7 +103,6 @@ pub struct Lacking {
 }
 
 /// A program with a thread in a loop without system calls.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Spinner {
     /// The file name of the program.
@@ -125,10 +124,10 @@ pub enum Next {
     Sleeps(u64),
     /// It waits for input.
     Waits,
-    /// The first process has ended, in words that follow its name: `exited with status 1`, `was killed by SIGSEGV`.
-    Ended(String),
+    /// The first process has ended.
+    Ended(Ending),
     /// The same for the server of a machine.
-    ServerEnded(String),
+    ServerEnded(Ending),
     /// The program has exceeded [`Launch::compute_limit`]. If it made system calls meanwhile, the time of this differs between runs.
     Stuck,
     /// The program needs something that cannot be simulated, in words that follow its name.
@@ -157,17 +156,14 @@ pub trait Process {
     }
 
     /// The program that is stuck, or else the one that has waited longest in a loop.
-    #[doc(hidden)]
     fn spinner(&self) -> Option<Spinner> {
         None
     }
 
     /// Lets the process use and extend what earlier attempts of its run have found. Call this before the first slice.
-    #[doc(hidden)]
     fn share_loops(&mut self, _loops: &CountingLoops) {}
 
     /// `None` unless this is a machine.
-    #[doc(hidden)]
     fn console(&mut self) -> Option<&mut dyn Console> {
         None
     }
@@ -187,21 +183,14 @@ pub trait Process {
     fn restore_file_times(&mut self, _times: FileTimes) {}
 
     /// The further settings and faults of a machine.
-    #[doc(hidden)]
     fn storage(&mut self) -> Option<&mut dyn storage::Storage> {
         None
     }
 
-    /// Kills the program. A machine also loses some of its unsynced changes, and says which, in words that follow its name.
+    /// Kills the program. A machine also loses some of its unsynced changes, and says which.
     ///
     /// # Errors
     /// If the real files cannot be changed.
-    fn cut_power(self: Box<Self>) -> io::Result<Option<String>> {
-        Ok(self.lose_power()?.map(|loss| loss.words))
-    }
-
-    /// Like [`Process::cut_power`], with counts.
-    #[doc(hidden)]
     fn lose_power(self: Box<Self>) -> io::Result<Option<storage::PowerLoss>> {
         Ok(None)
     }
@@ -221,7 +210,6 @@ thread_local! {
 }
 
 /// How often the programs that this thread supervises have stopped so far. Each stop costs two switches of the processor.
-#[doc(hidden)]
 pub fn stop_count() -> u64 {
     STOP_COUNT.get()
 }
@@ -230,27 +218,19 @@ pub fn stop_count() -> u64 {
 ///
 /// # Errors
 /// If the program cannot be executed, with the error of `execve`, or if the machine failed.
-pub fn start_supervised(launch: &Launch) -> io::Result<Box<dyn Process>> {
-    hosting::Hosting::default().start_program(launch)
+pub fn start_supervised(launch: &Launch, hosting: &Hosting) -> io::Result<Box<dyn Process>> {
+    supervisor::start(launch, hosting)
 }
 
 /// Starts programs in virtual time, on a machine with a simulated network and disk.
 ///
 /// # Errors
 /// Like [`start_supervised`], with the program that is concerned, if one is.
-pub fn start_machine(launch: &MachineLaunch) -> Result<Box<dyn Process>, (Option<&Launch>, io::Error)> {
-    start_machine_with_tests(launch, &[])
-}
-
-/// Like [`start_machine`], with programs that run once, and whose end does not end the machine.
-///
-/// # Errors
-/// Like [`start_machine`].
-pub fn start_machine_with_tests<'l>(
+pub fn start_machine<'l>(
     launch: &'l MachineLaunch,
-    tests: &'l [TestLaunch],
+    hosting: &Hosting,
 ) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
-    supervisor::start_machine(launch, tests, &hosting::Hosting::default())
+    supervisor::start_machine(launch, hosting)
 }
 
 /// Starts a program that runs freely. [`Process::run`] waits until the real time since `origin` has reached the monotonic clock.

@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, Sender, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::{Clocks, Launch, Next, Process, Slice, ending};
+use crate::{Clocks, Launch, Next, Process, Slice};
 
 const POLL_INTERVAL_NS: u64 = 500_000;
 const CHUNK_SIZE: usize = 64 << 10;
@@ -90,7 +90,7 @@ impl Process for RealTime {
         if ended.is_some() {
             self.group = None;
         }
-        let next = ended.map_or(Next::Sleeps(now.monotonic + POLL_INTERVAL_NS), |status| Next::Ended(ending::describe(status)));
+        let next = ended.map_or(Next::Sleeps(now.monotonic + POLL_INTERVAL_NS), |status| Next::Ended(status.into()));
         Ok(Slice {
             output: take(&self.output, ended),
             errors: take(&self.errors, ended),

@@ -16,7 +16,6 @@ pub(crate) fn check() -> Result<(), String> {
 
 pub(crate) fn start_machine<'l>(
     _launch: &'l MachineLaunch,
-    _tests: &'l [crate::TestLaunch],
     _hosting: &Hosting,
 ) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
     Err((None, io::Error::new(io::ErrorKind::Unsupported, reason())))

@@ -1,11 +1,10 @@
 //! What the nodes of one run share. Processes can be neither cloned nor compared, so they live here and not in the actors.
 
 use crate::abort::{Abort, machine_error};
-use crate::compat::input_watch;
-use crate::compat::kinds::intern_kinds;
 use crate::envelope::excerpt;
 use crate::folders::TemporaryFolder;
 use crate::foresight::Foresight;
+use crate::input_watch;
 use crate::inputs::Inputs;
 use crate::integration::Test;
 use crate::journal::Journal;
@@ -33,6 +32,7 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 const FIRST_PROGRESS: Duration = Duration::from_secs(20);
@@ -262,4 +262,15 @@ impl Kinds {
     pub(crate) fn all(&self) -> &[MessageKind] {
         &self.0
     }
+}
+
+/// Stores each distinct list once, until the process ends. An actor returns its kinds as a static list.
+fn intern_kinds(kinds: Vec<MessageKind>) -> &'static [MessageKind] {
+    static LISTS: Mutex<Vec<&[MessageKind]>> = Mutex::new(Vec::new());
+    let mut lists = LISTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let index = lists.iter().position(|list| *list == kinds).unwrap_or_else(|| {
+        lists.push(kinds.leak());
+        lists.len() - 1
+    });
+    lists[index]
 }

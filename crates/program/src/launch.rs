@@ -30,13 +30,13 @@ impl Shared {
         if let Some(client) = client.as_ref().filter(|_| !options.has_machines) {
             let process = match options.is_real_time {
                 true => quorate_host::start_in_real_time(client, self.origin()?),
-                false => self.hosting(node).start_program(client),
+                false => quorate_host::start_supervised(client, &self.hosting(node)),
             };
             return process.map_err(|error| start_error(node, &duties.command, &error));
         }
         let (hosts, restart_after) = (self.hosts(), options.restart_after);
         let machine = MachineLaunch { hosts, index: node.index(), folder, seed: seed(2), client, server, restart_after };
-        let mut machine = self.hosting(node).start_machine(&machine).map_err(|(launch, error)| match launch {
+        let mut machine = quorate_host::start_machine(&machine, &self.hosting(node)).map_err(|(launch, error)| match launch {
             Some(launch) => start_error(node, if launch.seed == seed(0) { &duties.command } else { &duties.server }, &error),
             None => machine_error(node, &error),
         })?;

@@ -12,7 +12,6 @@
 mod abort;
 mod cluster;
 mod command;
-pub mod compat;
 mod diagnosis;
 mod disks;
 mod envelope;
@@ -20,6 +19,7 @@ mod events;
 pub mod fixed_paths;
 pub mod folders;
 mod foresight;
+pub mod input_watch;
 pub mod inputs;
 mod install;
 mod integration;
@@ -34,6 +34,7 @@ mod output;
 pub mod own;
 mod platform;
 pub mod portable;
+mod process_settings;
 mod records;
 mod roles;
 mod run;
@@ -43,23 +44,16 @@ mod trace;
 mod workloads;
 
 pub use command::locate;
-#[doc(hidden)]
-pub use compat::process_settings::set_unpacked_folder;
-pub use compat::process_settings::{allow_programs, are_programs_allowed, log_to_stderr};
 pub use events::YIELDS;
-#[doc(hidden)]
 pub use install::INSTALL;
 pub use integration::files_of_tests;
-#[doc(hidden)]
 pub use journal::{JOURNAL, LOGS};
-#[doc(hidden)]
 pub use launch::files_of_nodes;
 pub use logging::Logging;
-#[doc(hidden)]
 pub use operator::cache_folder;
 pub use options::{TOPOLOGIES, WORKLOADS};
 pub use own::HISTORY;
+pub use process_settings::{allow_programs, are_programs_allowed, log_to_stderr, set_unpacked_folder};
 pub use quorate_host::check_supervisor;
-#[doc(hidden)]
 pub use quorate_host::stop_count;
 pub use run::PROTOCOLS;

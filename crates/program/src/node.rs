@@ -37,7 +37,6 @@ use quorate_engine::trace::TraceSelection;
 use quorate_engine::{Actor, ClientStep, Context, FactKind, MessageKind, NodeId, OpId, PropertyViolation, Timer};
 use quorate_harness::hosted::COMMAND;
 use quorate_harness::registry::CheckInfo;
-use quorate_host::compat::descriptions::is_success;
 use quorate_host::{Clocks, Lacking, Next, Process, Slice};
 use start_up::Phase;
 use std::collections::VecDeque;
@@ -489,7 +488,7 @@ impl Handler<'_, '_> {
         }
         match slice.next {
             Next::ServerEnded(how) => {
-                let remedy = if is_success(&how) { "it must stay in the foreground; if it may end" } else { "if it may do so" };
+                let remedy = if how.is_success() { "it must stay in the foreground; if it may end" } else { "if it may do so" };
                 let words = format!("has a server that {how}; {remedy}, set restart-after");
                 return Err(Stop::Violation(KEEPS_RUNNING, words + &self.life.quote_errors(name)));
             }

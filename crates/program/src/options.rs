@@ -1,6 +1,5 @@
 //! The keys of `[protocol.program]`.
 
-use crate::compat::process_settings;
 use crate::disks::{self, DiskOptions};
 use crate::fixed_paths::FIXED_PATHS;
 use crate::integration::{self, has_tests};
@@ -8,6 +7,7 @@ use crate::logging::Logging;
 use crate::operator::{self, has_fault_commands};
 use crate::own::{OWN, Operations, OwnCheck};
 use crate::portable::PORTABLE;
+use crate::process_settings;
 use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
 use quorate_check::checks::{Check, describe_unchecked_model, find_check_or_alias};
 use quorate_check::history::Model;

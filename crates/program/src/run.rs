@@ -2,10 +2,10 @@
 
 use crate::abort::{Abort, Hindsight, repeat_with_hindsight};
 use crate::cluster::Shared;
-use crate::compat::input_watch;
 use crate::disks::count_losses;
 use crate::events::{CONDUCT, INITIALISES, KEEPS_RUNNING, NO_FLOOD, NodeFact, WELL_FORMED, YIELDS};
 use crate::foresight::Foresight;
+use crate::input_watch;
 use crate::integration::{Test, await_triggered_faults, judge_tests};
 use crate::journal::Journal;
 use crate::judge::{self, Observation, format_time, separate_sessions, unjudged_checks};

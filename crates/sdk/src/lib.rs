@@ -9,15 +9,12 @@
 //! ```
 //!
 //! The package `quorate` is the same library with the built-in protocols, as is this crate with the feature `protocols`.
-//!
-//! The crate `quorate-lab` interprets scenarios and measures runs; nothing here affects results.
 
 // Layer: the terminal
 mod terminal;
 
 // Layer: this build and its machine
 mod built_in;
-mod compat;
 mod files;
 mod resources;
 
@@ -37,24 +34,20 @@ mod commands;
 mod outputs;
 mod testing;
 
-#[doc(hidden)]
-pub use compat::bundle::install_bundle;
-#[doc(hidden)]
-pub use flags::check_command_line;
+// Only the package `quorate` uses these.
+#[doc(inline)]
 pub use quorate_harness::registry::{Footprint, Registry};
-pub use quorate_test::{derived, library, objects, prelude, problems};
-use terminal::CliError;
-pub use testing::{ScenarioRun, ScenarioTest, scenario};
-// The prelude has the types in the signatures of hooks. These crates have the types of their fields.
+#[doc(hidden)]
+pub use quorate_test::derived;
+#[doc(inline)]
+pub use quorate_test::{checkers, engine, harness, library, objects, prelude, problems};
+pub use serde_json;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::ExitCode;
-pub use {quorate_check as checkers, quorate_engine as engine, quorate_harness as harness, serde_json};
-
-/// What quorate's own crates share. It is not offered, and may change in any release.
+use terminal::CliError;
+pub use testing::{ScenarioRun, ScenarioTest, scenario};
 #[doc(hidden)]
-pub mod internal {
-    pub use crate::running::embedded::embed_python;
-}
+pub use {built_in::bundle::install_bundle, flags::check_command_line, running::embedded::embed_python};
 
 /// Returns a registry of the built-in protocols. It is empty without the feature `protocols`.
 pub fn builtin() -> Registry {

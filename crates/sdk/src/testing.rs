@@ -151,7 +151,7 @@ impl ScenarioTest {
             let too_large = || CliError::Input(format!("the seeds after {} exceed the largest possible seed", plan.seed));
             let seed = plan.seed.checked_add(index).ok_or_else(too_large)?;
             let result = run_seed_result(plan, seed).map_err(|failure| scenario.run_error(seed, &failure))?;
-            Ok(quorate_test::internal::run_of(result))
+            Ok(ScenarioRun::from(result))
         };
         expect_success(collect(self.flags.seeds.unwrap_or(plan.ci.seeds).into(), run))
     }

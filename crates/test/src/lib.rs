@@ -9,19 +9,33 @@
 //!
 //! It has no command line, no built-in protocols, no programs and no comparisons, and so builds much sooner than `quorate-sdk`.
 
+// This crate lists the interface for users. `quorate-sdk` and `quorate` inherit it. A name belongs here once the manual shows it.
+pub mod engine;
+pub mod harness;
 mod loading;
 mod scenario_run;
 mod scenario_test;
 
-pub use quorate_harness::{derived, library, objects, prelude, problems};
+// The derives generate code that refers to this module.
+#[doc(hidden)]
+pub use quorate_harness::derived;
+#[doc(inline)]
+pub use quorate_harness::{library, objects, prelude};
 pub use scenario_run::ScenarioRun;
 pub use scenario_test::{ScenarioTest, scenario};
-pub use {quorate_check as checkers, quorate_engine as engine, quorate_harness as harness, serde_json};
+pub use serde_json;
 
-/// What quorate's own crates share. It is not offered, and may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub fn run_of(result: quorate_run::run::SeedResult) -> crate::ScenarioRun {
-        crate::ScenarioRun { result }
+/// The operations of a run's clients, as [`Report::history`](prelude::Report::history) holds them.
+pub mod checkers {
+    /// A history and its operations.
+    pub mod history {
+        #[doc(inline)]
+        pub use quorate_check::history::{History, Operation, Outcome, ScalarRef, TimeUnit};
     }
+}
+
+/// Classic problems, with their clients, checks and metrics.
+pub mod problems {
+    #[doc(inline)]
+    pub use quorate_harness::problems::{AsStep, AtomicCommit, Consensus, Judge, Problem, Request, Response, Step, TotalOrder};
 }

@@ -10,6 +10,13 @@ pub struct ScenarioRun {
     pub(crate) result: SeedResult,
 }
 
+#[doc(hidden)]
+impl From<SeedResult> for ScenarioRun {
+    fn from(result: SeedResult) -> ScenarioRun {
+        ScenarioRun { result }
+    }
+}
+
 impl ScenarioRun {
     pub fn seed(&self) -> u64 {
         self.result.seed

@@ -15,7 +15,7 @@ macro_rules! viewer_files {
 }
 
 /// The name and the text of each file of the viewer. A module follows those that it imports.
-pub(crate) const VIEWER_FILES: [(&str, &str); 17] = viewer_files!(
+pub const VIEWER_FILES: [(&str, &str); 17] = viewer_files!(
     "viewer.css",
     "elements.js",
     "time.js",
@@ -63,7 +63,7 @@ pub fn report(report: &Report, run: Option<(&Trace, &RunInfo)>) -> String {
 }
 
 /// The last part of `run` is its [`viewer_data`].
-pub(crate) fn render_page(report: Option<&Report>, run: Option<(&Trace, &RunInfo, &Value)>) -> String {
+pub fn render_page(report: Option<&Report>, run: Option<(&Trace, &RunInfo, &Value)>) -> String {
     let caption = |key: &str| escape(run.and_then(|(.., data)| data[key].as_str()).unwrap_or_default());
     let mut viewer = String::new();
     if let Some((trace, run_info, data)) = run {

@@ -7,7 +7,6 @@ mod axis;
 pub mod blocks;
 pub mod chrome;
 mod colours;
-mod compat;
 pub mod describe;
 pub mod diagram;
 pub mod divergence;
@@ -15,13 +14,10 @@ mod evidence;
 pub mod excerpt;
 mod facts;
 pub mod html;
-#[doc(hidden)]
-pub mod internal;
 pub mod jsonl;
 mod lanes;
 mod node_states;
 pub mod otlp;
-#[doc(hidden)]
 pub mod overview;
 mod program;
 pub mod shiviz;

@@ -139,7 +139,7 @@ pub(crate) fn without_debug_text(sentence: &str) -> String {
 
 /// Joins the lines of evidence. If the further lines list and draw operations, the first says enough.
 fn joined_lines(evidence: &str) -> String {
-    let has_drawing = evidence.lines().skip(1).any(crate::compat::is_drawing);
+    let has_drawing = evidence.lines().skip(1).any(is_drawing);
     let lines = evidence.lines().map(str::trim).filter(|line| !line.is_empty()).take(if has_drawing { 1 } else { usize::MAX });
     lines.collect::<Vec<_>>().join("\n").replace(":\n", ": ").replace(".\n", ". ").replace('\n', "; ")
 }
@@ -342,6 +342,11 @@ fn lower_case_words(name: &str) -> String {
         words.extend(letter.to_lowercase());
     }
     words
+}
+
+/// Whether a line of evidence is a row in a drawing of operations.
+fn is_drawing(line: &str) -> bool {
+    line.contains("|-")
 }
 
 #[cfg(test)]

@@ -5,8 +5,7 @@ use super::{REPEATS, median, timed};
 use quorate_check::budget::Budget;
 use quorate_check::checks;
 use quorate_check::history::{History, Model};
-use quorate_check::internal::serial_transactions;
-use quorate_check::loads::{cas_register, hard_and_wrong, list_append};
+use quorate_check::loads::{cas_register, hard_and_wrong, list_append, serial_transactions};
 use serde_json::{Value, json};
 
 /// (name, number of operations, history generator, checks to run).

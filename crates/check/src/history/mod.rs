@@ -233,7 +233,8 @@ pub(crate) fn process_name(process: impl std::fmt::Display) -> String {
 }
 
 impl Operation {
-    pub(crate) fn process_name(&self) -> String {
+    /// The name of the operation's process in evidence.
+    pub fn process_name(&self) -> String {
         process_name(self.process)
     }
 

@@ -93,7 +93,8 @@ pub fn judge(run: &Run<'_>, properties: &[Property]) -> Verdict {
     judge_with_names(run, properties, |message| message.to_string())
 }
 
-pub(crate) fn judge_with_names(run: &Run<'_>, properties: &[Property], name: fn(u64) -> String) -> Verdict {
+/// Like [`judge`]. `name` says how to call a message.
+pub fn judge_with_names(run: &Run<'_>, properties: &[Property], name: fn(u64) -> String) -> Verdict {
     let deliveries = DeliveryIndex::new(run, name);
     if let Some(evidence) = properties.iter().find_map(|property| deliveries.find_violation(*property)) {
         return Verdict::Violation(evidence);
@@ -105,7 +106,8 @@ pub(crate) fn judge_with_names(run: &Run<'_>, properties: &[Property], name: fn(
     Verdict::Ok
 }
 
-pub(crate) fn find_disorder(run: &Run<'_>, order: Property, name: fn(u64) -> String) -> Option<String> {
+/// Describes the first violation of a FIFO, causal or total order. `name` says how to call a message.
+pub fn find_disorder(run: &Run<'_>, order: Property, name: fn(u64) -> String) -> Option<String> {
     let deliveries = DeliveryIndex::new(run, name);
     match order {
         // This takes linear time, and usually saves the comparison of all pairs of processes.

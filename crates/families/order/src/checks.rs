@@ -293,9 +293,8 @@ pub(crate) fn check_history<A: BroadcastActor>(
         let processes: Vec<Process> =
             (0..node_count).map(|process| Process { process, correct: must_deliver(process) }).collect();
         let name = |message| format!("n{}#{}", message / NUMBERS_PER_ORIGIN, message % NUMBERS_PER_ORIGIN);
-        let judge = |settled| {
-            quorate_check::internal::judge_deliveries(&Run { processes: &processes, events, settled }, properties, name)
-        };
+        let judge =
+            |settled| quorate_check::order::judge_with_names(&Run { processes: &processes, events, settled }, properties, name);
         let mut finding = judge(true).into_finding();
         if finding.status != quorate::judge::Status::Held {
             // A run that has not settled lacks only the deliveries that may still come.

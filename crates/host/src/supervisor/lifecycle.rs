@@ -14,7 +14,7 @@ use super::exec::Starter;
 use super::node::Node;
 use super::task::{Id, State, Task, Thread, Wait};
 use super::tracee::{self, Stop, Tracee};
-use crate::{Next, ending};
+use crate::Next;
 
 impl Node {
     /// Gives a new thread or process its virtual id, in every place where the kernel has put the real one. See clone(2).
@@ -124,8 +124,7 @@ impl Node {
             }
         }
         if process == self.first_id {
-            self.has_succeeded = ExitStatus::from_raw(status).success();
-            self.end.get_or_insert(Next::Ended(ending::describe(ExitStatus::from_raw(status))));
+            self.end.get_or_insert(Next::Ended(ExitStatus::from_raw(status).into()));
             return Ok(());
         }
         self.tasks.retain(|_, task| task.parent != process || !task.zombie);

@@ -59,10 +59,9 @@ pub(crate) fn start(launch: &Launch, hosting: &Hosting) -> io::Result<Box<dyn Pr
 
 pub(crate) fn start_machine<'l>(
     launch: &'l MachineLaunch,
-    tests: &'l [crate::TestLaunch],
     hosting: &Hosting,
 ) -> Result<Box<dyn Process>, (Option<&'l Launch>, io::Error)> {
-    Ok(Box::new(machine::Machine::start(launch, tests, hosting)?))
+    Ok(Box::new(machine::Machine::start(launch, hosting)?))
 }
 
 /// The error number of a system call.

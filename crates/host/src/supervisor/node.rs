@@ -86,8 +86,6 @@ pub(super) struct Node {
     /// Processes that have been sent SIGKILL in this step.
     pub(super) killed: Vec<Id>,
     pub(super) end: Option<Next>,
-    /// Whether the first process has exited with status 0.
-    pub(super) has_succeeded: bool,
     /// Whether the real processes are gone, after which `group` may name something else.
     reaped: bool,
     /// Whether to mix a line for each system call into standard error.
@@ -156,7 +154,6 @@ impl Node {
             newborn: None,
             killed: Vec::new(),
             end: None,
-            has_succeeded: false,
             reaped: false,
             logs_calls: std::env::var_os("QUORATE_LOG_CALLS").is_some(),
             can_trap_counter: Trap::is_safe(),

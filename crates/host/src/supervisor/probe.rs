@@ -29,7 +29,8 @@ pub(crate) fn check() -> Result<(), String> {
             Next::Busy => slice.until,
             Next::Sleeps(until) => until,
             Next::Ended(_) if output == b"hello\n" => return Ok(()),
-            Next::Ended(words) | Next::ServerEnded(words) | Next::Unsupported(words) => {
+            Next::Ended(how) | Next::ServerEnded(how) => return Err(format!("in a trial of tracing, /bin/sh {how}")),
+            Next::Unsupported(words) => {
                 return Err(format!("in a trial of tracing, /bin/sh {words}"));
             }
             Next::Waits | Next::Stuck => return Err("in a trial of tracing, /bin/sh did not answer".to_string()),

@@ -239,7 +239,7 @@ impl Node {
                 }
                 Ok(Stop::Signal(_)) => break -i64::from(self.unsupported("has unmapped the vDSO").0),
                 _ => {
-                    self.end = Some(Next::Ended("was killed by SIGKILL".to_string()));
+                    self.end = Some(Next::Ended(crate::Ending::Killed(SIGKILL)));
                     break -i64::from(ESRCH);
                 }
             }

@@ -67,7 +67,7 @@ impl Driver {
             self.output.extend(slice.output);
             self.errors.extend(slice.errors);
             self.backlog = slice.backlog;
-            self.lacking.extend(slice.lacking.iter().map(|lacking| format!("{}: {}", lacking.call, lacking.error())));
+            self.lacking.extend(slice.lacking.iter().map(|lacking| format!("{}: {}", lacking.call, lacking.error)));
             self.slices.push(slice.until);
             let due = match slice.next {
                 Next::Busy => slice.until,
@@ -97,7 +97,7 @@ impl Driver {
 }
 
 pub(crate) fn exited(status: i32) -> Next {
-    Next::Ended(format!("exited with status {status}"))
+    Next::Ended(quorate_host::Ending::Exited(status))
 }
 
 /// Waits until all processes that have locked a file are gone.

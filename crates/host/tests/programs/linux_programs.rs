@@ -528,7 +528,7 @@ fn orphaned_threads() {
 }
 
 fn host_daemon() {
-    host("daemon", quorate_host::start_supervised);
+    host("daemon", |launch| quorate_host::start_supervised(launch, &Default::default()));
 }
 
 /// Starts and drops many families at different points, and then has no child and no more descriptors than before.
@@ -537,7 +537,7 @@ fn host_many() {
     let before = descriptors();
     for seed in 0..40 {
         let (launch, folder) = launch("pipes", seed);
-        Driver::new(quorate_host::start_supervised(&launch).unwrap(), folder).run_for(seed * 20_000);
+        Driver::new(quorate_host::start_supervised(&launch, &Default::default()).unwrap(), folder).run_for(seed * 20_000);
     }
     assert_eq!(descriptors(), before);
     assert_eq!(unsafe { waitpid(-1, null_mut(), WNOHANG | __WALL) }, -1);

@@ -28,7 +28,7 @@ fn start(client: &str, server: Option<&str>, outside: &Path) -> Driver {
     let server = server.map(|name| Launch { environment: vec![("TEST_PROGRAM".into(), name.into())], seed: 2, ..client.clone() });
     let (hosts, path) = (vec![("n0".to_string(), Ipv4Addr::new(10, 0, 0, 1))], folder.path().to_path_buf());
     let machine = MachineLaunch { hosts, index: 0, folder: path, seed: 3, client: Some(client), server, restart_after: None };
-    let mut driver = Driver::new(quorate_host::start_machine(&machine).unwrap(), folder);
+    let mut driver = Driver::new(quorate_host::start_machine(&machine, &Default::default()).unwrap(), folder);
     driver.is_machine = true;
     driver
 }

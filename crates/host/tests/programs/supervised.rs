@@ -7,7 +7,7 @@ use std::os::unix::net::UnixListener;
 use std::time::Duration;
 
 use quorate_effort::{effort, sample};
-use quorate_host::{Clocks, CountingLoops, Launch, Next};
+use quorate_host::{Clocks, CountingLoops, Ending, Launch, Next};
 
 use crate::driver::{Driver, MS, SECOND, check_kill_of, exited, launch};
 use crate::programs::myself;
@@ -53,7 +53,7 @@ impl Driver {
 fn start_with(program: &str, seed: u64, change: impl FnOnce(&mut Launch)) -> Driver {
     let (mut launch, folder) = launch(program, seed);
     change(&mut launch);
-    Driver::new(quorate_host::start_supervised(&launch).unwrap(), folder)
+    Driver::new(quorate_host::start_supervised(&launch, &Default::default()).unwrap(), folder)
 }
 
 fn start(program: &str, seed: u64) -> Driver {
@@ -123,7 +123,7 @@ fn shortcuts_give_the_answers_of_linux() {
 
 fn a_main_thread_can_end_without_a_stop() {
     // A kernel without 32-bit calls sends SIGSEGV.
-    let endings = ["SIGSYS", "SIGSEGV"].map(|signal| Next::Ended(format!("was killed by {signal}")));
+    let endings = [libc::SIGSYS, libc::SIGSEGV].map(|signal| Next::Ended(Ending::Killed(signal)));
     let end = start("sudden_end", 1).run_for(SECOND);
     assert!(endings.contains(&end), "{end:?}");
 }
@@ -192,7 +192,7 @@ fn a_loop_lets_others_end_it() {
 
 fn endings_are_described() {
     assert_eq!(start("fail", 0).run_for(SECOND), exited(3));
-    assert_eq!(start("crash", 0).run_for(SECOND), Next::Ended("was killed by SIGABRT".to_string()));
+    assert_eq!(start("crash", 0).run_for(SECOND), Next::Ended(Ending::Killed(libc::SIGABRT)));
     assert_eq!(start("orphaned_threads", 0).finish(), "alone\n");
 }
 
@@ -278,7 +278,7 @@ fn nothing_survives() {
 fn a_failed_start_has_the_error_of_execve() {
     let (mut launch, folder) = launch("", 0);
     launch.program = folder.path().join("program");
-    let kind = || quorate_host::start_supervised(&launch).err().unwrap().kind();
+    let kind = || quorate_host::start_supervised(&launch, &Default::default()).err().unwrap().kind();
     assert_eq!(kind(), ErrorKind::NotFound);
     std::fs::write(&launch.program, "").unwrap();
     assert_eq!(kind(), ErrorKind::PermissionDenied);

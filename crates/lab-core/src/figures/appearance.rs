@@ -1,7 +1,7 @@
 //! Applies the user's own texts, scales, ranges and bounds to a figure of any kind.
 
 use super::sweep::keys::Amount;
-use quorate_figure::{Bound, Chart, Plot, PlotAxis, Scale, Unit};
+use quorate_figure::{Axis, Bound, Chart, Plot, Scale, Unit};
 
 /// Entries of a legend that depend on the results. Renaming one that is absent is no mistake.
 const OPTIONAL_ENTRIES: [&str; 6] = [Chart::OVERLOADED, "failed", "undecided", "bound", "measured", "fitted law"];
@@ -124,7 +124,7 @@ impl Appearance {
         self.x.apply("--x", &mut x_axes)?;
         self.y.apply("--y", &mut y_axes)?;
         let x_labels = x_axes.into_iter().zip(self.x.labels.iter().cycle());
-        x_labels.chain(y_axes.into_iter().zip(&self.y.labels)).for_each(|(axis, label)| axis.axis.label.clone_from(label));
+        x_labels.chain(y_axes.into_iter().zip(&self.y.labels)).for_each(|(axis, label)| axis.label.clone_from(label));
         let entries = chart.legend();
         for text in &self.legend {
             chart.renamed.extend(renamings(text, &entries)?);
@@ -135,31 +135,31 @@ impl Appearance {
 
 impl AxisAppearance {
     /// Sets the scale and the ranges. `flag` is `--x` or `--y`.
-    fn apply(&self, flag: &str, axes: &mut [&mut PlotAxis]) -> Result<(), String> {
+    fn apply(&self, flag: &str, axes: &mut [&mut Axis]) -> Result<(), String> {
         if self.is_logarithmic.is_none() && self.ranges.is_empty() {
             return Ok(());
         }
         for axis in axes.iter_mut() {
-            if matches!(axis.axis.scale, Scale::Names(_) | Scale::Nines) {
+            if matches!(axis.scale, Scale::Names(_) | Scale::Nines) {
                 return Err(format!(
                     "{flag}-scale and {flag}-range need an axis of numbers, but this one has names or percentiles"
                 ));
             }
-            axis.axis.ticks.clear();
-            self.is_logarithmic.into_iter().for_each(|is_log| axis.axis.scale = if is_log { Scale::Log } else { Scale::Linear });
+            axis.ticks.clear();
+            self.is_logarithmic.into_iter().for_each(|is_log| axis.scale = if is_log { Scale::Log } else { Scale::Linear });
         }
         for AxisRange { text, ends } in &self.ranges {
             let is_zero = |end: &Amount| end.value == 0.0 && is_plain(*end);
-            let takes_range = |axis: &PlotAxis| ends.iter().flatten().all(|end| is_zero(end) || fits(*end, axis));
+            let takes_range = |axis: &Axis| ends.iter().flatten().all(|end| is_zero(end) || fits(*end, axis));
             if !axes.iter().any(|axis| takes_range(axis)) {
                 return Err(format!("{flag}-range {text}: {}", describe_units(axes.iter().map(|axis| &**axis))));
             }
             for axis in axes.iter_mut().filter(|axis| takes_range(axis)) {
-                if axis.axis.scale == Scale::Log && ends.iter().flatten().any(|end| end.value <= 0.0) {
+                if axis.scale == Scale::Log && ends.iter().flatten().any(|end| end.value <= 0.0) {
                     if self.is_logarithmic.is_some() {
                         return Err(format!("{flag}-range {text}: the ends of a logarithmic axis must be above 0"));
                     }
-                    axis.axis.scale = Scale::Linear;
+                    axis.scale = Scale::Linear;
                 }
                 axis.limits = ends.map(|end| end.map(|end| end.value));
             }
@@ -173,8 +173,8 @@ fn is_plain(amount: Amount) -> bool {
 }
 
 /// Whether an amount is in the unit of an axis. A plain number may also be a rate, or a share up to 1.
-fn fits(amount: Amount, axis: &PlotAxis) -> bool {
-    match axis.axis.unit {
+fn fits(amount: Amount, axis: &Axis) -> bool {
+    match axis.unit {
         _ if axis.has_names() => false,
         Unit::Count if is_plain(amount) => true,
         Unit::Share if is_plain(amount) => (0.0..=1.0).contains(&amount.value),
@@ -183,8 +183,8 @@ fn fits(amount: Amount, axis: &PlotAxis) -> bool {
 }
 
 /// Says which values the axes take.
-fn describe_units<'a>(axes: impl Iterator<Item = &'a PlotAxis>) -> String {
-    let example = |axis: &PlotAxis| match (axis.axis.unit, axis.per_second) {
+fn describe_units<'a>(axes: impl Iterator<Item = &'a Axis>) -> String {
+    let example = |axis: &Axis| match (axis.unit, axis.per_second) {
         (Unit::Seconds, _) => "a duration such as 200ms",
         (Unit::Bytes, None) => "a size such as 10KB",
         (Unit::Bytes, Some(_)) => "a bandwidth such as 10MB/s",
@@ -192,7 +192,7 @@ fn describe_units<'a>(axes: impl Iterator<Item = &'a PlotAxis>) -> String {
         (Unit::Count, None) => "a plain number",
         (Unit::Count, Some(_)) => "a rate such as 500/s",
     };
-    let axes: Vec<String> = axes.map(|axis| format!("\"{}\" takes {}", axis.axis.label, example(axis))).collect();
+    let axes: Vec<String> = axes.map(|axis| format!("\"{}\" takes {}", axis.label, example(axis))).collect();
     format!("the unit does not fit; the axis {}", axes.join(", and "))
 }
 

@@ -3,23 +3,23 @@
 //! eventually succeeds.
 
 use super::run_data::{RunData, RunGroup};
-use super::{Figure, band_of_runs, fault_lane, figure, format_seed_count, line_name};
+use super::{Chart, band_of_runs, fault_lane, format_seed_count, line_name};
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::{Nanos, Time, seconds};
-use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
+use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale, Unit};
 use quorate_scenario::numbers::format_nanos;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::sorted;
 
 /// Draws a line for each group of runs, with the fault periods below if they are the same in all runs.
-pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
+pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
     let Some(slice_length) = all_runs().map(|run| run.availability.slice_length).filter(|length| *length > 0).max() else {
         return Err("clients sent no operations, so availability is undefined; try --kind convergence".to_string());
     };
     let series_for_group = |((name, runs), style): (&RunGroup, usize)| {
         let points = availability_points(runs, slice_length);
-        Series { name: line_name(name), in_legend: true, style, mark: Mark::Steps, points }
+        Curve::new(line_name(name), style, Mark::Steps, points)
     };
     let series = groups.iter().zip(0..).map(series_for_group).collect();
     let faults = &all_runs().next().expect("a run with operations").faults;
@@ -43,7 +43,7 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
         note += " Band: 90 % of the runs.";
     }
     let title = if lanes.is_empty() { "Availability over time" } else { "Availability during faults" };
-    Ok(figure(title, note, vec![Panel { x, y, series, lanes }]))
+    Ok(Chart::new(title, note, vec![Plot { lanes, ..Plot::new(x, y, series) }]))
 }
 
 /// The minimum average number of operations per slice. With fewer, the fraction would be mostly noise.
@@ -133,7 +133,9 @@ fn availability_points(runs: &[RunData], slice_length: Nanos) -> Vec<Point> {
         }
         let shares = sorted(&counts.iter().map(SliceCounts::success_share).collect::<Vec<_>>());
         let interval = (runs.len() > 1).then(|| band_of_runs(&shares));
-        points.push(Point { x: seconds(slice_length * index as u64), y: SliceCounts::sum(&counts).success_share(), interval });
+        points.push(
+            Point::new(seconds(slice_length * index as u64), SliceCounts::sum(&counts).success_share()).with_interval(interval),
+        );
     }
     // A step curve needs one more point to close the last slice.
     points.extend(points.last().map(|last| Point { x: last.x + seconds(slice_length), ..*last }));

@@ -1,8 +1,8 @@
 //! Plots a table's claimed values next to the measured ones, with one panel per unit.
 
-use super::{Figure, figure, labels, latency, legend_entry, scale_for};
+use super::{Chart, labels, latency, legend_entry, scale_for};
 use crate::table::{Basis, Cell, CellVerdict, LabelledReport, RowReport};
-use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
+use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale};
 use quorate_scenario::metrics::Unit;
 use quorate_scenario::numbers::format_count;
 
@@ -16,7 +16,7 @@ type CellValue = fn(&RowReport, &Cell) -> Option<(f64, Option<(f64, f64)>)>;
 /// # Errors
 /// Fails if no row matches, or if more rows match than fit in one figure.
 #[doc(hidden)]
-pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> Result<Figure, String> {
+pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> Result<Chart, String> {
     let unit_of = |cells: &[Cell]| cells.iter().find(|cell| cell.measured.is_some()).and_then(|cell| cell.unit);
     let rows: Vec<_> = report.rows.iter().filter(|row| row.name.contains(name_filter) && unit_of(&row.cells).is_some()).collect();
     if rows.is_empty() {
@@ -55,7 +55,7 @@ pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> 
                 let points = column_points(&rows, column_index, report.columns.len(), value);
                 if !points.is_empty() {
                     let in_legend = !has_several_columns || mark == Mark::Dots;
-                    series.push(Series { name, in_legend, style: column_index, mark, points });
+                    series.push(Curve::new(name, column_index, mark, points).listed_if(in_legend));
                 }
             }
         }
@@ -73,7 +73,7 @@ pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> 
         // The legend can name only a basis that all rows share.
         let names =
             rows.iter().map(|row| if shared_basis.is_some() { row.name.clone() } else { report.row_title(row) }).collect();
-        panels.push(Panel { x, y: Axis::new("", Unit::Count.into(), Scale::Names(names)), series, lanes: Vec::new() });
+        panels.push(Plot::new(x, Axis::new("", Unit::Count.into(), Scale::Names(names)), series));
     }
     let [agree, differ, undecided] =
         [CellVerdict::Agrees, CellVerdict::Differs, CellVerdict::Undecided].map(|verdict| report.count(verdict) as u64);
@@ -84,7 +84,7 @@ pub fn labelled_claims_figure(report: LabelledReport<'_>, name_filter: &str) -> 
         "Table {}: {agreed} of {compared} cells agree{undecided_text}. Bars: 95 % intervals. Source: {source}.",
         report.name
     );
-    let mut figure = figure(labels::capitalise(report.summary.trim_end_matches('.')), note, panels);
+    let mut figure = Chart::new(labels::capitalise(report.summary.trim_end_matches('.')), note, panels);
     let omissions = rows.iter().flat_map(|row| {
         row.cells.iter().zip(&report.columns).filter_map(|(cell, column)| {
             let percentage = cell.unanswered_percentage()?;
@@ -101,7 +101,7 @@ fn column_points(rows: &[&RowReport], column: usize, column_count: usize, value:
     let offset = (column as f64 + 0.5) / column_count as f64 * 0.7 - 0.35;
     let point = |(row, index): (&&RowReport, u32)| {
         let (x, interval) = value(row, row.cells.get(column).filter(|cell| cell.measured.is_some())?)?;
-        x.is_finite().then(|| Point { x, y: f64::from(index) + offset, interval })
+        x.is_finite().then(|| Point::new(x, f64::from(index) + offset).with_interval(interval))
     };
     rows.iter().zip(0..).filter_map(point).collect()
 }

@@ -1,9 +1,9 @@
 //! Plots over time how many replicas hold the last update, and how many runs have converged.
 
 use super::run_data::{RunData, RunGroup};
-use super::{Figure, band_of_runs, figure, format_seed_count};
+use super::{Chart, band_of_runs, format_seed_count};
 use quorate_engine::time::{Nanos, Time, seconds};
-use quorate_figure::{Axis, Lane, Mark, Panel, Point, Scale, Series, Unit};
+use quorate_figure::{Axis, Curve, Lane, Mark, Plot, Point, Scale, Unit};
 use quorate_scenario::numbers::format_count;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::statistics::{Quantile, sorted};
@@ -12,7 +12,7 @@ const POINTS_MAX: u64 = 200;
 
 /// Draws the fraction of runs that have converged and, if the update took several rounds to spread, the fraction of replicas that
 /// hold it.
-pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
+pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     let all_runs = || groups.iter().flat_map(|(_, runs)| runs);
     if !all_runs().any(|run| run.has_replicated_state && (run.spread.is_some() || run.convergence_time.is_some())) {
         return Err(
@@ -31,7 +31,7 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
         // With several groups, there is one line for each, named after the group.
         let mut add_line = |name: &str, style: usize, mark: Mark, points: Vec<Point>| {
             let name = if group_name.is_empty() { name } else { group_name }.to_string();
-            series.push(Series { name, in_legend: true, style, mark, points });
+            series.push(Curve::new(name, style, mark, points));
         };
         if has_spread_curve {
             let band = if has_several_runs { " (median run; band: 90 % of runs)" } else { "" };
@@ -61,7 +61,7 @@ pub(super) fn draw(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
     if has_spread_curve {
         note += " Replicas are counted once a round, and straight lines join the counts.";
     }
-    Ok(figure(title, note, vec![Panel { x, y, series, lanes: fault_lanes(groups, end) }]))
+    Ok(Chart::new(title, note, vec![Plot { lanes: fault_lanes(groups, end), ..Plot::new(x, y, series) }]))
 }
 
 /// Returns the fraction of replicas that hold the update at the ends of rounds. For several runs, returns the median with a band from the 5th
@@ -74,7 +74,7 @@ fn spread_points(runs: &[RunData], nodes: u32, end: Nanos) -> Vec<Point> {
     let point = |at: Nanos| {
         let shares = sorted(&runs.iter().map(|run| holder_share(run, at)).collect::<Vec<_>>());
         let interval = (runs.len() > 1).then(|| band_of_runs(&shares));
-        Point { x: seconds(at), y: Quantile::P50.of(&shares), interval }
+        Point::new(seconds(at), Quantile::P50.of(&shares)).with_interval(interval)
     };
     (0..=end / step).map(|index| point(index * step)).collect()
 }
@@ -83,7 +83,7 @@ fn spread_points(runs: &[RunData], nodes: u32, end: Nanos) -> Vec<Point> {
 fn converged_points(runs: &[RunData], end: Nanos) -> Vec<Point> {
     let mut times: Vec<Nanos> = runs.iter().filter_map(|run| run.convergence_time).collect();
     times.sort_unstable();
-    let point = |at: Nanos, converged: usize| Point { x: seconds(at), y: converged as f64 / runs.len() as f64, interval: None };
+    let point = |at: Nanos, converged: usize| Point::new(seconds(at), converged as f64 / runs.len() as f64);
     let mut points = vec![point(0, 0)];
     // Downsample if there are many runs.
     let runs_per_point = (times.len() / POINTS_MAX as usize).max(1);

@@ -1,9 +1,9 @@
 //! Plots a table's costs against the number of nodes, with a fitted scaling law and the closed form (the predicted cost).
 
 use super::scaling_law::ScalingLaw;
-use super::{Figure, figure, labels, legend_entry};
+use super::{Chart, labels, legend_entry};
 use crate::table::{GrowthFit, RowReport, TablePlan, TableReport};
-use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, format_value};
+use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale, format_value};
 use quorate_scenario::metrics::Unit;
 
 const ROWS_MAX: usize = 8;
@@ -24,7 +24,7 @@ impl CostRow<'_> {
             let (Some(nodes), Some(value)) = (plan.nodes(row_index, column), cell.measured) else { continue };
             // Omit unbounded intervals, which occur with few seeds: their error bars would cover the other marks.
             let interval = row.error_bar(cell).filter(|(low, high)| low.is_finite() && high.is_finite());
-            let point = Point { x: f64::from(nodes), y: value, interval };
+            let point = Point::new(f64::from(nodes), value).with_interval(interval);
             measured.push(point);
             let formula = cell.closed_form.or(cell.claimed.as_ref().map(|(value, _)| *value));
             closed_form.extend(formula.map(|y| Point { y, interval: None, ..point }));
@@ -42,7 +42,7 @@ impl CostRow<'_> {
 ///
 /// # Errors
 /// Fails if no row matches, or if more rows match than fit in one figure.
-pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -> Result<Figure, String> {
+pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -> Result<Chart, String> {
     let matching = report.rows.iter().enumerate().filter(|(_, row)| row.name.contains(name_filter));
     let mut rows: Vec<CostRow<'_>> = matching.filter_map(|(index, row)| CostRow::new(plan, index, row)).collect();
     // All rows share one axis, so they must have the unit of the first one.
@@ -76,14 +76,14 @@ pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -
     // Draw the rings first, so that the dots appear on top of them.
     for (cost, style) in rows.iter().zip(0..) {
         let name = format!("{}, closed form", short_name(cost));
-        series.push(Series { name, in_legend: false, style, mark: Mark::Rings, points: cost.closed_form.clone() });
+        series.push(Curve::new(name, style, Mark::Rings, cost.closed_form.clone()).with_legend(None));
     }
     for (cost, style) in rows.iter().zip(0..) {
         let name = format!("{}, fitted law", short_name(cost));
-        series.push(Series { name, in_legend: false, style, mark: Mark::Formula, points: cost.law.curve(&cost.measured) });
+        series.push(Curve::new(name, style, Mark::Formula, cost.law.curve(&cost.measured)).with_legend(None));
         let claim = cost.row.growth.as_ref().map(|fit| format!(", claimed O({})", fit.claimed.text())).unwrap_or_default();
         let name = format!("{}: {}{claim}", short_name(cost), cost.law.text());
-        series.push(Series { name, in_legend: true, style, mark: Mark::Dots, points: cost.measured.clone() });
+        series.push(Curve::new(name, style, Mark::Dots, cost.measured.clone()));
     }
     let mut ticks: Vec<f64> = rows.iter().flat_map(|cost| &cost.measured).map(|point| point.x).collect();
     ticks.sort_unstable_by(f64::total_cmp);
@@ -101,5 +101,5 @@ pub fn costs_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -
         None => labels::capitalise(report.summary.trim_end_matches('.')),
     };
     let note = format!("Table {}; {}.", report.name, report.source.trim_end_matches('.'));
-    Ok(figure(title, note, vec![Panel { x, y, series, lanes: Vec::new() }]))
+    Ok(Chart::new(title, note, vec![Plot::new(x, y, series)]))
 }

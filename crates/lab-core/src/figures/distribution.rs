@@ -1,8 +1,8 @@
 //! Plots the cumulative distribution of a metric over the runs.
 
 use super::labels::{capitalise, expression_label, metric_label};
-use super::{Figure, figure, format_seed_count, scale_for};
-use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series};
+use super::{Chart, format_seed_count, scale_for};
+use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale};
 use quorate_harness::hosted::intern;
 use quorate_scenario::expect::{ClaimBuilder, Place};
 use quorate_scenario::metrics::Unit;
@@ -62,19 +62,16 @@ impl DistributionFigure {
     ///
     /// # Errors
     /// Fails if no run has a value.
-    pub fn draw(&self, plan: &Plan, groups: &[(String, Vec<Option<f64>>)]) -> Result<Figure, String> {
+    pub fn draw(&self, plan: &Plan, groups: &[(String, Vec<Option<f64>>)]) -> Result<Chart, String> {
         self.draw_for(&plan.name, groups)
     }
 
-    pub(super) fn draw_for(&self, scenario: &str, groups: &[(String, Vec<Option<f64>>)]) -> Result<Figure, String> {
-        let line = |((name, values), style): (&(String, Vec<Option<f64>>), usize)| Series {
-            name: if name.is_empty() { "all runs".to_string() } else { name.clone() },
-            in_legend: !name.is_empty(),
-            style,
-            mark: Mark::Steps,
-            points: steps(values),
+    pub(super) fn draw_for(&self, scenario: &str, groups: &[(String, Vec<Option<f64>>)]) -> Result<Chart, String> {
+        let line = |((name, values), style): (&(String, Vec<Option<f64>>), usize)| {
+            let label = if name.is_empty() { "all runs" } else { name };
+            Curve::new(label.to_string(), style, Mark::Steps, steps(values)).listed_if(!name.is_empty())
         };
-        let series: Vec<Series> = groups.iter().zip(0..).map(line).collect();
+        let series: Vec<Curve> = groups.iter().zip(0..).map(line).collect();
         if series.iter().all(|series| series.points.is_empty()) {
             return Err(format!("no run has a value of {}", self.metric));
         }
@@ -87,7 +84,7 @@ impl DistributionFigure {
         if missing > 0 {
             note += &format!(" Curves end below 100 % because of {} without a value.", count_with_noun(missing as u64, "run"));
         }
-        Ok(figure(capitalise(&label), note, vec![Panel { x, y, series, lanes: Vec::new() }]))
+        Ok(Chart::new(capitalise(&label), note, vec![Plot::new(x, y, series)]))
     }
 }
 
@@ -95,7 +92,7 @@ fn steps(values: &[Option<f64>]) -> Vec<Point> {
     let finite = sorted(&values.iter().flatten().copied().filter(|value| value.is_finite()).collect::<Vec<_>>());
     let stride = finite.len().div_ceil(STEPS_MAX);
     let drawn = (1..).zip(&finite).filter(|(count, _)| count % stride == 0 || *count == finite.len());
-    let point = |(count, value): (usize, &f64)| Point { x: *value, y: count as f64 / values.len() as f64, interval: None };
+    let point = |(count, value): (usize, &f64)| Point::new(*value, count as f64 / values.len() as f64);
     finite.first().map(|first| (0, first)).into_iter().chain(drawn).map(point).collect()
 }
 

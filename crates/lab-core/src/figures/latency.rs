@@ -2,8 +2,8 @@
 //! states a large share of unanswered operations.
 
 use super::run_data::{RunData, RunGroup};
-use super::{Figure, figure, format_seed_count, is_overloaded, line_name, scale_for};
-use quorate_figure::{Axis, Mark, Panel, Point, Scale, Series, Unit};
+use super::{Chart, format_seed_count, is_overloaded, line_name, scale_for};
+use quorate_figure::{Axis, Curve, Mark, Plot, Point, Scale, Unit};
 use quorate_run::run::Unanswered;
 use quorate_scenario::numbers::count_with_noun;
 use quorate_scenario::plan::Plan;
@@ -18,7 +18,7 @@ const PERCENTILES: [&str; 16] =
     ["10", "25", "50", "75", "90", "95", "98", "99", "995", "998", "999", "9995", "9999", "99995", "99999", "999999"];
 
 /// Draws the cumulative distribution function of the latencies.
-pub(super) fn draw_distribution(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
+pub(super) fn draw_distribution(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     let series = series_by_group(groups, Mark::Steps, |pooled| {
         let (steps, count) = (pooled.all().cumulative_counts(), pooled.all().count() as f64);
         let steps_per_point = steps.len().div_ceil(POINTS_MAX).max(1);
@@ -26,43 +26,43 @@ pub(super) fn draw_distribution(plan: &Plan, groups: &[RunGroup]) -> Result<Figu
         let first = steps.first().map(|(latency, _)| (*latency, 0));
         let is_drawn = |index: usize| index.is_multiple_of(steps_per_point) || index == last;
         let drawn = steps.into_iter().enumerate().filter(|(index, _)| is_drawn(*index)).map(|(_, step)| step);
-        let point = |(latency, cumulative_count)| Point { x: latency, y: cumulative_count as f64 / count, interval: None };
+        let point = |(latency, cumulative_count)| Point::new(latency, cumulative_count as f64 / count);
         first.into_iter().chain(drawn).map(point).collect()
     });
     let x = Axis::new("latency", Unit::Seconds, scale_for(&series, |point| point.x, 8.0)).with_tight_ends();
     let y = Axis::new("operations answered within this time", Unit::Share, Scale::Linear).including([0.0, 1.0]);
-    latency_figure(plan, groups, Panel { x, y, series, lanes: Vec::new() })
+    latency_figure(plan, groups, Plot::new(x, y, series))
 }
 
 /// Draws the latency of each percentile, on an axis that magnifies the tail.
-pub(super) fn draw_percentiles(plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
+pub(super) fn draw_percentiles(plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     let series = series_by_group(groups, Mark::Band, |pooled| {
         // Skip percentiles with fewer than two operations above them, which would only repeat the maximum.
         let is_meaningful = |quantile: &Quantile| (1.0 - quantile.to_f64()) * pooled.all().count() as f64 >= 2.0;
         let quantiles = PERCENTILES.into_iter().filter_map(Quantile::of_percent_digits).filter(is_meaningful);
         let point = |quantile: Quantile| {
             let interval = error_bar(pooled.interval(quantile, 0.95), Support::NonNegative);
-            Some(Point { x: quantile.to_f64(), y: pooled.all().quantile(quantile)?, interval })
+            Some(Point::new(quantile.to_f64(), pooled.all().quantile(quantile)?).with_interval(interval))
         };
         quantiles.filter_map(point).collect()
     });
     let x = Axis::new("percentile", Unit::Share, Scale::Nines);
     let y = Axis::new("latency", Unit::Seconds, scale_for(&series, |point| point.y, 8.0));
-    let mut figure = latency_figure(plan, groups, Panel { x, y, series, lanes: Vec::new() })?;
+    let mut figure = latency_figure(plan, groups, Plot::new(x, y, series))?;
     if groups.iter().any(|(_, runs)| runs.len() > 1) {
         figure.note += " Bands: 95 % intervals.";
     }
     Ok(figure)
 }
 
-fn series_by_group(groups: &[RunGroup], mark: Mark, points: impl Fn(&PooledLatencies<'_>) -> Vec<Point>) -> Vec<Series> {
+fn series_by_group(groups: &[RunGroup], mark: Mark, points: impl Fn(&PooledLatencies<'_>) -> Vec<Point>) -> Vec<Curve> {
     let line = |((name, runs), style): (&RunGroup, usize)| {
         let pooled = PooledLatencies::of(runs.iter().map(|run| &run.latencies));
         let omitted =
             unanswered(runs.iter()).map_or_else(String::new, |omitted| format!(" ({} unanswered)", omitted.percentage()));
         let overloaded_runs = runs.iter().filter(|run| run.is_overloaded).count();
         let overloaded = if is_overloaded(overloaded_runs as u64, runs.len() as u64) { " (overloaded)" } else { "" };
-        Series { name: line_name(name) + overloaded + &omitted, in_legend: true, style, mark, points: points(&pooled) }
+        Curve::new(line_name(name) + overloaded + &omitted, style, mark, points(&pooled))
     };
     groups.iter().zip(0..).map(line).collect()
 }
@@ -84,7 +84,7 @@ pub(super) fn list_places(places: &[String]) -> String {
 }
 
 /// Wraps the panel in a figure. Fails if no operation was answered.
-fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Panel) -> Result<Figure, String> {
+fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Plot) -> Result<Chart, String> {
     let operations: u64 = groups.iter().flat_map(|(_, runs)| runs).map(|run| run.latencies.count()).sum();
     if operations == 0 {
         return Err("no operation was answered, so there are no latencies; try --kind convergence".to_string());
@@ -99,5 +99,5 @@ fn latency_figure(plan: &Plan, groups: &[RunGroup], panel: Panel) -> Result<Figu
     {
         note += " The system is overloaded: the backlog grows.";
     }
-    Ok(figure("How long clients wait for answers", note, vec![panel]))
+    Ok(Chart::new("How long clients wait for answers", note, vec![panel]))
 }

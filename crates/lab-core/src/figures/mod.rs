@@ -36,13 +36,13 @@ pub use cost::costs_figure;
 #[doc(hidden)]
 pub use distribution::DistributionFigure;
 pub use over_time::{MetricsFigure, MetricsRun};
-pub use quorate_figure::{Chart, Figure, Width, dark_page_css};
+pub use quorate_figure::{Chart, Width, dark_page_css};
 pub use run_data::{FigureKind, RunData, RunGroup, default_kind, draw};
-pub use sweep::{SweepChart, SweepFigure, SweepFigureOptions, SweepMeasure, SweepTable, describe_point, expected_measure};
+pub use sweep::{SweepChart, SweepFigureOptions, SweepMeasure, SweepTable, describe_point, expected_measure};
 
 use quorate_engine::Time;
 use quorate_engine::outcome::Digest;
-use quorate_figure::{Lane, Mark, NEUTRAL, Panel, Point, Scale, Series};
+use quorate_figure::{Curve, Lane, Mark, NEUTRAL, Point, Scale};
 use quorate_run::run::Overloaded;
 use quorate_scenario::numbers::count_with_noun;
 use quorate_scenario::statistics::Quantile;
@@ -50,17 +50,13 @@ use quorate_scenario::statistics::Quantile;
 /// The metric that is 1 in a run whose backlog grows.
 const OVERLOADED_METRIC: &str = Overloaded::METRIC;
 
-fn figure(title: impl Into<String>, note: String, panels: Vec<Panel>) -> Figure {
-    Figure { title: title.into(), note, panels, corner_text: None, width: Width::Single }
-}
-
 /// Creates an empty series whose only purpose is to explain a mark in the legend.
-fn legend_entry(name: &str, mark: Mark) -> Series {
-    Series { name: name.to_string(), in_legend: true, style: NEUTRAL, mark, points: Vec::new() }
+fn legend_entry(name: &str, mark: Mark) -> Curve {
+    Curve::new(name.to_string(), NEUTRAL, mark, Vec::new())
 }
 
 /// Chooses a logarithmic scale if all values are positive and the largest exceeds `log_ratio_min` times the smallest.
-fn scale_for(series: &[Series], value: fn(&Point) -> f64, log_ratio_min: f64) -> Scale {
+fn scale_for(series: &[Curve], value: fn(&Point) -> f64, log_ratio_min: f64) -> Scale {
     let values = || series.iter().flat_map(|series| &series.points).map(value);
     let (smallest, largest) = (values().fold(f64::INFINITY, f64::min), values().fold(0.0, f64::max));
     if smallest > 0.0 && largest > log_ratio_min * smallest { Scale::Log } else { Scale::Linear }

@@ -5,7 +5,7 @@ use super::fault_lane;
 use super::run_data::RunData;
 use quorate_engine::outcome::{OperationStatus, Outcome};
 use quorate_engine::time::seconds;
-use quorate_figure::{Axis, Chart, Curve, Mark, NEUTRAL, Plot, Point, Sample, Scale, Unit};
+use quorate_figure::{Axis, Chart, Curve, Mark, NEUTRAL, Plot, Point, Scale, Unit};
 use quorate_scenario::plan::Plan;
 
 /// With this many operations, each time slice of the figure of availability has enough.
@@ -61,10 +61,6 @@ pub(super) fn draw(plan: &Plan, run: &RunData, names: &dyn Fn(u64) -> Vec<String
     chart
 }
 
-fn sample(x: f64, y: f64) -> Sample {
-    Sample::from(Point { x, y, interval: None })
-}
-
 /// An operation without an answer is a dotted line to the end of the run.
 fn timeline(run: &RunData, mut names: Vec<String>) -> Plot {
     let row = |(row, operation): (usize, &Operation)| {
@@ -72,7 +68,7 @@ fn timeline(run: &RunData, mut names: Vec<String>) -> Plot {
             Some(latency) => (operation.sent_s + latency, Mark::Line),
             None => (run.ended.seconds(), Mark::Formula),
         };
-        let (outcome, ends) = (operation.outcome(), [operation.sent_s, end].map(|at| sample(at, row as f64)));
+        let (outcome, ends) = (operation.outcome(), [operation.sent_s, end].map(|at| Point::new(at, row as f64)));
         Curve::new(OUTCOMES[outcome].to_string(), STYLES[outcome], mark, ends.to_vec()).with_dashes(Some(0))
     };
     if names.len() != run.operations.len() {
@@ -80,13 +76,13 @@ fn timeline(run: &RunData, mut names: Vec<String>) -> Plot {
     }
     let x = Axis::new("time since the start", Unit::Seconds, Scale::Linear).including([0.0]);
     let y = Axis::new("", Unit::Count, Scale::Names(names));
-    Plot::new(x.into(), y.into(), run.operations.iter().enumerate().map(row).collect())
+    Plot::new(x, y, run.operations.iter().enumerate().map(row).collect())
 }
 
 fn latencies(operations: &[Operation]) -> Plot {
     let curve = |(outcome, name): (usize, &str)| {
         let chosen = || operations.iter().filter(|operation| operation.outcome() == outcome);
-        let samples: Vec<Sample> = chosen().filter_map(|one| Some(sample(one.sent_s, one.latency_s?))).collect();
+        let samples: Vec<Point> = chosen().filter_map(|one| Some(Point::new(one.sent_s, one.latency_s?))).collect();
         let legend = (!samples.is_empty()).then(|| name.to_string());
         let mut curve = Curve::new(name.to_string(), STYLES[outcome], Mark::Dots, samples).with_legend(legend);
         curve.missing = chosen().filter(|one| one.latency_s.is_none()).map(|one| one.sent_s).collect();
@@ -96,5 +92,5 @@ fn latencies(operations: &[Operation]) -> Plot {
     // An axis of latencies that are all 0 would count nanoseconds.
     let is_instant = operations.iter().all(|operation| operation.latency_s.is_none_or(|latency| latency == 0.0));
     let y = Axis::new("latency", Unit::Seconds, Scale::Linear).including([0.0, if is_instant { 0.005 } else { 0.0 }]);
-    Plot::new(x.into(), y.into(), OUTCOMES.into_iter().enumerate().map(curve).collect())
+    Plot::new(x, y, OUTCOMES.into_iter().enumerate().map(curve).collect())
 }

@@ -5,7 +5,7 @@ use super::{band_of_runs, fault_lane, format_seed_count};
 use quorate_engine::collections::{ChunkMap, ChunkSet};
 use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time, format_duration};
-use quorate_figure::{Axis, Bound, Chart, Curve, Lane, Mark, Plot, PlotAxis, Point, Scale, Unit};
+use quorate_figure::{Axis, Bound, Chart, Curve, Lane, Mark, Plot, Point, Scale, Unit};
 use quorate_run::run::RunReport;
 use quorate_scenario::monitoring::{Alert, Dashboard, SampledRun, Signal, SignalParser};
 use quorate_scenario::plan::{Plan, PlanScope};
@@ -152,9 +152,9 @@ impl MetricPanel {
     }
 
     fn plot(&self, curves: Vec<Curve>, runs: &[&MetricsRun], index: usize) -> Plot {
-        let mut x = PlotAxis::from(Axis::new("time", Unit::Seconds, Scale::Linear));
+        let mut x = Axis::new("time", Unit::Seconds, Scale::Linear);
         x.limits = [Some(0.0), runs.iter().filter_map(|run| run.times.last()).max().map(|end| end.seconds())];
-        let mut y = PlotAxis::from(Axis::new(&self.label, self.signal.unit.into(), Scale::Linear).including([0.0]));
+        let mut y = Axis::new(&self.label, self.signal.unit.into(), Scale::Linear).including([0.0]);
         (y.per_second, y.is_measured) = (self.signal.is_per_second.then_some(""), true);
         let mut plot = Plot::new(x, y, curves);
         plot.is_flat = true;
@@ -189,7 +189,7 @@ fn curves(groups: &[(String, Vec<MetricsRun>)], panel: usize, line_names: &mut V
             // Intervals without a value interrupt the line.
             for piece in points(runs, panel, role).split(Option::is_none).filter(|piece| !piece.is_empty()) {
                 let mark = if piece.len() == 1 { Mark::Dots } else { Mark::Band };
-                curves.push(Curve::new(name.clone(), style, mark, piece.iter().flatten().map(|point| (*point).into()).collect()));
+                curves.push(Curve::new(name.clone(), style, mark, piece.iter().flatten().copied().collect()));
             }
         }
     }
@@ -201,7 +201,7 @@ fn points(runs: &[MetricsRun], panel: usize, role: &str) -> Vec<Option<Point>> {
     let point = |(index, time): (usize, &Time)| {
         let values = sorted(&runs.iter().filter_map(|run| *run.panels[panel].lines.get(role)?.get(index)?).collect::<Vec<_>>());
         let interval = || (runs.len() > 1).then(|| band_of_runs(&values));
-        (!values.is_empty()).then(|| Point { x: time.seconds(), y: Quantile::P50.of(&values), interval: interval() })
+        (!values.is_empty()).then(|| Point::new(time.seconds(), Quantile::P50.of(&values)).with_interval(interval()))
     };
     let longest_run = runs.iter().max_by_key(|run| run.times.last());
     longest_run.into_iter().flat_map(|run| &run.times).enumerate().map(point).collect()

@@ -2,7 +2,7 @@
 
 use super::availability::Availability;
 use super::operations::{self, Operation, few_operations};
-use super::{Chart, Figure, availability, convergence, latency};
+use super::{Chart, availability, convergence, latency};
 use quorate_engine::outcome::Digest;
 use quorate_engine::time::{Nanos, Time};
 use quorate_run::report::access::OperationCounts;
@@ -105,7 +105,7 @@ impl RunData {
 ///
 /// # Errors
 /// Fails if the runs have no data for this kind of figure.
-pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Figure, String> {
+pub fn draw(kind: FigureKind, plan: &Plan, groups: &[RunGroup]) -> Result<Chart, String> {
     match kind {
         FigureKind::Convergence => convergence::draw(plan, groups),
         FigureKind::Latency => latency::draw_distribution(plan, groups),
@@ -127,7 +127,7 @@ pub fn draw_with_operation_names(plan: &Plan, groups: &[RunGroup], names: &dyn F
         ([_], [run], FigureKind::Availability) if run.faults.is_empty() && run.availability.is_complete() => FigureKind::Latency,
         _ => kind,
     };
-    draw(kind, plan, groups).map(Chart::from)
+    draw(kind, plan, groups)
 }
 
 /// Chooses the default figure. For several runs, uses the first expectation about convergence or latency. For one run, shows

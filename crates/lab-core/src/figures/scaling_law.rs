@@ -142,7 +142,7 @@ impl ScalingLaw {
         let (Some(first), Some(last)) = (points.first(), points.last()) else { return Vec::new() };
         // Space the points evenly on a logarithmic axis.
         let position = |step: f64| first.x * libm::pow(last.x / first.x, step / 40.0);
-        let point = |x: f64| Point { x, y: self.value_at(x), interval: None };
+        let point = |x: f64| Point::new(x, self.value_at(x));
         (0..=40).map(|step| point(position(f64::from(step)))).collect()
     }
 }
@@ -154,13 +154,13 @@ mod tests {
     #[test]
     fn typical_formulas_are_preferred_over_powers() {
         let text = |cost: fn(f64) -> f64| {
-            let points = [2.0, 5.0, 10.0, 100.0].map(|x| Point { x, y: cost(x), interval: None });
+            let points = [2.0, 5.0, 10.0, 100.0].map(|x| Point::new(x, cost(x)));
             ScalingLaw::fit(&points).unwrap().text()
         };
         assert_eq!(text(|_| 7.0), "7");
         assert_eq!(text(|n| 2.0 * (n - 1.0)), "2 (n − 1)");
         assert_eq!(text(|n| n * (n - 1.0)), "n (n − 1)");
         assert_eq!(text(|n| 3.0 * n * libm::sqrt(n)), "3 n^1.5");
-        assert_eq!(ScalingLaw::fit(&[Point { x: 2.0, y: 1.0, interval: None }; 2]), None);
+        assert_eq!(ScalingLaw::fit(&[Point::new(2.0, 1.0); 2]), None);
     }
 }

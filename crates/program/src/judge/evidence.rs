@@ -3,7 +3,6 @@
 use super::{FINAL_READS, NOTHING_LOST, Run, UNIQUE};
 use crate::envelope::excerpt;
 use quorate_check::checks::Judgement;
-use quorate_check::compat::evidence::rename_process;
 use quorate_check::history::Operation;
 use quorate_check::linearizable::refute::observes_unwritten_zero;
 use quorate_engine::OpId;
@@ -123,4 +122,10 @@ impl Run<'_> {
     fn operations_among(&self, ids: &[usize]) -> impl Iterator<Item = &Operation> {
         self.history.operations.iter().filter(|operation| ids.contains(&(operation.id as usize)))
     }
+}
+
+/// Gives the process of the operation another name in the evidence of a verdict.
+fn rename_process(evidence: String, operation: &Operation, name: &str) -> String {
+    let process = operation.process_name();
+    [" ", ")", "'"].iter().fold(evidence, |text, end| text.replace(&format!("{process}{end}"), &format!("{name}{end}")))
 }

@@ -80,8 +80,8 @@ pub(super) fn describe_failed_sync(failure: FailedSync) -> &'static str {
     }
 }
 
-pub(crate) fn describe_lacking(lacking @ Lacking { program, call, advice, .. }: &Lacking) -> String {
-    let (program, error) = (crate::envelope::excerpt(program), lacking.error());
+pub(crate) fn describe_lacking(Lacking { program, call, error, advice, .. }: &Lacking) -> String {
+    let program = crate::envelope::excerpt(program);
     format!("{program} made the system call {call}, which is not simulated and failed with {error}; if that matters, {advice}")
 }
 

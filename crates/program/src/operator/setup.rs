@@ -97,7 +97,7 @@ impl Shared {
             server: None,
             restart_after: None,
         };
-        let mut machine = self.hosting(node).start_machine(&machine).map_err(|(_, error)| failed(error))?;
+        let mut machine = quorate_host::start_machine(&machine, &self.hosting(node)).map_err(|(_, error)| failed(error))?;
         machine.share_loops(&self.loops);
         self.set_user(node, &mut *machine)?;
         self.set_up_storage(node, storage(&mut *machine))?;

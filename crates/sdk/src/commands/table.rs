@@ -13,7 +13,7 @@ use crate::running::table::{default_figure, run_plan, with_caveats};
 use crate::terminal::{CliError, Format, ListRequest, SourceTexts, Status, print, print_json, program};
 use quorate_check::visible::one_line;
 use quorate_figure::wrap;
-use quorate_lab_core::figures::{Figure, Width};
+use quorate_lab_core::figures::{Chart, Width};
 use quorate_lab_core::internal::scenario_of_cell;
 use std::path::{Path, PathBuf};
 
@@ -50,7 +50,7 @@ pub(crate) fn run_table(loader: &Loader, flags: &TableFlags) -> Result<Status, C
     }
     if let Some(file) = &flags.plot {
         let figure = default_figure(&plan, &report, "").map_err(|reason| CliError::Input(format!("--plot: {reason}")))?;
-        write_file(file, &with_caveats(Figure { width: Width::Double, ..figure }, &table, "").to_svg())?;
+        write_file(file, &with_caveats(Chart { width: Width::Double, ..figure }, &table, "").to_svg())?;
     }
     Ok(Status::Held)
 }

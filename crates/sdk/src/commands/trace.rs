@@ -19,7 +19,7 @@ use quorate_run::event_tables::event_tables;
 use quorate_run::run::logged::log_seed;
 use quorate_run::run::{RunReport, Verify, run_seed, trace_seed};
 use quorate_scenario::plan::Plan;
-use quorate_trace::internal::render_page;
+use quorate_trace::html::render_page;
 use quorate_trace::{RunInfo, chrome, diagram, jsonl, otlp, selection_for, shiviz};
 use std::path::Path;
 

@@ -21,7 +21,7 @@ pub(crate) const VERSION: &str = "quorate";
 
 /// Also returns the inputs of the last run of `work`. They are empty unless it starts programs.
 pub(crate) fn with_inputs<T>(work: impl FnOnce() -> T) -> (T, Inputs) {
-    let (result, mut inputs) = quorate_program::compat::input_watch::with_inputs(work);
+    let (result, mut inputs) = quorate_program::input_watch::with_inputs(work);
     if !inputs.is_empty() {
         inputs.insert(VERSION.to_string(), format!("{} {}", env!("CARGO_PKG_VERSION"), version::commit()).trim().to_string());
     }

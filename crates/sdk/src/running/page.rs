@@ -21,7 +21,7 @@ use quorate_run::run::plan_runs::RunSummary;
 use quorate_run::run::{RunFailure, RunReport, Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
 use quorate_scenario::plan::Plan;
-use quorate_trace::internal::narrate_failure;
+use quorate_trace::story::narrate_failure;
 use quorate_trace::{RunInfo, selection_for};
 use std::path::Path;
 
@@ -200,17 +200,14 @@ pub(crate) fn render_page(title: &str, subtitle: &str, above: &str, below: &str,
     };
     let data = traced_run.map(|traced| embedded_run(&traced.run, &traced.trace, &traced.run_info));
     let run = traced_run.zip(data.as_ref()).map(|(traced, data)| (&traced.trace, &traced.run_info, data));
-    quorate_trace::internal::render_page(Some(&report), run)
+    quorate_trace::html::render_page(Some(&report), run)
 }
 
 /// Renders the figures as HTML, or returns an empty string if there are none.
-pub(crate) fn figures_html(figures: &[impl Clone + Into<Chart>]) -> String {
-    let figure_html = |figure: Chart| format!("<figure>{}</figure>\n", figure.to_element());
+pub(crate) fn figures_html(figures: &[Chart]) -> String {
+    let figure_html = |figure: &Chart| format!("<figure>{}</figure>\n", figure.to_element());
     match figures {
         [] => String::new(),
-        figures => format!(
-            "<div class=\"plots\">\n{}</div>\n",
-            figures.iter().cloned().map(Into::into).map(figure_html).collect::<String>()
-        ),
+        figures => format!("<div class=\"plots\">\n{}</div>\n", figures.iter().map(figure_html).collect::<String>()),
     }
 }

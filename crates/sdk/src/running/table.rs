@@ -7,7 +7,7 @@ use crate::loading::table_plan::LoadedTable;
 use crate::resources::parallel::{check_job_count, run_jobs};
 use crate::terminal::{CliError, SourceTexts, classify_failure, hide_caught_panics};
 use indicatif::ProgressBar;
-use quorate_lab_core::figures::{Chart, Figure, comparison_figure, costs_figure, labelled_claims_figure};
+use quorate_lab_core::figures::{Chart, comparison_figure, costs_figure, labelled_claims_figure};
 use quorate_lab_core::internal::{report_of_table, run_table_job};
 use quorate_lab_core::search::tuning::tune;
 use quorate_lab_core::search::{SearchError, Tuning};
@@ -75,7 +75,7 @@ pub(crate) fn run_error(plan: &TablePlan, job: Job, failure: &RunFailure) -> Cli
     classify_failure(failure, format!("{}: {path}, seed {}: {failure}", plan.name(), job.seed))
 }
 
-pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -> Result<Figure, String> {
+pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter: &str) -> Result<Chart, String> {
     match &report.comparison {
         Some(comparison) => comparison_figure(report, comparison, name_filter),
         None if report.has_growth() => costs_figure(plan, report, name_filter),
@@ -84,8 +84,7 @@ pub(crate) fn default_figure(plan: &TablePlan, report: &TableReport, name_filter
 }
 
 /// Adds to a figure of the rows whose names contain `name_filter` what is amiss with their values.
-pub(crate) fn with_caveats(figure: Figure, table: &MeasuredTable, name_filter: &str) -> Chart {
-    let mut chart = Chart::from(figure);
+pub(crate) fn with_caveats(mut chart: Chart, table: &MeasuredTable, name_filter: &str) -> Chart {
     chart.add_caveats(table.caveats(name_filter));
     chart
 }

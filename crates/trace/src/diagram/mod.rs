@@ -16,7 +16,6 @@ pub(crate) mod variables;
 use crate::arrows::{Arrow, collect_arrows};
 use crate::axis::{Axis, Period};
 use crate::colours::{MUTED_COLOUR, TEXT_COLOUR};
-use crate::compat::is_cycle;
 use crate::describe::{format_period, format_rounded_duration, shorten};
 use crate::evidence::{Evidence, select_evidence};
 use crate::excerpt::{ArrowChoice, Excerpt, choose_excerpt};
@@ -34,7 +33,6 @@ pub(crate) use faults::is_drawn_elsewhere;
 use labels::{Label, TextBox};
 use nodes::StateTag;
 use overview::View;
-#[doc(hidden)]
 pub use overview::overview_svg;
 use quorate_check::visible::one_line;
 use quorate_engine::collections::{ChunkMap, ChunkSet};
@@ -406,4 +404,9 @@ impl Diagram<'_> {
 /// Breaks a text into lines that fit between the margins.
 fn wrap(text: &str, size: u32) -> Vec<String> {
     wrap_to_width(text, TEXT_WIDTH, |text| text_width(text, size))
+}
+
+/// Whether a line of evidence is a cycle of transactions.
+fn is_cycle(line: &str) -> bool {
+    line.contains(" -> ")
 }

@@ -18,7 +18,6 @@ use crate::{RunInfo, node_name, with_reported_violations};
 use abridge::abridge;
 use events::event_clauses;
 use faults::fault_sentence;
-#[doc(hidden)]
 pub use overview::narrate_overview;
 use programs::program_clauses;
 use quorate_check::visible::one_line;
@@ -259,4 +258,13 @@ fn describe_unanswered(trace: &Trace) -> Option<String> {
     let unanswered = trace.operations.iter().filter(|operation| operation.completed.is_none());
     let names = join_names(unanswered.map(|operation| format!("operation {} ({})", operation.id.0, describe_request(operation))));
     (!names.is_empty()).then(|| format!("The run ends without an answer to {names}"))
+}
+
+/// Like [`narrate`], but it tells only the first failure, and of a long run only what its diagram shows.
+pub fn narrate_failure(trace: &Trace, run_info: &RunInfo) -> Vec<Sentence> {
+    let run_info = &RunInfo { failures: Vec::from_iter(run_info.failures.first().cloned()), ..run_info.clone() };
+    let trace = &*crate::with_reported_violations(trace, run_info);
+    let evidence = (!crate::program::has_programs(trace))
+        .then(|| crate::evidence::select_evidence(trace, &crate::arrows::collect_arrows(trace)));
+    evidence.flatten().map_or_else(|| narrate(trace, run_info), |evidence| narrate(&evidence.trace, run_info))
 }

@@ -59,11 +59,10 @@ macro_rules! name_of {
 
 /// Tells the user of a call once, and returns the error.
 fn report(node: &mut Node, thread: usize, call: String, error: c_int, advice: &'static str, is_optional: bool) -> Answer {
-    let mut lacking = Lacking { program: String::new(), call, advice, is_optional };
-    debug_assert_eq!(lacking.error(), name_of!(error, "": ENOSYS ENOPROTOOPT EAFNOSUPPORT EPROTONOSUPPORT EACCES EOPNOTSUPP));
-    if node.refused_calls.insert(lacking.call.clone()) {
-        lacking.program = node.threads[thread].tracee.program();
-        node.lacking.push(lacking);
+    if node.refused_calls.insert(call.clone()) {
+        let program = node.threads[thread].tracee.program();
+        let error = name_of!(error, "error ": ENOSYS ENOPROTOOPT EAFNOSUPPORT EPROTONOSUPPORT EACCES EOPNOTSUPP);
+        node.lacking.push(Lacking { program, call, error, advice, is_optional });
     }
     Err(Errno(error))
 }

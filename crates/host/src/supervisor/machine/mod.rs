@@ -35,9 +35,7 @@ use super::task::{Id, State, Wait};
 use crate::hosting::Hosting;
 use crate::records::Records;
 use crate::storage::{FailedSync, Storage};
-use crate::{
-    Clocks, CountingLoops, FileTimes, Launch, MachineLaunch, Next, Packet, Process, Slice, Spinner, TestLaunch, TestSlice,
-};
+use crate::{Clocks, CountingLoops, FileTimes, Launch, MachineLaunch, Next, Packet, Process, Slice, Spinner, TestSlice};
 
 /// What the programs of a machine share.
 pub(super) struct Devices {
@@ -100,11 +98,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    pub(super) fn start<'l>(
-        launch: &'l MachineLaunch,
-        tests: &'l [TestLaunch],
-        hosting: &Hosting,
-    ) -> Result<Machine, (Option<&'l Launch>, io::Error)> {
+    pub(super) fn start<'l>(launch: &'l MachineLaunch, hosting: &Hosting) -> Result<Machine, (Option<&'l Launch>, io::Error)> {
         let mut random = Random::new(launch.seed);
         let (name, address) = launch.hosts[launch.index].clone();
         let hosts = launch.hosts.iter().map(|(name, address)| format!("{address} {name}\n"));
@@ -132,9 +126,6 @@ impl Machine {
             let Some(launch) = launch else { continue };
             let node = Node::start(launch, Some(devices.clone()), hosting).map_err(|error| (Some(launch), error))?;
             programs.push(Program { launch: launch.clone(), is_server, test: None, node: Some(node), due: 0 });
-        }
-        for test in tests {
-            programs.push(Program::of_test(test, &devices).map_err(|error| (Some(&test.launch), error))?);
         }
         let restart_after = launch.restart_after;
         let (arrived, syncs, sync_count, failed_sync, disk_error, now, records, test_slices) = Default::default();

@@ -39,8 +39,8 @@ impl Program {
         });
         let end = match own.next {
             Next::Busy | Next::Sleeps(_) | Next::Waits => (own.until >= deadline).then_some(TestEnd::TimedOut),
-            Next::Ended(_) if node.has_succeeded => Some(TestEnd::Passed),
-            Next::Ended(how) | Next::ServerEnded(how) => Some(TestEnd::Failed(how)),
+            Next::Ended(how) if how.is_success() => Some(TestEnd::Passed),
+            Next::Ended(how) | Next::ServerEnded(how) => Some(TestEnd::Failed(how.to_string())),
             Next::Stuck => Some(TestEnd::Stuck),
             Next::Unsupported(words) => Some(TestEnd::Unsupported(words)),
         };

@@ -182,7 +182,7 @@ impl SweepChart {
         let plots = drawing.plots();
         let note =
             self.operations_note(values) + &self.note(&drawing) + &describe_verdicts(verdicts) + &self.caveats_note(values);
-        let mut chart = Chart::new(format!("{} by {}", self.subject(), plots[0].x.axis.label), note, plots);
+        let mut chart = Chart::new(format!("{} by {}", self.subject(), plots[0].x.label), note, plots);
         // `--legend` still finds the entries under their plain names.
         for line in 0..self.layout.line_count() as u64 {
             let [plain, shown] = [describe_briefly, describe_for_legend].map(|describe| describe(&self.layout.line_keys, line));

@@ -3,7 +3,7 @@
 use super::layout::Layout;
 use super::source::SweepSource;
 use super::{SweepFigureOptions, SweepMeasure, describe_point};
-use crate::figures::Figure;
+use crate::figures::Chart;
 use crate::figures::distribution::{DistributionFigure, NO_STATISTIC};
 use quorate_harness::hosted::intern;
 use quorate_scenario::expect::Statistic;
@@ -42,7 +42,7 @@ impl SweepDistribution {
     ///
     /// # Errors
     /// Fails if no run has a value.
-    pub fn draw(&self, values: Vec<Vec<Option<f64>>>) -> Result<Figure, String> {
+    pub fn draw(&self, values: Vec<Vec<Option<f64>>>) -> Result<Chart, String> {
         let manifest = &self.measure.manifest;
         let groups: Vec<_> = self.points.iter().map(|point| describe_point(&manifest.axes, *point)).zip(values).collect();
         DistributionFigure { metric: intern(self.measure.metric()), unit: self.measure.unit() }

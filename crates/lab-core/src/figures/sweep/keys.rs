@@ -3,7 +3,7 @@
 use crate::figures::labels;
 use crate::sweep;
 use quorate_engine::time::SECOND;
-use quorate_figure::{Axis, PlotAxis, Scale, Unit};
+use quorate_figure::{Axis, Scale, Unit};
 use quorate_scenario::arithmetic::{Dimension, Quantity, Rational};
 use quorate_scenario::units::parse_any_quantity;
 
@@ -45,8 +45,8 @@ impl Amount {
     }
 
     /// An axis for amounts of this kind.
-    pub(super) fn axis(self, label: String, scale: Scale) -> PlotAxis {
-        let mut axis = PlotAxis::from(Axis::new(label, self.unit, scale));
+    pub(super) fn axis(self, label: String, scale: Scale) -> Axis {
+        let mut axis = Axis::new(label, self.unit, scale);
         axis.per_second = self.is_per_second.then_some("");
         axis
     }
@@ -102,7 +102,7 @@ pub(super) fn describe_for_legend(axes: &[sweep::Axis], point: u64) -> String {
 
 /// Builds the horizontal axis for a key whose numbers ascend, and returns the position of each value. Names are spaced evenly, as
 /// are a few numbers that would crowd together, unless `must_be_numeric`.
-pub(super) fn key_axis(varied: &sweep::Axis, must_be_numeric: bool) -> (PlotAxis, Vec<f64>) {
+pub(super) fn key_axis(varied: &sweep::Axis, must_be_numeric: bool) -> (Axis, Vec<f64>) {
     let sweep::Axis { key, values } = varied;
     let (label, amounts) = (labels::key_label(key), amounts(varied).unwrap_or_default());
     let numbers: Vec<f64> = amounts.iter().map(|amount| amount.value).collect();
@@ -118,11 +118,11 @@ pub(super) fn key_axis(varied: &sweep::Axis, must_be_numeric: bool) -> (PlotAxis
     });
     let Some(scale) = scale else {
         let axis = Axis::new(label, Unit::Count, Scale::Names(names.collect()));
-        return (axis.into(), (0..).map(f64::from).take(values.len()).collect());
+        return (axis, (0..).map(f64::from).take(values.len()).collect());
     };
     let mut axis = amounts[0].axis(label, scale);
     if numbers.len() <= TICKS_MAX {
-        axis.axis.ticks = numbers.iter().copied().zip(names).collect();
+        axis.ticks = numbers.iter().copied().zip(names).collect();
     }
     (axis, numbers)
 }

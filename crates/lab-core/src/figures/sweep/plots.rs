@@ -7,7 +7,7 @@ use super::verdicts::{culprits, verdict_marks};
 use crate::figures::legend_entry;
 use crate::figures::scaling_law::ScalingLaw;
 use crate::sweep::PointVerdict;
-use quorate_figure::{Axis, Basis, Bound, Curve, Mark, NEUTRAL, Plot, PlotAxis, Point, Sample, Scale};
+use quorate_figure::{Axis, Basis, Bound, Curve, Mark, NEUTRAL, Plot, Point, Scale};
 use quorate_run::measure::Estimate;
 use quorate_scenario::escape::one_line;
 use quorate_scenario::metrics::Unit;
@@ -20,7 +20,7 @@ const LINEAR_RATIO_MAX: f64 = 12.0;
 pub(super) struct Drawing<'d> {
     pub(super) chart: &'d SweepChart,
     /// The axis of the key that varies along the lines, with the position of each value.
-    pub(super) key_axis: Option<(PlotAxis, Vec<f64>)>,
+    pub(super) key_axis: Option<(Axis, Vec<f64>)>,
     pub(super) x: Option<&'d [Estimate]>,
     pub(super) y: &'d [Vec<Estimate>],
     /// The CSV has no coordinate for a value that only its mark or its label makes true.
@@ -58,7 +58,7 @@ pub(super) fn group_by_axis(measures: &[Shown]) -> Vec<Vec<usize>> {
 impl Drawing<'_> {
     pub(super) fn plots(&self) -> Vec<Plot> {
         let groups = group_by_axis(&self.chart.y);
-        let samples: Vec<Vec<Option<Sample>>> = (0..self.y.len()).map(|measure| self.samples(measure, &groups)).collect();
+        let samples: Vec<Vec<Option<Point>>> = (0..self.y.len()).map(|measure| self.samples(measure, &groups)).collect();
         let mut plots: Vec<Plot> = groups.iter().map(|group| self.plot(group, &groups, &samples)).collect();
         let plot_of = |measure: usize| groups.iter().position(|group| group.contains(&measure)).unwrap_or(0);
         for (name, measure) in &self.chart.bounds {
@@ -90,7 +90,7 @@ impl Drawing<'_> {
     }
 
     /// Returns the sample of a measure at each point that has a finite x. Its y is NaN if the point has no finite value.
-    fn samples(&self, measure: usize, groups: &[Vec<usize>]) -> Vec<Option<Sample>> {
+    fn samples(&self, measure: usize, groups: &[Vec<usize>]) -> Vec<Option<Point>> {
         let layout = &self.chart.layout;
         let (varied, is_ordered) = (layout.along.as_ref().and_then(amounts), self.is_ordered());
         let (rank, group_size) = groups
@@ -108,7 +108,7 @@ impl Drawing<'_> {
                 }
             };
             let (y, interval) = self.position_of(&self.y[measure][index]).unwrap_or((f64::NAN, None));
-            let mut sample = Sample::from(Point { x, y, interval });
+            let mut sample = Point::new(x, y).with_interval(interval);
             sample.x_interval = x_interval;
             sample.is_overloaded = self.overloaded.get(index) == Some(&true);
             sample.varied =
@@ -142,7 +142,7 @@ impl Drawing<'_> {
     }
 
     /// Draws the measures of one group.
-    fn plot(&self, group: &[usize], groups: &[Vec<usize>], samples: &[Vec<Option<Sample>>]) -> Plot {
+    fn plot(&self, group: &[usize], groups: &[Vec<usize>], samples: &[Vec<Option<Point>>]) -> Plot {
         let SweepChart { layout, y: measures, .. } = self.chart;
         let (label, measure_labels) = split_labels(&group.iter().map(|index| &measures[*index]).collect::<Vec<_>>());
         let mark = if self.is_ordered() { Mark::Line } else { Mark::Dots };
@@ -167,7 +167,7 @@ impl Drawing<'_> {
                     samples.iter().zip(line * layout.line_length()..).filter_map(|(sample, index)| Some(((*sample)?, index)));
                 let (present, missing): (Vec<_>, Vec<_>) = placed.partition(|(sample, _)| has_value(sample));
                 let mut curve = Curve::new(name, style, mark, present.iter().map(|(sample, _)| *sample).collect());
-                curve.missing = missing.iter().map(|(sample, _)| sample.point.x).collect();
+                curve.missing = missing.iter().map(|(sample, _)| sample.x).collect();
                 curve.bases = present.iter().chain(&missing).map(|(_, index)| self.basis(measure, *index)).collect();
                 curves.push(curve.with_legend(Some(label)).with_dashes(dashes));
             }
@@ -182,11 +182,11 @@ impl Drawing<'_> {
         };
         let mut plot = Plot::new(x, measured_axis(&measures[group[0]], Some(label)), curves);
         if measures[group[0]].unit() == Unit::Seconds && (self.x.is_some() || self.overloaded.contains(&true)) {
-            plot.y.axis.scale = scale_near_saturation(&plot);
+            plot.y.scale = scale_near_saturation(&plot);
         }
         // The arrow of an unfinished value needs room above it.
         let unfinished = group.iter().flat_map(|index| &self.y[*index]).filter(|estimate| estimate.reading().is_never());
-        plot.y.axis.included_values.extend(unfinished.filter_map(|estimate| Some(estimate.coverage.exceeded? * 1.1)));
+        plot.y.included_values.extend(unfinished.filter_map(|estimate| Some(estimate.coverage.exceeded? * 1.1)));
         if self.chart.fits_laws {
             fit_laws(
                 &mut plot,
@@ -198,7 +198,7 @@ impl Drawing<'_> {
     }
 
     /// Draws the bound of an expectation: across the plot if it is the same at all points, and otherwise along each line.
-    fn add_bound(&self, plot: &mut Plot, expectation: &str, samples: &[Option<Sample>]) {
+    fn add_bound(&self, plot: &mut Plot, expectation: &str, samples: &[Option<Point>]) {
         let layout = &self.chart.layout;
         let bound_at = |point| Some(comparison(&finding(point, expectation)?.expectation)?.bound);
         let bounds: Vec<Option<f64>> = self.verdicts.iter().map(bound_at).collect();
@@ -210,9 +210,7 @@ impl Drawing<'_> {
         }
         let length = layout.line_length();
         for (line, (samples, bounds)) in samples.chunks(length).zip(bounds.chunks(length)).enumerate() {
-            let sample = |(sample, bound): (&Option<Sample>, &Option<f64>)| {
-                Some(Sample::from(Point { x: sample.as_ref()?.point.x, y: (*bound)?, interval: None }))
-            };
+            let sample = |(sample, bound): (&Option<Point>, &Option<f64>)| Some(Point::new(sample.as_ref()?.x, (*bound)?));
             let line = describe_point(&layout.line_keys, line as u64);
             let full_name = if line.is_empty() { name.clone() } else { format!("{line}, {name}") };
             let curve = Curve::new(full_name, NEUTRAL, Mark::Formula, samples.iter().zip(bounds).filter_map(sample).collect());
@@ -221,21 +219,20 @@ impl Drawing<'_> {
     }
 }
 
-fn has_value(sample: &Sample) -> bool {
-    sample.point.y.is_finite()
+fn has_value(sample: &Point) -> bool {
+    sample.y.is_finite()
 }
 
 /// Times rise steeply even before a point counts as overloaded, which would flatten the other curves on a linear axis.
 fn scale_near_saturation(plot: &Plot) -> Scale {
-    let samples = || plot.curves.iter().flat_map(|curve| &curve.samples).filter(|sample| !sample.is_overloaded);
-    let (smallest, largest) =
-        samples().fold((f64::INFINITY, 0.0), |(low, high), sample| (sample.point.y.min(low), sample.point.y.max(high)));
+    let samples = || plot.curves.iter().flat_map(|curve| &curve.points).filter(|sample| !sample.is_overloaded);
+    let (smallest, largest) = samples().fold((f64::INFINITY, 0.0), |(low, high), sample| (sample.y.min(low), sample.y.max(high)));
     if smallest > 0.0 && largest > LINEAR_RATIO_MAX * smallest { Scale::Log } else { Scale::Linear }
 }
 
-fn measured_axis(shown: &Shown, label: Option<String>) -> PlotAxis {
+fn measured_axis(shown: &Shown, label: Option<String>) -> Axis {
     let label = label.unwrap_or_else(|| shown.label());
-    let mut axis = PlotAxis::from(Axis::new(label, shown.unit().into(), Scale::Linear).including([0.0]));
+    let mut axis = Axis::new(label, shown.unit().into(), Scale::Linear).including([0.0]);
     (axis.per_second, axis.is_measured) = (shown.per_second(), true);
     axis
 }
@@ -268,7 +265,7 @@ fn split_labels(measures: &[&Shown]) -> (String, Vec<String>) {
 fn fit_laws(plot: &mut Plot, has_lines: bool, is_complete: bool) {
     let mut laws = Vec::new();
     for curve in &mut plot.curves {
-        let points: Vec<Point> = curve.samples.iter().map(|sample| sample.point).collect();
+        let points = curve.points.clone();
         if !has_lines {
             (curve.name, curve.legend) = ("measured".to_string(), Some("measured".to_string()));
         }
@@ -278,13 +275,13 @@ fn fit_laws(plot: &mut Plot, has_lines: bool, is_complete: bool) {
             curve.legend.iter_mut().chain([&mut curve.name]).for_each(|name| *name += reason);
             continue;
         };
-        let samples = law.curve(&points).into_iter().map(Sample::from).collect();
+        let samples = law.curve(&points);
         laws.push(Curve::new(format!("{}, fitted law", curve.name), curve.style, Mark::Formula, samples).with_legend(None));
         curve.mark = Mark::Dots;
         curve.legend.iter_mut().chain([&mut curve.name]).for_each(|name| *name += &format!(": {}", law.text()));
     }
     if !laws.is_empty() {
-        plot.curves.push(legend_entry("fitted law", Mark::Formula).into());
+        plot.curves.push(legend_entry("fitted law", Mark::Formula));
         plot.curves.extend(laws);
     }
 }

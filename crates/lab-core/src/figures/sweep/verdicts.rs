@@ -1,7 +1,7 @@
 //! Shows verdicts in the figure of a sweep: marks the points that did not hold, and counts them in the note.
 
 use crate::sweep::{Finding, PointVerdict, not_applied_note};
-use quorate_figure::{Curve, Mark, NEUTRAL, Point, Sample};
+use quorate_figure::{Curve, Mark, NEUTRAL, Point};
 use quorate_scenario::escape::one_line;
 use quorate_scenario::expect::VerdictStatus;
 
@@ -21,14 +21,14 @@ fn name_with_culprits(point: &PointVerdict) -> String {
 
 /// Puts crosses on the points that failed, and rings on the undecided ones. Each point comes with the index of its plot and its
 /// sample. Returns the curves with the indices of their plots. Their styles start at `first_free_style`.
-pub(super) fn verdict_marks(points: &[(&PointVerdict, usize, Sample)], first_free_style: usize) -> Vec<(usize, Curve)> {
+pub(super) fn verdict_marks(points: &[(&PointVerdict, usize, Point)], first_free_style: usize) -> Vec<(usize, Curve)> {
     let marks_named = |name_of: fn(&PointVerdict) -> String| {
         let mut marks: Vec<(usize, Curve)> = Vec::new();
         for (judged, plot, sample) in points.iter().filter(|(judged, ..)| judged.verdict != VerdictStatus::Held) {
-            let (name, mut sample) = (name_of(judged), *sample);
-            (sample.point, sample.x_interval) = (Point { interval: None, ..sample.point }, None);
+            let name = name_of(judged);
+            let sample = Point { interval: None, x_interval: None, ..*sample };
             if let Some((_, curve)) = marks.iter_mut().find(|(index, curve)| index == plot && curve.name == name) {
-                curve.samples.push(sample);
+                curve.points.push(sample);
                 continue;
             }
             let mark = if judged.verdict == VerdictStatus::Failed { Mark::Crosses } else { Mark::Rings };

@@ -16,7 +16,7 @@ use crate::running::playground::fragment;
 use crate::terminal::{CliError, Status, print, print_to_stderr};
 use admission::{Address, Rejection};
 use connection::{Connection, Head};
-use quorate_trace::internal::VIEWER_FILES;
+use quorate_trace::html::VIEWER_FILES;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -132,7 +132,7 @@ impl Site<'_> {
             "version" => return Some(self.watch.version().to_string()),
             "" => (PAGE_FILES, "index.html"),
             "backend.js" => (PAGE_FILES, "native.js"),
-            _ => name.strip_prefix("viewer/").map_or((PAGE_FILES, name), |name| (VIEWER_FILES, name)),
+            _ => name.strip_prefix("viewer/").map_or((PAGE_FILES, name), |name| (&VIEWER_FILES, name)),
         };
         files.iter().find(|(known, _)| *known == name).map(|(_, text)| text.to_string())
     }

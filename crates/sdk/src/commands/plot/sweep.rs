@@ -13,7 +13,7 @@ use crate::terminal::CliError;
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::figures::sweep::distribution::SweepDistribution;
 use quorate_lab_core::figures::sweep::source::SweepSource;
-use quorate_lab_core::figures::{Chart, SweepChart, SweepFigureOptions, expected_measure};
+use quorate_lab_core::figures::{SweepChart, SweepFigureOptions, expected_measure};
 use quorate_lab_core::internal::{caveats_of_runs, sweep_chart, with_fitted_laws};
 use quorate_lab_core::sweep::RowDigest;
 use quorate_scenario::expect::Expectation;
@@ -90,7 +90,7 @@ fn draw_distribution(flags: &PlotFlags, results: &Results, source: SweepSource<'
         }
         groups.push(values);
     }
-    let mut chart = Chart::from(figure.draw(groups).map_err(CliError::Input)?);
+    let mut chart = figure.draw(groups).map_err(CliError::Input)?;
     chart.add_caveats(caveats_of_runs(notes.iter(), distributed_metric(flags)?));
     Ok(Drawn { chart, data: None, digest: digest_of_rows(flags, results)? })
 }

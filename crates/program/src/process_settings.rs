@@ -1,4 +1,4 @@
-//! The released functions here apply to all later runs of the process, so they need a static. `Options::of_job` copies it.
+//! What the command line decides for all runs of this process. `Options::of_job` copies it.
 
 use crate::logging::Logging;
 use quorate_engine::collections::ChunkMap;
@@ -23,7 +23,6 @@ pub fn allow_programs() {
     settings().are_programs_allowed = true;
 }
 
-#[doc(hidden)]
 pub fn are_programs_allowed() -> bool {
     settings().are_programs_allowed
 }

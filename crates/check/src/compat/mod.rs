@@ -1,3 +1,0 @@
-//! The workarounds that released signatures force.
-
-pub mod evidence;
