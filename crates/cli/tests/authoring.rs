@@ -214,7 +214,7 @@ fn descriptions_match_the_registry() {
         let names = keys.chain(protocol.variants.iter().map(|variant| variant.name));
         let names =
             names.chain(protocol.checks.iter().map(|check| check.name)).chain(protocol.metrics.iter().map(|metric| metric.name));
-        for name in names.chain(protocol.catalogue.iter().copied()) {
+        for name in names {
             assert!(text.contains(name), "{name} is not in the description of {}: {text}", protocol.name);
         }
         let unwrapped_text = collapse_whitespace(&text);

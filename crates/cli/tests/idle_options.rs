@@ -82,7 +82,7 @@ fn is_warned(
 fn every_option_with_a_condition_gets_a_warning_without_it() {
     let (registry, mut missed, mut count) = (quorate::builtin(), Vec::new(), 0);
     for protocol in registry.iter() {
-        let rules = protocol.extension().options;
+        let rules = protocol.build_rules();
         for (field, condition) in protocol.options.iter().filter_map(|field| Some((field, rules.condition(field.name)?))) {
             let others = || protocol.options.iter().filter(|other| other.name != field.name);
             let values_of =

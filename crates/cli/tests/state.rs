@@ -209,7 +209,7 @@ fn every_protocol_shows_its_fields_and_only_the_variables_that_it_declares() {
         let Some(header) = output.stdout.lines().next() else { continue };
         let start = &serde_json::from_str::<Value>(header).unwrap()["states_at_start"][0];
         assert!(!common::keys(&start["private"]["fields"]).is_empty(), "{}", protocol.name);
-        let (mut names, declared) = (start["changes"].as_object().into_iter().flatten(), protocol.extension().state);
+        let (mut names, declared) = (start["changes"].as_object().into_iter().flatten(), protocol.state);
         assert!(names.all(|(name, _)| declared.iter().any(|variable| variable.name == name)), "{}", protocol.name);
         checked_count += 1;
     }

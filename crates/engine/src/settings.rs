@@ -73,6 +73,8 @@ pub struct Settings {
     /// The recorded requests that a population replays, by the population's number.
     #[doc(hidden)]
     pub request_traces: BTreeMap<u32, Arc<RequestTrace>>,
+    /// The bodies of the requests that the workload spells out, in JSON. Only the protocol reads them.
+    pub request_bodies: Arc<[String]>,
     /// Random faults in addition to [`Setup::faults`], which depend on the protocol.
     pub nemesis: Option<ReactiveNemesis>,
     /// Delays that links between replicas add to their latency, by the name of a kind of message.

@@ -1,7 +1,7 @@
 //! The [`Declaration`] trait, which describes a protocol to the registry, to scenarios and to reports.
 
 use crate::history::HistoryAdapter;
-use crate::judge::CasesOfChecks;
+use crate::judge::{CasesOfChecks, SESSION_GUARANTEES};
 use crate::objects::Object;
 use crate::observed::{MetricList, ObservedMetrics};
 use crate::options::{Field, OptionError, OptionRules, Options};
@@ -113,17 +113,11 @@ pub trait Declaration: 'static {
     const UNTARGETED_EVENTS: &'static [&'static str] = &[];
 
     /// The facts and kinds of message to which the nemesis's preset reacts.
-    #[doc(hidden)]
     fn nemesis_events(options: &OptionsOf<Self>) -> (&'static [FactKind], &'static [MessageKind]) {
-        crate::extension::targeted_events(
-            Self::Actor::fact_kinds(options),
-            Self::Actor::message_kinds(options),
-            Self::UNTARGETED_EVENTS,
-        )
+        targeted_events(Self::Actor::fact_kinds(options), Self::Actor::message_kinds(options), Self::UNTARGETED_EVENTS)
     }
 
     /// Whether the nemesis's preset aims at disks.
-    #[doc(hidden)]
     fn writes_records(_options: &OptionsOf<Self>) -> bool {
         size_of::<<Self::Actor as Actor>::Record>() > 0
     }
@@ -172,11 +166,22 @@ pub trait Declaration: 'static {
     fn report(_run: &RunView<'_, Self::Actor>, _report: &mut Report) {}
 }
 
+/// The facts and kinds of message before the first of the `untargeted` ones.
+pub fn targeted_events<'k>(
+    facts: &'k [FactKind],
+    messages: &'k [MessageKind],
+    untargeted: &[&str],
+) -> (&'k [FactKind], &'k [MessageKind]) {
+    let fact_count = facts.iter().take_while(|fact| !untargeted.contains(&fact.name)).count();
+    let message_count = messages.iter().take_while(|kind| !untargeted.contains(&kind.name)).count();
+    (&facts[..fact_count], &messages[..message_count])
+}
+
 impl Protocol {
     /// Builds the registry entry of a declared protocol. The engine is monomorphised for the protocol, which gives the fastest
     /// runs.
     pub const fn of<D: Declaration>() -> Protocol {
-        Protocol { run: run::run::<D>, trace: run::trace::<D>, ..Protocol::on_shared_engine::<D>() }
+        Protocol { run: &run::run::<D>, trace: &run::trace::<D>, ..Protocol::on_shared_engine::<D>() }
     }
 
     /// Like [`Protocol::of`], but the protocol runs on the shared, type-erased engine ([`quorate_engine::erased`]). The results
@@ -187,21 +192,44 @@ impl Protocol {
             family: D::FAMILY,
             summary: D::SUMMARY,
             source: D::SOURCE,
-            catalogue: crate::extension::ANSWERS,
             options: D::OPTIONS,
             variants: D::VARIANTS,
-            checks: CheckList::<D>::ALL.split_at(CheckList::<D>::COUNT).0,
+            checks: CheckList::<D>::ALL,
+            action_checks: CheckList::<D>::ACTIONS,
+            cost_checks: CheckList::<D>::COSTS.split_at(D::Actor::COST_CHECKS.checks().len()).0,
+            order_checks: if matches!(D::Object::MODEL, Model::Broadcast) { crate::orders::CHECKS } else { &[] },
+            read_checks: CheckList::<D>::READS,
+            cases: D::CASES,
+            timed_checks: D::TIMED_CHECKS,
             kinds: <<D::Actor as Actor>::Message as Message>::KINDS,
             records: run::has_disk::<D>(),
             facts: <<D::Actor as Actor>::Fact as Fact>::KINDS,
+            untargeted_events: D::UNTARGETED_EVENTS,
+            state: D::Actor::STATE,
             metrics: MetricList::<D>::ALL,
+            parts: D::PARTS,
+            undecided_metric: D::UNDECIDED_METRIC,
             scenarios: D::SCENARIOS,
-            run: run::run_erased::<D>,
-            explore: run::explore_if_possible::<D>,
-            replay: run::replay::<D>,
-            trace: run::trace_erased::<D>,
+            is_quiescent: D::IS_QUIESCENT,
+            updates_wait_for_timer: D::UPDATES_WAIT_FOR_TIMER,
+            uses_recorded_service_times: D::USES_RECORDED_SERVICE_TIMES,
+            first_leader_refusal: D::FIRST_LEADER_REFUSAL,
+            is_set: D::Object::KEYS_ARE_ELEMENTS,
+            declare_rules: D::declare_rules,
+            counts_values: run::counts_values::<D>,
+            validate: Some(run::validate::<D>),
+            run: &run::run_erased::<D>,
+            explore: &run::explore::<D>,
+            replay: &run::replay::<D>,
+            trace: &run::trace_erased::<D>,
             laws: D::LAWS,
+            ..Protocol::EMPTY
         }
+    }
+
+    /// [`Protocol::of`] in an optimised build. Any other build is slow either way, and takes the shared engine.
+    pub const fn fast<D: Declaration>() -> Protocol {
+        if quorate_engine::IS_OPTIMISED { Protocol::of::<D>() } else { Protocol::on_shared_engine::<D>() }
     }
 }
 
@@ -212,8 +240,17 @@ struct CheckList<D>(D);
 impl<D: Declaration> CheckList<D> {
     const CONVERGENCE: &'static [CheckInfo] = if D::CONVERGES { &[CONVERGES, DIGESTS_MATCH_STATES] } else { &[] };
     const COUNT: usize = Self::CONVERGENCE.len() + D::CHECKS.len() + D::Actor::ACTION_CHECKS.len() + D::GUARANTEES.len();
+    const ALL: &'static [CheckInfo] = Self::PADDED.split_at(Self::COUNT).0;
+    const ACTIONS: &'static [CheckInfo] =
+        Self::ALL.split_at(Self::CONVERGENCE.len() + D::CHECKS.len()).1.split_at(D::Actor::ACTION_CHECKS.len()).0;
+    /// Empty if every run judges that check anyway.
+    const READS: &'static [CheckInfo] = match D::Object::MODEL {
+        Model::Broadcast if !lists(Self::ALL, FINAL_READS_ARE_COMPLETE) => &[FINAL_READS_ARE_COMPLETE],
+        Model::Register | Model::MultiRegister if !lists(Self::ALL, SESSION_GUARANTEES) => &[SESSION_GUARANTEES],
+        _ => &[],
+    };
     /// Only the first [`CheckList::COUNT`] entries are valid. The rest is padding, as an array's length cannot depend on `D`.
-    const ALL: &'static [CheckInfo; CHECKS_MAX] = &{
+    const PADDED: &'static [CheckInfo; CHECKS_MAX] = &{
         let mut joined = [CheckInfo::new("", ""); CHECKS_MAX];
         let mut index = 0;
         while index < Self::COUNT {
@@ -245,8 +282,15 @@ impl<D: Declaration> CheckList<D> {
     };
 }
 
-pub(crate) fn cost_checks<D: Declaration>() -> &'static [CheckInfo] {
-    &CheckList::<D>::COSTS[..D::Actor::COST_CHECKS.checks().len()]
+const FINAL_READS_ARE_COMPLETE: CheckInfo =
+    CheckInfo::new("nothing-lost", "the final reads contain all elements that were added, and no others");
+
+const fn lists(checks: &[CheckInfo], wanted: CheckInfo) -> bool {
+    let mut index = 0;
+    while index < checks.len() && !const_str_eq(checks[index].name, wanted.name) {
+        index += 1;
+    }
+    index < checks.len()
 }
 
 const CHECKS_MAX: usize = 40;

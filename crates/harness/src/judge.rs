@@ -25,15 +25,12 @@ use quorate_engine::{Actor, OpId, Time};
 
 pub use crate::compat::verdict_text::{finding_of, status_of, unpromised_violation};
 pub use cases::{Cases, CasesOfChecks};
-#[doc(hidden)]
 pub use convergence::check_published_convergence;
 pub(crate) use convergence::{FinalStates, check_convergence, check_digests};
 pub use locks::{LockInterval, lock_intervals_before};
 pub use quorate_engine::finding::{Finding, Status};
-#[doc(hidden)]
 pub use report::monitored;
 pub use report::{CheckName, byzantine_node, first_reason, lost_disk, overdue, require};
-#[doc(hidden)]
 pub use rules::{DeclaredChecks, apply_rules};
 pub use verdict::{IntoFinding, verdict_of};
 

@@ -10,8 +10,6 @@ extern crate self as quorate;
 pub mod assumptions;
 pub mod body_template;
 pub mod candidate_backoff;
-#[doc(hidden)]
-pub mod capabilities;
 pub mod compat;
 pub mod costs;
 pub mod deadlines;
@@ -20,11 +18,7 @@ pub mod dense_map;
 #[doc(hidden)]
 pub mod derived;
 pub mod disk_watch;
-#[doc(hidden)]
-pub mod draws;
 pub mod endings;
-pub mod entry;
-pub mod extension;
 mod family;
 pub mod fingerprint;
 mod footprint;
@@ -32,10 +26,8 @@ mod given_values;
 pub mod group_commit;
 pub mod hash_ring;
 pub mod history;
-#[doc(hidden)]
 pub mod hosted;
 pub mod initial;
-pub mod internal;
 pub mod invariants;
 pub mod journal;
 pub mod judge;
@@ -48,7 +40,6 @@ pub mod machine;
 pub mod measurements;
 mod nature;
 pub mod objects;
-#[doc(hidden)]
 pub mod observed;
 pub mod options;
 pub mod orders;
@@ -56,6 +47,8 @@ pub mod outbox;
 pub mod parts;
 pub mod prelude;
 pub mod problems;
+mod protocol;
+mod protocol_ref;
 pub mod reclaim_space;
 pub mod registry;
 pub mod retransmission;

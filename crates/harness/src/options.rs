@@ -9,7 +9,6 @@ mod tables;
 pub mod tuning;
 mod types;
 
-use crate::draws::{DrawnValue, Draws};
 use crate::registry::{Exemption, Job, Variant};
 #[doc(hidden)]
 pub use join::{count_fields, join_fields};
@@ -19,7 +18,6 @@ use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
 pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
 use std::fmt;
-use std::sync::Arc;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
 pub use tuning::Tuning;
 pub use types::{OptionType, OptionValue};
@@ -112,13 +110,6 @@ pub struct Values {
     others: ChunkMap<&'static str, Candidates>,
     tables: Vec<&'static str>,
     omitted: Vec<&'static str>,
-    /// What the seeds of a plan have yet to draw.
-    #[doc(hidden)]
-    pub draws: Option<Arc<Draws>>,
-    /// What the seed of a plan has drawn.
-    #[doc(hidden)]
-    pub drawn: Arc<[DrawnValue]>,
-    pub(crate) carried: crate::compat::values::Carried,
 }
 
 /// The values from which a seed chooses. An option that is not random has one.
@@ -154,7 +145,6 @@ impl Values {
     pub fn set_value(&mut self, name: &'static str, value: OptionValue) {
         match value {
             OptionValue::Basic(value) => drop(self.by_name.insert(name, value)),
-            value if self.carried.set_option(name, Some(&value)) => {}
             value => drop(self.others.insert(name, Candidates { values: vec![value], selected: 0 })),
         }
     }
@@ -189,7 +179,7 @@ impl Values {
     pub fn get(&self, name: &str) -> Option<OptionValue> {
         match self.others.get(name) {
             Some(candidates) => Some(candidates.values[candidates.selected].clone()),
-            None => self.by_name.get(name).cloned().map(OptionValue::Basic).or_else(|| self.carried.get_option(name)),
+            None => self.by_name.get(name).cloned().map(OptionValue::Basic),
         }
     }
 
@@ -207,7 +197,6 @@ impl Values {
     pub fn remove(&mut self, name: &str) {
         self.by_name.remove(name);
         self.others.remove(name);
-        self.carried.set_option(name, None);
     }
 
     /// The options except floats and distributions, ordered by name.

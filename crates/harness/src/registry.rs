@@ -3,22 +3,20 @@
 
 #![warn(missing_docs)]
 
-use crate::entry::Entry;
 pub use crate::family::{Exemption, Family, Layout, PlantedRun, SharedTest};
 pub use crate::footprint::Footprint;
 pub use crate::nature::Nature;
 pub use crate::observed::ObservedMetrics;
-use crate::options::{Field, OptionError, Values};
+use crate::options::{OptionError, Values};
+pub use crate::protocol::{Explorer, Launcher, Protocol, Runner, Tracer};
+pub use crate::protocol_ref::ProtocolRef;
 use quorate_check::history::History;
-use quorate_engine::actor::{FactKind, MessageKind};
-use quorate_engine::explore::{SearchBounds, SearchResult};
 use quorate_engine::id::NodeId;
 use quorate_engine::outcome::{Outcome, RunError};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{Nanos, Time};
-use quorate_engine::trace::{Trace, TraceSelection};
+use quorate_engine::trace::Trace;
 use std::fmt;
-use std::sync::{Arc, OnceLock};
 
 /// The report and the trace of one run.
 pub type Traced = (Report, Trace);
@@ -27,7 +25,7 @@ pub type Traced = (Report, Trace);
 #[derive(Clone, Default)]
 pub struct Registry {
     /// Clones of the registry share the entries.
-    pub(crate) entries: Vec<(&'static Protocol, Arc<OnceLock<Arc<Entry>>>)>,
+    entries: Vec<ProtocolRef>,
     footprints: Vec<(&'static str, Footprint)>,
     layouts: Vec<(&'static str, Layout)>,
 }
@@ -48,16 +46,15 @@ impl Registry {
         for protocol in protocols {
             assert!(self.find(protocol.name).is_none(), "two protocols are called {:?}; rename one of them", protocol.name);
             protocol.assert_unique_names();
-            self.entries.push((protocol, Arc::default()));
+            self.entries.push(ProtocolRef::new(protocol));
         }
         self
     }
 
     /// Returns the registry with `protocol` in place of any other of its name.
-    #[doc(hidden)]
     #[must_use]
     pub fn replacing(mut self, protocol: &'static Protocol) -> Registry {
-        self.entries.retain(|(other, _)| other.name != protocol.name);
+        self.entries.retain(|other| other.name != protocol.name);
         self.footprints.retain(|(name, _)| *name != protocol.name);
         self.layouts.retain(|(name, _)| *name != protocol.name);
         self.and(std::slice::from_ref(protocol))
@@ -98,9 +95,14 @@ impl Registry {
         self.iter().find(|protocol| protocol.name == name)
     }
 
+    /// Finds a protocol by its name, with its rules.
+    pub fn find_ref(&self, name: &str) -> Option<&ProtocolRef> {
+        self.entries.iter().find(|protocol| protocol.name == name)
+    }
+
     /// All protocols.
     pub fn iter(&self) -> impl Iterator<Item = &'static Protocol> + Clone + '_ {
-        self.entries.iter().map(|(protocol, _)| *protocol)
+        self.entries.iter().map(|entry| entry.0)
     }
 
     /// The names of all protocols.
@@ -113,83 +115,6 @@ impl fmt::Debug for Registry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.names()).finish()
     }
-}
-
-/// An entry of the registry.
-pub struct Protocol {
-    /// The name in scenario files: `[protocol.NAME]`.
-    pub name: &'static str,
-    /// The protocol's family, which is also the name of its crate's folder.
-    pub family: &'static str,
-    /// A one-line description.
-    pub summary: &'static str,
-    /// The papers that define the protocol, or empty.
-    pub source: &'static str,
-    /// Always empty. Kept for backward compatibility.
-    pub catalogue: &'static [&'static str],
-    /// The options that a scenario can set.
-    pub options: &'static [Field],
-    /// The planted mistakes: variants with one deliberate bug each, which a check must catch.
-    pub variants: &'static [Variant],
-    /// The checks that are applied to every run.
-    pub checks: &'static [CheckInfo],
-    /// The kinds of message between replicas.
-    pub kinds: &'static [MessageKind],
-    /// Whether replicas write records to disk.
-    pub records: bool,
-    /// The kinds of fact (events such as "elected") that replicas report to monitors, triggers and traces.
-    pub facts: &'static [FactKind],
-    /// The protocol's own metrics, in addition to those that every run has.
-    pub metrics: &'static [MetricInfo],
-    /// The scenario files that run the protocol, relative to `scenarios/`.
-    pub scenarios: &'static [&'static str],
-    /// Simulates a job.
-    pub run: fn(&Job<'_>) -> Result<Report, JobError>,
-    /// Exhaustively explores the schedules of a job, up to the given bounds.
-    pub explore: fn(&Job<'_>, &SearchBounds) -> Result<SearchResult, JobError>,
-    /// Simulates a job, replays its schedule step by step without an event queue, and compares the final states.
-    pub replay: fn(&Job<'_>) -> Result<Replayed, JobError>,
-    /// Simulates a job and records the selected events.
-    pub trace: fn(&Job<'_>, TraceSelection) -> Result<Traced, JobError>,
-    /// Tests the algebraic laws of the protocol's data type, with default options. The argument names a variant, or is `right`
-    /// for the correct protocol. `None` if the protocol replicates no data type.
-    pub laws: Option<fn(&str) -> Laws>,
-}
-
-impl Protocol {
-    /// Panics on duplicate names, which scenarios and reports could not tell apart. The derive macros catch duplicates only
-    /// within a single type.
-    #[track_caller]
-    fn assert_unique_names(&self) {
-        let names_by_category: [(&str, Vec<&str>); 6] = [
-            ("options", self.options.iter().map(|option| option.name).collect()),
-            ("planted mistakes", self.variants.iter().map(|variant| variant.name).collect()),
-            ("checks", self.checks.iter().map(|check| check.name).collect()),
-            ("kinds of message", self.kinds.iter().map(|kind| kind.name).collect()),
-            ("facts", self.facts.iter().map(|fact| fact.name).collect()),
-            ("metrics", self.metrics.iter().map(|metric| metric.name).collect()),
-        ];
-        for (category, names) in names_by_category {
-            if let Some(name) = first_duplicate(&names) {
-                panic!("two {category} of the protocol {} are called {name:?}; rename one of them", self.name);
-            }
-        }
-    }
-}
-
-/// Every command checks all protocols first, also when it is not optimised. So only names of a known length and end are compared.
-fn first_duplicate<'a>(names: &[&'a str]) -> Option<&'a str> {
-    let mut ends_by_len = [0_u32; 32];
-    for index in 0..names.len() {
-        let bytes = names[index].as_bytes();
-        let end = if let [.., last] = bytes { 1 << (*last % 32) } else { 1 };
-        let known_ends = &mut ends_by_len[bytes.len() % 32];
-        if *known_ends & end != 0 && names[..index].contains(&names[index]) {
-            return Some(names[index]);
-        }
-        *known_ends |= end;
-    }
-    None
 }
 
 /// The result of testing the laws of a data type.
@@ -329,6 +254,13 @@ pub struct Job<'a> {
     pub keep: ReportDetail,
 }
 
+impl Job<'_> {
+    /// The bodies of the requests that the workload spells out. See [`crate::hosted::FIRST_BODY_KEY`].
+    pub fn request_bodies(&self) -> Vec<serde_json::Value> {
+        crate::hosted::parse_bodies(&self.setup.settings().request_bodies)
+    }
+}
+
 /// How much of a run to report. Each level includes the previous ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ReportDetail {
@@ -403,4 +335,6 @@ pub enum JobError {
     Unexplorable(&'static str),
     /// The simulation could not be completed.
     Run(RunError),
+    /// The machine is at fault, not the scenario: it cannot start a process, for example.
+    Machine(String),
 }

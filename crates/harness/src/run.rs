@@ -10,6 +10,7 @@ use crate::initial;
 use crate::judge::difference::describe_difference;
 use crate::judge::{DeclaredChecks, FinalStates, check_convergence, check_digests};
 use crate::objects::Object;
+use crate::options::OptionError;
 pub use crate::options::unknown_variant;
 use crate::registry::{CheckInfo, ClientOperation, Job, JobError, Replayed, Report, ReportDetail, ScheduledOperation};
 use crate::{history, judge, liveness, observed, roles};
@@ -98,7 +99,7 @@ pub fn run<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
     if judges_costs::<D>(job) {
         return run_erased::<D>(job);
     }
-    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let Prepared { run, setup, options, workload } = prepare::<D>(job, D::options)?;
     let run = Simulation::start(run, &options, workload, None).complete().map_err(JobError::Run)?;
     Ok(report::<D>(&Job { setup: &setup, ..*job }, &options, run))
 }
@@ -109,7 +110,7 @@ pub fn trace<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result
     if judges_costs::<D>(job) {
         return trace_erased::<D>(job, selection);
     }
-    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let Prepared { run, setup, options, workload } = prepare::<D>(job, D::options)?;
     let describe = |client_calls: &[_]| describe_operations::<D>(&options, client_calls);
     let (run, trace) =
         Simulation::start(run, &options, workload, Some(selection)).complete_trace(describe).map_err(JobError::Run)?;
@@ -135,7 +136,7 @@ fn judges_costs<D: Declaration>(job: &Job<'_>) -> bool {
 /// Like [`run`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
-    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let Prepared { run, setup, options, workload } = prepare::<D>(job, D::options)?;
     let run = ErasedJob::new::<D::Actor>(run, &options, workload).simulate().map_err(JobError::Run)?;
     Ok(report::<D>(&Job { setup: &setup, ..*job }, &options, run))
 }
@@ -143,14 +144,13 @@ pub fn run_erased<D: Declaration>(job: &Job<'_>) -> Result<Report, JobError> {
 /// Like [`trace`], but on the type-erased engine that all protocols share.
 #[inline(never)]
 pub fn trace_erased<D: Declaration>(job: &Job<'_>, selection: TraceSelection) -> Result<(Report, Trace), JobError> {
-    let Prepared { run, setup, options, workload } = prepare::<D>(job)?;
+    let Prepared { run, setup, options, workload } = prepare::<D>(job, D::options)?;
     let describe = |client_calls: &[_]| describe_operations::<D>(&options, client_calls);
     let (run, trace) = ErasedJob::new::<D::Actor>(run, &options, workload).trace(selection, &describe).map_err(JobError::Run)?;
     Ok((report::<D>(&Job { setup: &setup, ..*job }, &options, run), trace))
 }
 
 /// Applies all checks to a finished run.
-#[doc(hidden)]
 pub fn report<D: Declaration>(job: &Job<'_>, options: &OptionsOf<D>, run: Run<D::Actor>) -> Report {
     let Run { outcome, replicas, answers: client_calls, facts, depths, monitor } = run;
     let byzantine_nodes = outcome.faulty.clone();
@@ -276,32 +276,31 @@ fn attach_history(job: &Job<'_>, report: &mut Report, history: &dyn Fn(&Report) 
 }
 
 /// Explores all schedules of a job within the bounds.
-pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    let Prepared { run, options, workload, .. } = prepare::<D>(job)?;
-    Ok(ErasedJob::new::<D::Actor>(run, &options, workload).explore(bounds))
-}
-
-/// Like [`explore`], but refuses a protocol that declares itself unexplorable.
 #[inline(never)]
-pub(crate) fn explore_if_possible<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    match D::UNEXPLORABLE {
-        None => explore::<D>(job, bounds),
-        Some(reason) => Err(JobError::Unexplorable(reason)),
+pub fn explore<D: Declaration>(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
+    if let Some(reason) = D::UNEXPLORABLE {
+        return Err(JobError::Unexplorable(reason));
     }
+    let Prepared { run, options, workload, .. } = prepare::<D>(job, D::options)?;
+    Ok(ErasedJob::new::<D::Actor>(run, &options, workload).explore(bounds))
 }
 
 /// Simulates a job, replays its schedule, and compares the two executions.
 #[inline(never)]
 pub fn replay<D: Declaration>(job: &Job<'_>) -> Result<Replayed, JobError> {
-    if crate::compat::inquiry::answer_for::<D>(job) {
-        return Ok(Replayed { steps: 0, difference: None });
-    }
-    let Prepared { run, options, workload, .. } = prepare::<D>(job)?;
+    let Prepared { run, options, workload, .. } = prepare::<D>(job, D::options)?;
     let (record, difference) = ErasedJob::new::<D::Actor>(run, &options, workload).replay().map_err(JobError::Run)?;
     Ok(Replayed { steps: record.len() as u64, difference })
 }
 
+/// Finds the errors for which a run would refuse the job.
+#[inline(never)]
+pub fn validate<D: Declaration>(job: &Job<'_>) -> Result<(), JobError> {
+    prepare::<D>(job, D::options).map(drop)
+}
+
 /// Whether values have a size with the job's options. Invalid options count as `true`, because the run will report them.
+#[inline(never)]
 pub(crate) fn counts_values<D: Declaration>(job: &Job<'_>) -> bool {
     let Ok(run) = roles::assign(job.setup.into(), D::ROLES) else { return true };
     D::options(&Job { setup: &run.into(), ..*job }).map_or(true, |options| D::counts_values(&options))
@@ -313,7 +312,6 @@ pub(crate) const fn has_disk<D: Declaration>() -> bool {
 }
 
 /// The arguments of a driver.
-#[doc(hidden)]
 pub struct Prepared<D: Declaration> {
     pub run: RunDescription,
     /// The run as the declaration sees it in a [`Job`].
@@ -324,15 +322,17 @@ pub struct Prepared<D: Declaration> {
 
 /// Adds to the job what follows from the protocol: its roles, the faults of the nemesis's preset, and the lies that it must
 /// survive.
-#[doc(hidden)]
-pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
+pub fn prepare<D: Declaration>(
+    job: &Job<'_>,
+    options_of: impl Fn(&Job<'_>) -> Result<OptionsOf<D>, OptionError>,
+) -> Result<Prepared<D>, JobError> {
     let mut run = roles::assign(job.setup.into(), D::ROLES)?;
     run.is_quiescent = D::IS_QUIESCENT;
     end_storms(&mut run, STORM_QUEUE_MAX);
     end_timer_storms(&mut run, TimerStormLimits::COMPILED);
     let has_liars = run.faults.iter().any(|scheduled| scheduled.fault.is_falsifying());
     if has_liars || run.settings.nemesis.as_ref().is_some_and(|nemesis| nemesis.preset.is_some()) {
-        let options = D::options(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;
+        let options = options_of(&Job { setup: &run.clone().into(), ..*job }).map_err(JobError::Options)?;
         let (facts, messages) = D::nemesis_events(&options);
         let fault_model = D::fault_model(&options, run.nodes);
         run.has_bold_lies = has_liars && fault_model.tolerates(FaultClass::Byzantine);
@@ -340,14 +340,13 @@ pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
     }
     let setup = Setup::from(run.clone());
     let job = &Job { setup: &setup, ..*job };
-    let options = D::options(job).map_err(JobError::Options)?;
+    let options = options_of(job).map_err(JobError::Options)?;
     crate::settings::check(job, D::NAME, D::FIRST_LEADER_REFUSAL, D::counts_values(&options)).map_err(JobError::Options)?;
     let captured_options = options.clone();
     let workload = build_workload(job, Box::new(move |number, operation| D::request(&captured_options, number, operation)))?;
     let is_sum_or_set = <D::Object as Object>::KEYS_ARE_ELEMENTS || D::history(&options).model == Model::Counter;
     given_values::check(job, &workload.planned, D::counts_values(&options) || !is_sum_or_set)?;
     initial::prepare::<D>(&mut run, &options)?;
-    crate::compat::validation::stop_if_validating(job)?;
     let leader_quorum = D::leader_quorum(&options, &run);
     quorate_engine::internal::set_leader_quorum(run.settings_mut(), leader_quorum);
     Ok(Prepared { run, setup, options, workload })
@@ -357,7 +356,6 @@ pub fn prepare<D: Declaration>(job: &Job<'_>) -> Result<Prepared<D>, JobError> {
 type ToRequest<R> = Box<dyn Fn(u64, &ClientOperation) -> Result<R, String>>;
 
 /// Rejects operations that the protocol does not support before the run starts.
-#[doc(hidden)]
 pub fn build_workload<R: 'static>(job: &Job<'_>, to_request: ToRequest<R>) -> Result<Workload<R>, JobError> {
     let mut planned = Vec::with_capacity(job.workload.len());
     let highest_value = given_values::highest(job);

@@ -23,7 +23,6 @@ pub fn check_first_leader(job: &Job<'_>, count: u32, role: &str) -> Result<(), O
     }
 }
 
-#[doc(hidden)]
 pub fn check(job: &Job<'_>, protocol: &str, leader_refusal: Option<&str>, counts_values: bool) -> Result<(), OptionError> {
     let settings = job.setup.settings();
     if let (Some(_), Some(reason)) = (settings.first_leader, leader_refusal) {

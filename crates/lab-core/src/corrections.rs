@@ -96,7 +96,7 @@ const CORRECTIONS: &[Correction] = &[
         after: [0, 1, 6],
         can_cause: |plan, change| {
             let counts_messages = |name: &String| name.starts_with("messages(") || name.starts_with("bytes(");
-            let may_name_unsent_kind = plan.entry().capabilities.has_open_names && claim(plan, change).is_some();
+            let may_name_unsent_kind = plan.protocol.has_open_names && claim(plan, change).is_some();
             let needs_update = |name: &String| Trait::Convergence.is_of(name) || name == "updates.lost";
             [Change::Verdict(VerdictStatus::Undecided), Change::Check(TESTED)].contains(&change)
                 || claim(plan, change).is_some() && inputs(plan, change).iter().any(needs_update)
@@ -118,7 +118,7 @@ const CORRECTIONS: &[Correction] = &[
         after: [0, 1, 6],
         can_cause: |plan, change| {
             let has_bound = plan.expectations.iter().any(|entry| matches!(entry.claim, Claim::Compare(_)));
-            change == Change::Run && has_bound && !plan.drawn_values().is_empty()
+            change == Change::Run && has_bound && !plan.drawn_values.is_empty()
         },
     },
     Correction {
@@ -126,7 +126,7 @@ const CORRECTIONS: &[Correction] = &[
         text: "no weaker check stands in for a consistency model, and shared memory and invariants that cannot fail are refused",
         after: [0, 1, 6],
         can_cause: |plan, change| match change {
-            Change::Refusal => plan.entry().capabilities.has_outside_code,
+            Change::Refusal => plan.protocol.has_outside_code,
             Change::Check(check) => plan.is_hosted() && quorate_check::checks::find_check(check).is_some(),
             _ => false,
         },

@@ -19,16 +19,10 @@ use crate::table::{BugFound, Job, LabelledReport, SelectedCell, TablePlan, Table
 use quorate_engine::Time;
 use quorate_engine::state::log::{StateDetail, limit_states, request_states};
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_harness::entry::Entry;
 use quorate_run::run::{RunFailure, RunReport, StoppingTest};
 use quorate_scenario::expect::Expectation;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::{Errors, Source};
-
-/// The value of `ci.points`.
-pub fn points_of(plan: &Plan) -> u32 {
-    plan.additions().points
-}
 
 /// Like [`Sweep::new`], but runs nothing. A sweep that is to be kept needs [`with_sized_parts`].
 ///
@@ -99,7 +93,7 @@ pub fn trace_with_states(
         seed,
         selection,
         match detail {
-            _ if plan.entry().capabilities.is_opaque => |_| (),
+            _ if plan.protocol.is_opaque => |_| (),
             StateDetail::Declared => |settings| request_states(settings, StateDetail::Declared),
             StateDetail::Private => |settings| request_states(settings, StateDetail::Private),
             StateDetail::Moments => |settings| request_states(settings, StateDetail::Moments),
@@ -140,11 +134,6 @@ pub fn measured_part(table: &TablePlan, cell: &SelectedCell, seed: u64) -> Resul
     table.measured_part(cell, seed)
 }
 
-/// The entry of the plan's protocol.
-pub fn entry_of(plan: &Plan) -> &Entry {
-    plan.entry()
-}
-
 /// The expectations whose provisos are false. They are not among those of the plan.
 pub fn not_applied(plan: &Plan) -> Vec<NotApplied> {
     plan.not_applied()
@@ -152,7 +141,7 @@ pub fn not_applied(plan: &Plan) -> Vec<NotApplied> {
 
 /// Those of [`not_applied`] that a search applies nevertheless.
 pub fn applied_by_search(plan: &Plan) -> Vec<NotApplied> {
-    plan.additions().set_aside.iter().filter(|entry| entry.binds_search()).map(|entry| entry.listed.clone()).collect()
+    plan.set_aside.iter().filter(|entry| entry.binds_search()).map(|entry| entry.listed.clone()).collect()
 }
 
 /// The plan that the scenario would have without its clauses `unchanged`.
@@ -213,7 +202,7 @@ pub fn distribution_figure(plan: &mut Plan, text: &str) -> Result<DistributionFi
 
 /// Whether the runs of the plan compute the metric of this name from a formula, or from events.
 pub fn defines_metric(plan: &Plan, name: &str) -> bool {
-    plan.additions().derived_metrics.iter().any(|derived| *derived.metric.name == *name)
+    plan.derived_metrics.iter().any(|derived| *derived.metric.name == *name)
         || plan.slices.iter().any(|slice| *slice.name == *name && plan.event_measure(slice).is_some())
 }
 
@@ -233,11 +222,6 @@ pub fn collect_outcomes(search: &mut crate::explore::Search, question: &OutcomeQ
 /// Makes the search collect the values of `question` in all its states.
 pub fn collect_moments(search: &mut crate::explore::Search, question: &MomentQuestion) {
     search.watch(question);
-}
-
-/// The entries of the plan's `[inputs]`.
-pub fn recorded_inputs(plan: &Plan) -> &[(String, String)] {
-    &plan.additions().inputs
 }
 
 /// The schedule of `run --record`. Fails early if it would be too long for a file.

@@ -49,7 +49,7 @@ impl Steered {
             () if REQUESTS.iter().any(|key| entry[key].is_u64() || entry[key].is_array()) => "workload",
             () => return Err(format!("write one of {}", [&STEPS[..], &FAULTS, &REQUESTS].concat().join(", "))),
         };
-        let clauses = self.plan.additions_mut().provisos.iter_mut().filter_map(|(_, proviso)| proviso.unchanged.as_mut());
+        let clauses = self.plan.provisos.iter_mut().filter_map(|(_, proviso)| proviso.unchanged.as_mut());
         clauses.for_each(|unchanged| unchanged.add_changes(&[section.to_string()]));
         let mut scenario = self.plan.to_json();
         let mut planned_faults = 0;

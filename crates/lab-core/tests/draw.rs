@@ -127,7 +127,7 @@ fn first_drawn_plans(plan: &Plan, count: u64) -> Vec<Plan> {
 fn drawn_keys(plan: &Plan) -> String {
     let plans = drawn_plans(plan);
     let keys: BTreeSet<&str> =
-        plans.iter().flat_map(Plan::drawn_values).map(|drawn| drawn.key.rsplit('.').next().unwrap()).collect();
+        plans.iter().flat_map(|plan| &plan.drawn_values).map(|drawn| drawn.key.rsplit('.').next().unwrap()).collect();
     keys.into_iter().collect::<Vec<_>>().join(" ")
 }
 
@@ -193,7 +193,7 @@ fn a_new_option_moves_no_other() {
     let (before, after) = (drawn_plans(&parse(&text, &[])), drawn_plans(&try_parse(&WITH_ADDED_OPTION, &text, &[]).unwrap()));
     assert!(after.iter().any(|plan| plan.options.integer("added") != 4));
     for (before, after) in before.iter().zip(&after) {
-        assert!(before.drawn_values().iter().eq(after.drawn_values().iter().filter(|drawn| !drawn.key.ends_with("added"))));
+        assert!(before.drawn_values.iter().eq(after.drawn_values.iter().filter(|drawn| !drawn.key.ends_with("added"))));
     }
 }
 
@@ -226,7 +226,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
         }
         assert_eq!(run_seed_result(&plan, seed).unwrap(), report.brief());
         assert!(report.to_summary(Style::Plain).contains(&format!("batching ran on {} node", drawn.nodes)));
-        assert_eq!(report.to_json()["drawn"].as_array().map_or(0, Vec::len), drawn.drawn_values().len());
+        assert_eq!(report.to_json()["drawn"].as_array().map_or(0, Vec::len), drawn.drawn_values.len());
         if seed % 4 == 1 {
             assert_eq!(simulate(&undrawn, seed).unwrap().digest, report.outcome.digest);
         }
@@ -238,7 +238,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
 fn shrinking_leaves_the_option_that_matters() {
     let plan = parse(&scenario("draw = true", ""), &[]);
     let fails = |seed: &u64| run_seed_result(&plan, *seed).unwrap().verdict == VerdictStatus::Failed;
-    let seed = (1..1_000).filter(|seed| plan.for_seed(*seed).drawn_values().len() > 6).find(fails).unwrap();
+    let seed = (1..1_000).filter(|seed| plan.for_seed(*seed).drawn_values.len() > 6).find(fails).unwrap();
     let reduction = reduce(&plan, seed, &ShrinkRequest::default(), &find_in_order).unwrap();
     assert_eq!(reduction.drawn, ["batch = 2 instead of 16"]);
     assert_eq!(reduction.shrunk.plan.to_json()["draw"], Json::Null);

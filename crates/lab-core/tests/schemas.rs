@@ -2,7 +2,6 @@
 
 use crate::draw::{Node, overrides, source, try_parse};
 use quorate_effort::effort;
-use quorate_harness::entry::find_entry;
 use quorate_harness::objects::register::Register;
 use quorate_harness::options::{OptionRules, OptionType};
 use quorate_harness::prelude::*;
@@ -157,7 +156,7 @@ fn a_new_scenario_lists_the_latest_defaults() {
 fn schema_1_draws_the_same_options_as_ever() {
     let registry = quorate_protocols::registry::builtin();
     for line in include_str!("data/schema-1-options.txt").lines().skip(1) {
-        let protocol = find_entry(&registry, line.split(' ').next().unwrap()).unwrap();
+        let protocol = registry.find_ref(line.split(' ').next().unwrap()).unwrap();
         let mut names = vec![protocol.name.to_string()];
         for field in protocol.options.iter().filter(|field| draws_option(protocol.family, field.name)) {
             names.push(field.name.to_string());

@@ -6,10 +6,9 @@ use quorate_engine::setup::Setup;
 use quorate_engine::state::initial::Initial;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{LoadModel, Population, ReplicaChoice};
-use quorate_harness::entry::{Entry, find_entry};
 use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{Field, OptionType, OptionValue, Tuning, Value};
-use quorate_harness::registry::{Job, ReportDetail};
+use quorate_harness::registry::{Job, ProtocolRef, ReportDetail};
 use quorate_scenario::plan::Plan;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -79,7 +78,7 @@ fn features_of_option(field: &'static Field) -> Vec<Feature> {
     }
 }
 
-fn features_of_timeouts(entry: &Entry) -> impl Iterator<Item = Feature> {
+fn features_of_timeouts(entry: &ProtocolRef) -> impl Iterator<Item = Feature> {
     let is_timeout = |tuning| matches!(tuning, Tuning::ResendInterval | Tuning::Timeout | Tuning::ElectionTimeout);
     tunings(entry.rules()).iter().filter(move |(name, tuning)| is_timeout(*tuning) && *name != MUST_OUTLAST_ROUND_TRIP).map(|&(name, _)| {
         feature(format!("a round trip above {name}"), move |run| {
@@ -88,9 +87,9 @@ fn features_of_timeouts(entry: &Entry) -> impl Iterator<Item = Feature> {
     })
 }
 
-fn features_of(entry: &Entry) -> Vec<Feature> {
+fn features_of(entry: &ProtocolRef) -> Vec<Feature> {
     let has_initial_state =
-        entry.declared.state.iter().any(|variable| variable.is_initial) && !WITHOUT_INITIAL_STATE.contains(&entry.name);
+        entry.state.iter().any(|variable| variable.is_initial) && !WITHOUT_INITIAL_STATE.contains(&entry.name);
     let has_capacity = |run: &Run<'_>| run.setup.disks.iter().any(|disks| disks.capacity_bytes.is_some());
     let of_worlds = [
         (true, feature("crashes", |run| run.has_fault(|fault| matches!(fault, Fault::Restart(_))))),
@@ -103,13 +102,12 @@ fn features_of(entry: &Entry) -> Vec<Feature> {
         (entry.rules().allows_any_topology(), feature("a sparse topology", |run| run.setup.network.topology != Topology::Mesh)),
     ];
     let supported = of_worlds.into_iter().filter_map(|(is_supported, feature)| is_supported.then_some(feature));
-    let of_checks =
-        entry.declared.cost_checks.iter().map(|check| feature(check.name, |run| run.expected_checks.contains(&check.name)));
+    let of_checks = entry.cost_checks.iter().map(|check| feature(check.name, |run| run.expected_checks.contains(&check.name)));
     let of_options = entry.options.iter().flat_map(features_of_option);
     supported.chain(of_checks).chain(of_options).chain(features_of_timeouts(entry)).collect()
 }
 
-fn remove_active(features: &mut Vec<Feature>, entry: &Entry, swarm: &Plan, seed: u64) {
+fn remove_active(features: &mut Vec<Feature>, entry: &ProtocolRef, swarm: &Plan, seed: u64) {
     let plan = swarm.for_seed(seed);
     let (setup, values) = (plan.setup(seed), plan.options_of(seed));
     let job = Job {
@@ -136,7 +134,7 @@ fn is_left_to_the_soak(file: &str) -> bool {
     file.ends_with("recovery-cost-swarm.toml") || repeats_stress_swarm && file.ends_with("cost-swarm.toml")
 }
 
-fn swarms_of(entry: &Entry) -> Vec<Plan> {
+fn swarms_of(entry: &ProtocolRef) -> Vec<Plan> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let files = entry.scenarios.iter().filter(|file| file.ends_with("swarm.toml") && !is_left_to_the_soak(file));
     let swarms = files.map(|file| parse_valid(std::fs::read(folder.join(file)).expect("a listed scenario exists")));
@@ -144,7 +142,7 @@ fn swarms_of(entry: &Entry) -> Vec<Plan> {
 }
 
 /// Takes the swarms in turn, because the first few seeds of each reach most features.
-fn unreached_features(entry: &Entry, swarms: &[Plan]) -> Vec<String> {
+fn unreached_features(entry: &ProtocolRef, swarms: &[Plan]) -> Vec<String> {
     let mut features = features_of(entry);
     for index in 0..swarms.iter().map(|swarm| swarm.ci.seeds).max().unwrap_or(0) {
         for swarm in swarms.iter().filter(|swarm| index < swarm.ci.seeds) {
@@ -163,7 +161,7 @@ fn every_feature_is_active_in_a_swarm() {
     let registry = quorate_protocols::registry::builtin();
     let mut gaps = Vec::new();
     for protocol in registry.iter().filter(|protocol| FAMILIES.contains(&protocol.family)) {
-        let entry = find_entry(&registry, protocol.name).expect("the registry has its own protocols");
+        let entry = registry.find_ref(protocol.name).expect("the registry has its own protocols");
         let unreached = unreached_features(entry, &swarms_of(entry));
         gaps.extend((!unreached.is_empty()).then(|| format!("{}: {}", protocol.name, unreached.join(", "))));
     }
@@ -174,15 +172,15 @@ fn every_feature_is_active_in_a_swarm() {
 fn every_protocol_has_a_check_of_cost() {
     let registry = quorate_protocols::registry::builtin();
     for protocol in registry.iter().filter(|protocol| FAMILIES.contains(&protocol.family)) {
-        let entry = find_entry(&registry, protocol.name).expect("the registry has its own protocols");
-        assert!(!entry.declared.cost_checks.is_empty(), "{}", protocol.name);
+        let entry = registry.find_ref(protocol.name).expect("the registry has its own protocols");
+        assert!(!entry.cost_checks.is_empty(), "{}", protocol.name);
     }
 }
 
 #[test]
 fn an_option_counts_only_where_it_has_an_effect() {
     let registry = quorate_protocols::registry::builtin();
-    let entry = find_entry(&registry, "raft").expect("Raft is built in");
+    let entry = registry.find_ref("raft").expect("Raft is built in");
     let unreached = |more: &str| {
         let swarm = parse_valid(format!("schema = 2\nname = 'x'\nduration = '1s'\nnodes = 3\nprotocol = 'raft'\n{more}"));
         let features = unreached_features(entry, &[swarm]);

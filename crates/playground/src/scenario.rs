@@ -2,7 +2,6 @@
 
 use crate::request::Request;
 use quorate_engine::Time;
-use quorate_lab_core::internal::entry_of;
 use quorate_lab_core::shrink::concise::concise_toml;
 use quorate_lab_core::steering::steer;
 use quorate_run::run::RunFailure;
@@ -132,7 +131,7 @@ impl<'r> Scenario<'r> {
                 self.overrides.iter().map(|set| format!(" --set {}", shell_quoted(&format!("{}={}", set.key, set.value)))),
             );
         }
-        command.extend(entry_of(&self.plan).capabilities.has_outside_code.then_some(" --allow-programs"));
+        command.extend(self.plan.protocol.has_outside_code.then_some(" --allow-programs"));
         command
     }
 
@@ -140,7 +139,6 @@ impl<'r> Scenario<'r> {
     /// includes their contents and the overrides.
     fn is_saved_resolved(&self) -> bool {
         let names_files = || text::required_files(&self.request.source(), &self.overrides).is_ok_and(|files| !files.is_empty());
-        self.request.is_steered()
-            || self.file_to_save().is_some() && (entry_of(&self.plan).capabilities.has_outside_code || names_files())
+        self.request.is_steered() || self.file_to_save().is_some() && (self.plan.protocol.has_outside_code || names_files())
     }
 }

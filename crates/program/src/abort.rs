@@ -4,7 +4,6 @@ use crate::foresight::Fates;
 use crate::options::invalid;
 use quorate_engine::NodeId;
 use quorate_engine::outcome::RunError;
-use quorate_harness::compat::hosted;
 use quorate_harness::hosted::COMMAND;
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::JobError;
@@ -62,7 +61,7 @@ pub(crate) fn repeat_with_hindsight<T>(attempt: impl Fn(&Hindsight) -> Result<T,
         match result {
             Ok(value) => return Ok(value),
             Err(Abort::Job(error)) => return Err(error),
-            Err(Abort::Machine(message)) => return Err(hosted::machine_error(message)),
+            Err(Abort::Machine(message)) => return Err(JobError::Machine(message)),
             Err(Abort::NeedsRealFolder) => hindsight = Hindsight { needs_real_folder: true, ..Hindsight::default() },
             Err(Abort::WantsRecords) => hindsight = Hindsight { wants_records: true, ..Hindsight::default() },
             Err(Abort::Unforeseen(fates)) => hindsight.fates = Some(fates),

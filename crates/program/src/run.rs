@@ -25,11 +25,8 @@ use quorate_engine::setup::{Setup, StopCondition, Workload};
 use quorate_engine::simulate::Run;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{Fact, NodeId};
-use quorate_harness::capabilities::Capabilities;
-use quorate_harness::extension;
 use quorate_harness::history::history;
-use quorate_harness::hosted::{self, COMMAND, REAL_TIME, WORKLOAD};
-use quorate_harness::internal::leader_quorum_named;
+use quorate_harness::hosted::{COMMAND, REAL_TIME, WORKLOAD, leader_quorum_named};
 use quorate_harness::judge::{DeclaredChecks, Finding, IntoFinding, apply_rules};
 use quorate_harness::options::OptionError;
 use quorate_harness::registry::{CheckInfo, Job, JobError, Protocol, Report, ReportDetail, concat_arrays};
@@ -44,26 +41,29 @@ const NOT_COPYABLE: JobError = JobError::Unexplorable("a process cannot be copie
 /// The protocol `program`.
 pub static PROTOCOLS: [Protocol; 1] = [Protocol {
     name: NAME,
-    family: hosted::FAMILY,
+    family: "hosted",
     summary: "Your own program, in any language, that speaks Maelstrom's protocol on standard input and output",
     source: "Kingsbury, Maelstrom: a workbench for writing toy implementations of distributed systems",
-    catalogue: extension::ANSWERS,
     options: FIELDS,
-    variants: &[],
     checks: &CHECKS,
-    kinds: &[],
+    cases: judge::CASES,
     records: true,
     facts: NodeFact::KINDS,
     metrics: &judge::METRICS,
-    scenarios: &[],
-    run: |job| repeat_with_hindsight(|hindsight| run(job, hindsight)),
-    explore: |_, _| Err(NOT_COPYABLE),
-    replay: |job| {
-        extension::answer(job, judge::CASES, Capabilities::OF_PROGRAMS, declare_rules);
-        Err(NOT_COPYABLE)
-    },
-    trace: |job, selection| repeat_with_hindsight(|hindsight| trace(job, hindsight, selection.clone())),
-    laws: None,
+    is_slow: true,
+    has_outside_code: true,
+    starts_programs: true,
+    has_open_names: true,
+    is_opaque: true,
+    options_define_test: true,
+    has_own_operations: true,
+    declare_rules,
+    is_unrepeatable: |options| options.flag(REAL_TIME),
+    run: &|job| repeat_with_hindsight(|hindsight| run(job, hindsight)),
+    explore: &|_, _| Err(NOT_COPYABLE),
+    replay: &|_| Err(NOT_COPYABLE),
+    trace: &|job, selection| repeat_with_hindsight(|hindsight| trace(job, hindsight, selection.clone())),
+    ..Protocol::EMPTY
 }];
 
 fn run(job: &Job<'_>, hindsight: &Hindsight) -> Result<Report, Abort> {

@@ -1,25 +1,23 @@
 //! The classes that this process has imported, each with its entry of the registry and its idle workers.
 
-use crate::compat::CLASSES;
 use crate::description::Description;
-use crate::embedded::{Installation, Pool};
+use crate::embedded::{Installation, Pool, run_embedded};
 use crate::marshal;
+use crate::objects::Offer;
 use crate::run;
 use crate::value::Value;
 use crate::worker::{Access, Silence, Worker, frame_of, interpreter};
 use quorate_engine::internal::scenario_id;
 use quorate_engine::nemesis::FaultModel;
 use quorate_engine::setup::Setup;
-use quorate_engine::state::StateVariable;
-use quorate_harness::extension;
 use quorate_harness::hosted::{PYTHON_CONDUCT, intern};
 use quorate_harness::problems::kind::ProblemKind;
-use quorate_harness::registry::{CheckInfo, ObservedMetrics, Protocol};
+use quorate_harness::registry::{CheckInfo, Job, JobError, ObservedMetrics, Protocol};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 const REMEDY: &str = "install Python 3.10 or later, or set QUORATE_PYTHON to its path";
@@ -28,6 +26,8 @@ pub(crate) const IMPORT_LIMIT: Duration = Duration::from_secs(60);
 
 /// A busy machine can delay any handler by a fraction of this.
 const PROVISIONAL_LIMIT_MIN: Duration = Duration::from_secs(1);
+
+pub(crate) static CLASSES: Mutex<Vec<&'static Class>> = Mutex::new(Vec::new());
 
 /// Why a class cannot be used.
 #[derive(Debug)]
@@ -48,7 +48,6 @@ pub(crate) struct Class {
     pub(crate) searched: Vec<&'static str>,
     pub(crate) observed: Vec<ObservedMetrics>,
     pub(crate) fault_model: FaultModel,
-    pub(crate) variables: &'static [StateVariable],
     /// Whether a run has compared two workers.
     pub(crate) is_compared: AtomicBool,
     /// Whether a run that validates a scenario has met the [`Class::provisional_limit`]. Further ones then call no handler.
@@ -81,30 +80,13 @@ pub struct Loaded {
     pub namesakes: Vec<(&'static str, bool)>,
 }
 
-/// Imports `class`, which is written as `FILE:CLASS`, and returns it as a protocol called `name`, with its files. This runs them, so
-/// the caller must have the user's permission.
+/// Imports `class`, which is written as `FILE:CLASS`, as a protocol. This runs its files, so the caller must have the user's
+/// permission. Without a name, the protocol is named after its class. The class gains the properties of the file `invariants`.
+/// Unless it `may_write`, the import changes no file that exists.
 ///
 /// # Errors
 /// If Python does not start, the file raises an exception, or the class declares something invalid.
-pub fn load(name: &str, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
-    load_as(Some(name), folder, class)
-}
-
-/// Like [`load`]. Without a name, the protocol is named after its class.
-///
-/// # Errors
-/// Like [`load`].
-#[doc(hidden)]
-pub fn load_as(name: Option<&str>, folder: &Path, class: &str) -> Result<(&'static Protocol, &'static [PathBuf]), LoadError> {
-    load_with_invariants(name, folder, class, None, true).map(|loaded| (loaded.protocol, loaded.files))
-}
-
-/// Like [`load_as`]. The class gains the properties of the file `invariants`. Unless it `may_write`, the import changes no file
-/// that exists.
-///
-/// # Errors
-/// Like [`load`].
-pub fn load_with_invariants(
+pub fn load(
     name: Option<&str>,
     folder: &Path,
     class: &str,
@@ -123,7 +105,7 @@ pub fn load_with_invariants(
     }
     let (mut worker, installation) = start_python(false, None)?;
     let reply = source.import(&mut worker, true, may_write)?;
-    let class = Box::leak(Box::new(Class::new(name, source, reply, installation).map_err(LoadError::Class)?));
+    let class = Class::new(name, source, reply, installation).map_err(LoadError::Class)?;
     class.keep(worker);
     classes.push(class);
     Ok(Loaded { protocol: &class.protocol, files: &class.description.files, namesakes: class.description.namesakes() })
@@ -177,19 +159,20 @@ impl Class {
         source: Source,
         first_reply: String,
         installation: Option<Installation>,
-    ) -> Result<Class, String> {
+    ) -> Result<&'static Class, String> {
         let description =
             serde_json::from_str(&first_reply).map_err(|error| format!("the class declares an invalid value: {error}"))?;
         let description: &'static Description = Box::leak(Box::new(description));
         let observed = description.observed_metrics();
         let problem = description.offers.problem();
         let of_problem = problem.map_or(&[][..], ProblemKind::metrics).to_vec();
+        // The class holds its protocol, whose functions hold the class.
+        let slot: &'static OnceLock<Class> = Box::leak(Box::default());
+        let class = move || slot.get().expect("nothing runs a class before it is complete");
         let protocol = Protocol {
             name: intern(name.unwrap_or(&description.name)),
-            family: "own",
             summary: &description.summary,
             source: intern(&format!("code with the checksum {:08x}", description.checksum)),
-            catalogue: extension::ANSWERS,
             options: description.fields(source.invariants.is_some()).leak(),
             variants: description.variants().leak(),
             checks: description.checks()?.leak(),
@@ -197,25 +180,32 @@ impl Class {
             records: description.has_log,
             facts: description.fact_kinds()?.leak(),
             metrics: [of_problem, observed.concat(), description.stability_metrics().concat()].concat().leak(),
-            scenarios: &[],
-            run: run::run,
-            explore: run::explore,
-            replay: run::replay,
-            trace: run::trace,
-            laws: None,
+            state: crate::state::variables(description).leak(),
+            is_quiescent: description.is_quiescent == Some(true),
+            is_set: description.offers == Offer::Set,
+            has_outside_code: true,
+            has_own_operations: description.offers == Offer::Own,
+            hides_updates: description.has_state && !description.tracks_updates,
+            launcher: Some(Box::leak(Box::new(move |job: &Job<'_>, scenario: &dyn Fn() -> String| {
+                run_embedded(class(), job, scenario)
+            }))),
+            run: Box::leak(Box::new(move |job: &Job<'_>| run::run(class(), job))),
+            explore: Box::leak(Box::new(move |job: &Job<'_>, bounds: &_| run::explore(class(), job, bounds))),
+            replay: &|_| Err(JobError::Unexplorable("only the worker can compare the states of nodes in Python")),
+            trace: Box::leak(Box::new(move |job: &Job<'_>, selection| run::trace(class(), job, selection))),
+            ..Protocol::EMPTY
         };
         let invariants = description.invariants.iter().map(|invariant| invariant.name.as_str());
         let monitored: Vec<&str> = invariants.chain(PYTHON_CONDUCT.map(|check| check.name)).collect();
         let of_steps = problem.into_iter().flat_map(ProblemKind::monitored).copied().filter(|name| !monitored.contains(name));
         let searched = monitored.iter().copied().chain(of_steps).collect();
-        Ok(Class {
+        let class = Class {
             protocol,
             description,
             guarantees: description.guarantees()?,
             searched,
             monitored,
             observed,
-            variables: crate::state::variables(description).leak(),
             fault_model: description.fault_model()?,
             is_compared: AtomicBool::new(false),
             has_slow_trial: AtomicBool::new(false),
@@ -225,7 +215,8 @@ impl Class {
             first_reply,
             idle_workers: Mutex::default(),
             originals: Mutex::default(),
-        })
+        };
+        Ok(slot.get_or_init(|| class))
     }
 
     pub(crate) fn handler_limit(&self) -> Duration {

@@ -9,7 +9,6 @@
 mod abort;
 mod agreement;
 pub mod class;
-mod compat;
 pub mod debugger;
 mod description;
 mod effects;
@@ -34,6 +33,4 @@ mod timers;
 mod value;
 pub mod worker;
 
-#[doc(hidden)]
-pub use class::load_as;
 pub use class::{LoadError, load};

@@ -378,7 +378,7 @@ impl Actor for Node {
     }
 
     fn declared_state(&self, session: &Shared) -> State {
-        let variables = session.class.variables;
+        let variables = session.class.protocol.state;
         let values =
             self.instance.as_ref().filter(|_| !variables.is_empty()).and_then(|instance| instance.inspect(Command::Variables));
         values.map(|values| crate::state::from_python(variables, values)).unwrap_or_default()

@@ -48,7 +48,8 @@ macro_rules! objects {
                     Offer::Nothing => Err(NO_CLIENTS.to_string()),
                     $(Offer::$object => $object::request(number, operation).map(Request::$object)),*
                 }
-                .map_err(|reason| crate::compat::refusal_for_class(&reason))
+                // The advice names the option of the built-in protocols.
+                .map_err(|reason| reason.replace("object = ", "the class's offers = "))
             }
         }
 

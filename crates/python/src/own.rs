@@ -7,7 +7,6 @@ use quorate_engine::random::mix;
 use quorate_engine::workload::ClientOperation;
 use quorate_engine::{OpId, Sink, Wire};
 use quorate_harness::body_template::{Source, Template};
-use quorate_harness::compat::values::request_bodies;
 use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION};
 use quorate_harness::objects::Object;
 use quorate_harness::options::{Field, OptionError, OptionValue};
@@ -124,7 +123,7 @@ impl Operations {
             Ok(Declared { kind, body, weight: values.integer("weight"), is_read: values.flag("read-only") })
         };
         let declared = job.options.table_names(OPERATION).map(declare).collect::<Result<_, _>>()?;
-        Ok(Operations { declared, listed: request_bodies(job.options).to_vec(), seed: job.setup.seed })
+        Ok(Operations { declared, listed: job.request_bodies(), seed: job.setup.seed })
     }
 
     /// The types of all requests that clients may send.

@@ -1,8 +1,7 @@
 //! The functions of a class's entry in the registry, and the report of a run.
 
 use crate::abort::Abort;
-use crate::class::lock;
-use crate::compat::CLASSES;
+use crate::class::{CLASSES, Class, lock};
 use crate::effects::Effect;
 use crate::node::Node;
 use crate::objects::{Offer, Request, Response};
@@ -20,19 +19,14 @@ use quorate_engine::timer_storm::TimerStormLimits;
 use quorate_engine::trace::TraceSelection;
 use quorate_engine::workload::ClientOperation;
 use quorate_engine::{FactKind, LeaderQuorum, MessageKind, OpId, RunDescription, Time};
-use quorate_harness::capabilities::Capabilities;
-use quorate_harness::compat::hosted::machine_error;
-use quorate_harness::compat::inquiry::answer_for_class;
 use quorate_harness::declaration::Declaration;
-use quorate_harness::extension::Extension;
 use quorate_harness::history::{HistoryAdapter, describe_operations, history};
-use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT};
-use quorate_harness::internal::leader_quorum_named;
+use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT, leader_quorum_named};
 use quorate_harness::judge::measuring::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, judge_history, monitored};
 use quorate_harness::observed;
 use quorate_harness::options::{OptionError, OptionValue, Value};
-use quorate_harness::registry::{Job, JobError, Replayed, Report, Traced};
+use quorate_harness::registry::{Job, JobError, Report, Traced};
 use quorate_harness::run::{self, CONVERGES, Prepared, RunView};
 use quorate_harness::settings::VALUE_SIZE;
 use quorate_program::own::checker::judge_by_command;
@@ -279,16 +273,16 @@ fn measure_stability(session: &Shared, report: &mut Report) {
     }
 }
 
-pub(crate) fn run(job: &Job<'_>) -> Result<Report, JobError> {
-    drive(job, Mode::default(), &simulate)
+pub(crate) fn run(class: &'static Class, job: &Job<'_>) -> Result<Report, JobError> {
+    drive(class, job, Mode::default(), &simulate)
 }
 
 pub(crate) fn simulate(engine: ErasedJob, job: &Job<'_>, session: &Shared) -> Result<Report, JobError> {
     Ok(run::report::<Python>(job, session, engine.simulate().map_err(JobError::Run)?))
 }
 
-pub(crate) fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<Traced, JobError> {
-    drive(job, Mode::default(), &|engine, job, session| {
+pub(crate) fn trace(class: &'static Class, job: &Job<'_>, selection: TraceSelection) -> Result<Traced, JobError> {
+    drive(class, job, Mode::default(), &|engine, job, session| {
         let describe = |calls: &[_]| describe_operations(&Python::history(session), calls);
         session.timers.borrow_mut().begin_trace();
         let (run, mut trace) = engine.trace::<Node>(selection.clone(), &describe).map_err(JobError::Run)?;
@@ -297,8 +291,8 @@ pub(crate) fn trace(job: &Job<'_>, selection: TraceSelection) -> Result<Traced, 
     })
 }
 
-pub(crate) fn explore(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
-    drive(job, Mode { is_search: true, watches_globals: true, ..Mode::default() }, &|engine, _, session| {
+pub(crate) fn explore(class: &'static Class, job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResult, JobError> {
+    drive(class, job, Mode { is_search: true, watches_globals: true, ..Mode::default() }, &|engine, _, session| {
         let result = engine.explore(bounds);
         if let (_, Some(change)) = session.end() {
             Abort::Input(format!("a handler or an invariant changed {change}")).raise();
@@ -307,28 +301,16 @@ pub(crate) fn explore(job: &Job<'_>, bounds: &SearchBounds) -> Result<SearchResu
     })
 }
 
-pub(crate) fn replay(job: &Job<'_>) -> Result<Replayed, JobError> {
-    if let Some(class) = crate::compat::find_class(job) {
-        let (description, mut capabilities) = (class.description, Capabilities::OF_PYTHON);
-        capabilities.has_own_operations = description.offers == Offer::Own;
-        capabilities.hides_updates = description.has_state && !description.tracks_updates;
-        let mut extension = Extension::default();
-        extension.state = class.variables;
-        extension.is_quiescent = description.is_quiescent == Some(true);
-        answer_for_class(job, description.offers == Offer::Set, crate::embedded::run_embedded, extension, capabilities);
-    }
-    Err(JobError::Unexplorable("only the worker can compare the states of nodes in Python"))
-}
-
 type Driver<'a, T> = &'a dyn Fn(ErasedJob, &Job<'_>, &Shared) -> Result<T, JobError>;
 
 /// Hands a job to a driver once. The error says why the job needs an ordinary worker.
 pub(crate) fn run_through<T>(
+    class: &'static Class,
     channel: Channel,
     job: &Job<'_>,
     driver: impl Fn(ErasedJob, &Job<'_>, &Shared) -> Result<T, JobError>,
 ) -> Result<T, String> {
-    match Abort::catch(|| attempt(job, |session| _ = session.channel.set(channel), &driver)) {
+    match Abort::catch(|| attempt(class, job, |session| _ = session.channel.set(channel), &driver)) {
         Ok(Ok(result)) => Ok(result),
         Err(Abort::Input(reason)) => Err(reason),
         Err(Abort::NeedsInputs) => Err("a twin must be rebuilt from its inputs".to_string()),
@@ -336,15 +318,19 @@ pub(crate) fn run_through<T>(
     }
 }
 
-pub(crate) fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver: Driver<'_, T>) -> Result<T, JobError> {
-    let lacks_values = || crate::compat::find_class(job).is_some_and(|class| !class.description.counts_values);
-    if !job.setup.settings().value_size.is_default() && lacks_values() {
+pub(crate) fn attempt<T>(
+    class: &'static Class,
+    job: &Job<'_>,
+    configure: impl FnOnce(&Shared),
+    driver: Driver<'_, T>,
+) -> Result<T, JobError> {
+    if !job.setup.settings().value_size.is_default() && !class.description.counts_values {
         let message = "the class does not say what carries values; give it a @staticmethod count_client_values(data) that counts \
                        those in a message or record";
         return Err(JobError::Options(OptionError { field: VALUE_SIZE, message: message.to_string() }));
     }
-    let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job)?;
-    run.is_quiescent = session.class.description.is_quiescent == Some(true);
+    let Prepared { mut run, setup, options: session, workload } = run::prepare::<Python>(job, |job| Shared::new(class, job))?;
+    run.is_quiescent = class.protocol.is_quiescent;
     end_storms(&mut run, STORM_QUEUE_MAX);
     end_timer_storms(&mut run, TimerStormLimits::HOSTED);
     configure(&session);
@@ -352,24 +338,24 @@ pub(crate) fn attempt<T>(job: &Job<'_>, configure: impl FnOnce(&Shared), driver:
 }
 
 /// Hands a job to a driver, and does so again in another mode if the class turns out to need that.
-fn drive<T>(job: &Job<'_>, mut mode: Mode, driver: Driver<'_, T>) -> Result<T, JobError> {
-    let access = match crate::compat::find_class(job) {
+fn drive<T>(class: &'static Class, job: &Job<'_>, mut mode: Mode, driver: Driver<'_, T>) -> Result<T, JobError> {
+    let access = match job.setup.duration {
         _ if mode.is_search => Access::Repeat,
-        Some(class) if job.setup.duration > 1 => class.claim_output(job.setup),
-        _ => Access::Rehearse,
+        0 | 1 => Access::Rehearse,
+        _ => class.claim_output(job.setup),
     };
     loop {
         let configure = |session: &Shared| {
             session.mode.set(mode);
             session.access.set(access);
         };
-        match Abort::catch(|| attempt(job, configure, driver)) {
+        match Abort::catch(|| attempt(class, job, configure, driver)) {
             Ok(result) => return result,
             Err(Abort::ReadsClocks) => mode.has_clocks = true,
             Err(Abort::NeedsInputs) => mode.keeps_inputs = true,
             Err(Abort::Input(message)) => return Err(JobError::Options(OptionError { field: PYTHON, message })),
             Err(Abort::Job(error)) => return Err(error),
-            Err(Abort::Machine(message)) => return Err(machine_error(message)),
+            Err(Abort::Machine(message)) => return Err(JobError::Machine(message)),
         }
     }
 }

@@ -184,8 +184,13 @@ impl Options for Shared {
     /// The class knows them.
     const FIELDS: &'static [Field] = &[];
 
-    fn from_job(job: &Job<'_>) -> Result<Shared, OptionError> {
-        let class = crate::compat::class_of(job);
+    fn from_job(_: &Job<'_>) -> Result<Shared, OptionError> {
+        unreachable!("a session needs its class, so `Shared::new` starts it")
+    }
+}
+
+impl Shared {
+    pub(crate) fn new(class: &'static Class, job: &Job<'_>) -> Result<Shared, OptionError> {
         let option = |field: &Field| match job.options.get(field.name).unwrap_or_else(|| field.default_value()) {
             OptionValue::Basic(options::Value::Integer(number)) => Value::number(number),
             OptionValue::Basic(options::Value::Duration(nanos)) => Value::Float((nanos as f64 / SECOND as f64).to_bits()),

@@ -6,8 +6,6 @@ use quorate_engine::nemesis::Pattern;
 use quorate_engine::outcome::RunError;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::{LoadModel, Population};
-use quorate_harness::compat::hosted::is_machine_error;
-use quorate_harness::compat::validation::validate_job;
 use quorate_harness::options::Values;
 use quorate_harness::registry::{ClientOperation, JobError};
 use quorate_harness::settings;
@@ -62,7 +60,7 @@ pub fn check_with_protocol(plan: &Plan) -> Result<(), RunFailure> {
         if combination.is_multiple_of(step) && plan.nodes <= STARTED_NODES_MAX {
             start_nodes(plan, &setup, &options)
         } else {
-            validate_options(plan, &setup, options)
+            validate_options(plan, &setup, &options)
         }
     })
 }
@@ -74,12 +72,12 @@ pub(crate) fn validation_setup(plan: &Plan, seed: u64) -> Setup {
 }
 
 /// `setup` comes from [`validation_setup`].
-pub(crate) fn validate_options(plan: &Plan, setup: &Setup, options: Values) -> Result<(), RunFailure> {
-    // Only a run finds the errors of outside code, and clients that stop the time.
-    if plan.entry().capabilities.has_outside_code || setup.populations.iter().any(never_thinks) {
-        return start_nodes(plan, setup, &options);
+pub(crate) fn validate_options(plan: &Plan, setup: &Setup, options: &Values) -> Result<(), RunFailure> {
+    // Only a run finds clients that stop the time.
+    match plan.protocol.validate.filter(|_| !setup.populations.iter().any(never_thinks)) {
+        Some(validate) => keep_located(run_protocol(plan, || validate(&plan.job(setup, options)))),
+        None => start_nodes(plan, setup, options),
     }
-    keep_located(run_protocol(plan, || validate_job(plan.protocol.0, &plan.job(setup, &plan.options), options)))
 }
 
 fn start_nodes(plan: &Plan, setup: &Setup, options: &Values) -> Result<(), RunFailure> {
@@ -125,9 +123,7 @@ fn locate_failure(plan: &Plan, error: JobError) -> RunFailure {
         {
             RunFailure::new(error.field, error.message)
         }
-        JobError::Options(error) if is_machine_error(&error) => {
-            RunFailure { is_panic: true, ..RunFailure::new("", error.message) }
-        }
+        JobError::Machine(message) => RunFailure { is_panic: true, ..RunFailure::new("", message) },
         JobError::Options(error) if error.field == "roles" && plan.options.get("roles").is_none() => {
             RunFailure::new(if plan.settings().roles.is_empty() { "nodes" } else { "roles" }, error.message)
         }

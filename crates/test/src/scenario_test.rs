@@ -3,7 +3,7 @@
 use crate::ScenarioRun;
 use crate::loading::load;
 use quorate_harness::registry::{Protocol, Registry};
-use quorate_lab_core::internal::{add_to_stopping_test, relative_bounds};
+use quorate_lab_core::internal::add_to_stopping_test;
 use quorate_run::measure::row::RunRow;
 use quorate_run::report::cases::Case;
 use quorate_run::run::plan_runs::RunSummary;
@@ -153,7 +153,7 @@ impl ScenarioTest {
                 break summary.into_test();
             }
         };
-        let unjudged = relative_bounds(&plan).iter().map(|bound| format!("not compared: {} (it needs quorate-sdk)", bound.text));
+        let unjudged = plan.relative_bounds.iter().map(|bound| format!("not compared: {} (it needs quorate-sdk)", bound.text));
         let is_other_run = |run: &&RunRow| simulate(&plan, run.seed).is_ok_and(|outcome| outcome.digest != run.digest);
         let doubt = runs
             .first()

@@ -97,7 +97,7 @@ pub fn every_check_is_judged_in_some_setting(suite: &Suite) {
             let plan = scenarios::load(suite.family, name, &[]);
             run_seed(&plan, plan.seed, Verify::IfExpected).is_ok_and(|report| report.check(check) == Some(&Verdict::Ok))
         };
-        for check in sample(1, protocol.checks.iter().chain(protocol.extension().cost_checks)) {
+        for check in sample(1, protocol.checks.iter().chain(protocol.cost_checks)) {
             let mut names = protocol.scenarios.iter().filter(|name| !suite.slow_scenarios.contains(name));
             assert!(
                 passed_check_names.contains(&check.name) || names.any(|name| passes_in_scenario(check.name, name)),
@@ -139,7 +139,7 @@ pub fn replays_match_their_runs(suite: &Suite) {
 /// bound on the metric `availability.longest_gap`.
 fn needs_expectation(protocol: &Protocol, variant: &Variant) -> bool {
     let is_check = protocol.checks.iter().any(|check| check.name == variant.caught_by);
-    let is_cost = protocol.extension().cost_checks.iter().any(|check| check.name == variant.caught_by);
+    let is_cost = protocol.cost_checks.iter().any(|check| check.name == variant.caught_by);
     assert!(
         is_check || is_cost || variant.caught_by == "availability.longest_gap",
         "{}: unknown check {}",
@@ -251,7 +251,7 @@ pub fn declarations_match_the_family(suite: &Suite) {
         assert_eq!(protocol.family, suite.family.name, "the FAMILY of {}", protocol.name);
     }
     let protocols = || suite.family.protocols.iter();
-    for (cases, checks) in protocols().flat_map(|protocol| protocol.extension().cases) {
+    for (cases, checks) in protocols().flat_map(|protocol| protocol.cases) {
         let declared: Vec<&str> = match cases {
             Cases::Facts(_) => protocols().flat_map(|protocol| protocol.facts).map(|fact| fact.name).collect(),
             _ => protocols().flat_map(|protocol| protocol.kinds).map(|kind| kind.name).collect(),
@@ -262,11 +262,11 @@ pub fn declarations_match_the_family(suite: &Suite) {
         let is_declared = |name: &&str| protocols().flat_map(|protocol| protocol.checks).any(|check| check.name == *name);
         assert!(checks.iter().all(is_declared), "CASES names an unknown check: {checks:?}");
     }
-    for (protocol, extension) in protocols().map(|protocol| (protocol, protocol.extension())) {
+    for protocol in protocols() {
         let is_check = |name: &&str| protocol.checks.iter().any(|check| check.name == *name);
-        assert!(extension.timed_checks.iter().all(is_check), "TIMED_CHECKS of {} names an unknown check", protocol.name);
+        assert!(protocol.timed_checks.iter().all(is_check), "TIMED_CHECKS of {} names an unknown check", protocol.name);
         let is_metric = |name: &str| protocol.metrics.iter().any(|metric| metric.name == name);
-        assert!(extension.undecided_metric.is_none_or(is_metric), "UNDECIDED_METRIC of {} is unknown", protocol.name);
+        assert!(protocol.undecided_metric.is_none_or(is_metric), "UNDECIDED_METRIC of {} is unknown", protocol.name);
     }
     for exemption in suite.family.exemptions.iter().copied().flatten() {
         let is_covered = |protocol: &&Protocol| protocol.variants.iter().any(|variant| exemption.covers(protocol, variant));

@@ -48,7 +48,7 @@ pub fn names_in_scenarios_and_reports_are_unchanged(suite: &Suite) {
             ("options", options.iter().map(String::as_str).collect()),
             ("variants", protocol.variants.iter().map(|variant| variant.name).collect()),
             ("checks", protocol.checks.iter().map(|check| check.name).collect()),
-            ("checks of cost", protocol.extension().cost_checks.iter().map(|check| check.name).collect()),
+            ("checks of cost", protocol.cost_checks.iter().map(|check| check.name).collect()),
             ("metrics", protocol.metrics.iter().map(|metric| metric.name).collect()),
             ("kinds", protocol.kinds.iter().map(|kind| kind.name).collect()),
             ("facts", protocol.facts.iter().map(|fact| fact.name).collect()),

@@ -69,7 +69,7 @@ impl World {
     pub(crate) fn run_with_costs(self, protocol: &Protocol, seed: u64, values: &Values) -> Report {
         let mut setup = self.setup(seed);
         setup.clocks.iter_mut().for_each(|group| group.drift_ppb = Spread::ZERO);
-        set_expected_costs(setup.settings_mut(), protocol.extension().cost_checks.iter().map(|check| check.name).collect());
+        set_expected_costs(setup.settings_mut(), protocol.cost_checks.iter().map(|check| check.name).collect());
         self.run_from(setup, protocol, values, "right")
     }
 

@@ -48,7 +48,7 @@ pub(crate) struct Timeline {
     /// From this index on, all planned events are branches. They do not keep a run from ending early.
     trailing_branches: usize,
     /// The events added during the run, keyed by time and insertion order.
-    added_events: ChunkMap<(Time, u64), TimelineEvent>,
+    untargeted_events: ChunkMap<(Time, u64), TimelineEvent>,
     added_count: u64,
     /// The end of the run, in ns.
     end: u64,
@@ -68,7 +68,7 @@ impl Timeline {
             trailing_branches: last_event.map_or(0, |index| index + 1),
             planned_events,
             next_index: 0,
-            added_events: ChunkMap::new(),
+            untargeted_events: ChunkMap::new(),
             added_count: 0,
             end,
             next_sample: u64::MAX,
@@ -110,20 +110,20 @@ impl Timeline {
 
     /// Whether no event is pending. Triggered faults may still add events later.
     pub(crate) fn is_empty(&self) -> bool {
-        self.next_index >= self.trailing_branches && self.added_events.is_empty()
+        self.next_index >= self.trailing_branches && self.untargeted_events.is_empty()
     }
 
     /// Adds an event. At equal times, planned events come first.
     pub(super) fn add(&mut self, at: Time, event: TimelineEvent) {
-        self.added_events.insert((at, self.added_count), event);
+        self.untargeted_events.insert((at, self.added_count), event);
         self.added_count += 1;
         self.update_horizon();
     }
 
     /// Removes the first added event that matches.
     pub(super) fn remove(&mut self, matches: impl Fn(TimelineEvent) -> bool) -> Option<(Time, TimelineEvent)> {
-        let (&key, &event) = self.added_events.iter().find(|(_, event)| matches(**event))?;
-        self.added_events.remove(&key);
+        let (&key, &event) = self.untargeted_events.iter().find(|(_, event)| matches(**event))?;
+        self.untargeted_events.remove(&key);
         self.update_horizon();
         Some((key.0, event))
     }
@@ -131,7 +131,7 @@ impl Timeline {
     /// Removes the next event; `None` if the run ends before it.
     pub(crate) fn pop(&mut self) -> Option<(Time, TimelineEvent)> {
         let next_planned = self.planned_events.get(self.next_index).copied();
-        let next_added = self.added_events.first_key_value().map(|((at, _), event)| (*at, *event));
+        let next_added = self.untargeted_events.first_key_value().map(|((at, _), event)| (*at, *event));
         let next_event = match (next_planned, next_added) {
             (Some(planned), Some(added)) if added.0 < planned.0 => added,
             (Some(planned), _) => planned,
@@ -143,7 +143,7 @@ impl Timeline {
         if Some(next_event) == next_planned {
             self.next_index += 1;
         } else {
-            self.added_events.pop_first();
+            self.untargeted_events.pop_first();
         }
         self.update_horizon();
         Some(next_event)
@@ -162,7 +162,7 @@ impl Timeline {
     /// Recomputes the horizon. Call this whenever the next event may have changed.
     fn update_horizon(&mut self) {
         let planned = self.planned_events.get(self.next_index).map_or(u64::MAX, |(at, _)| at.0);
-        let added = self.added_events.first_key_value().map_or(u64::MAX, |((at, _), _)| at.0);
+        let added = self.untargeted_events.first_key_value().map_or(u64::MAX, |((at, _), _)| at.0);
         self.horizon =
             planned.min(added).min(self.end).min(self.next_sample).min(self.probes.last().map_or(u64::MAX, |(at, _)| at.0));
     }

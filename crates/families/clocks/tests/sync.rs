@@ -154,7 +154,7 @@ fn only_the_first_adjustments_may_step() {
 
 #[test]
 fn more_minsources_than_servers_get_a_warning() {
-    let (setup, rules) = (with_offsets(&[0; 4], 1), SUITE.protocol_named("clock-sync").extension().options);
+    let (setup, rules) = (with_offsets(&[0; 4], 1), SUITE.protocol_named("clock-sync").build_rules());
     for (algorithm, minsources, expected) in [("ntp", 3, None), ("ntp", 4, Some("minsources")), ("cristian", 4, None)] {
         let options = [("algorithm", Choice(algorithm)), ("servers", Integer(3)), ("minsources", Integer(minsources))];
         let options = SUITE.options_with("clock-sync", &options);

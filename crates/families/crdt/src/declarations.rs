@@ -15,7 +15,6 @@ use super::types::registers::{LwwRegisters, MvRegisters};
 use super::types::sets::{AddWinsSet, GrowSet, RemoveWinsSet, TwoPhaseSet};
 use super::types::{Cart, CounterMap, CrdtConfig, PnCounter, Text, Tree};
 use super::{law_tests, object, report};
-use quorate::internal::fast_protocol;
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::options::conditions::{is, is_not};
 use quorate::options::{Field, OptionError, OptionRules, Options as _, Variants as _};
@@ -27,22 +26,22 @@ use quorate_engine::state::initial::Initial;
 use quorate_epidemic::gossip::options::Rounds;
 use quorate_harness::declaration::Declaration;
 
-pub const G_COUNTER: Protocol = fast_protocol::<Replicated<GCounter>>();
-pub const PN_COUNTER: Protocol = fast_protocol::<Replicated<PnCounter>>();
-pub const BOUNDED_COUNTER: Protocol = fast_protocol::<Replicated<BoundedCounter>>();
-pub const RESETTABLE_COUNTER: Protocol = fast_protocol::<Replicated<ResettableCounter>>();
-pub const EVENT_LOG: Protocol = fast_protocol::<Replicated<EventLog>>();
-pub const READ_ADD_WRITE: Protocol = fast_protocol::<Replicated<ReadModifyWrite>>();
-pub const LWW_REGISTER: Protocol = fast_protocol::<Replicated<LwwRegisters>>();
-pub const MV_REGISTER: Protocol = fast_protocol::<Replicated<MvRegisters>>();
-pub const G_SET: Protocol = fast_protocol::<Replicated<GrowSet>>();
-pub const TWO_PHASE_SET: Protocol = fast_protocol::<Replicated<TwoPhaseSet>>();
-pub const OR_SET: Protocol = fast_protocol::<Replicated<AddWinsSet>>();
-pub const REMOVE_WINS_SET: Protocol = fast_protocol::<Replicated<RemoveWinsSet>>();
-pub const OR_MAP: Protocol = fast_protocol::<Replicated<CounterMap>>();
-pub const SHOPPING_CART: Protocol = fast_protocol::<Replicated<Cart>>();
-pub const TEXT: Protocol = fast_protocol::<Replicated<Text>>();
-pub const REPLICATED_TREE: Protocol = fast_protocol::<Replicated<Tree>>();
+pub const G_COUNTER: Protocol = Protocol::fast::<Replicated<GCounter>>();
+pub const PN_COUNTER: Protocol = Protocol::fast::<Replicated<PnCounter>>();
+pub const BOUNDED_COUNTER: Protocol = Protocol::fast::<Replicated<BoundedCounter>>();
+pub const RESETTABLE_COUNTER: Protocol = Protocol::fast::<Replicated<ResettableCounter>>();
+pub const EVENT_LOG: Protocol = Protocol::fast::<Replicated<EventLog>>();
+pub const READ_ADD_WRITE: Protocol = Protocol::fast::<Replicated<ReadModifyWrite>>();
+pub const LWW_REGISTER: Protocol = Protocol::fast::<Replicated<LwwRegisters>>();
+pub const MV_REGISTER: Protocol = Protocol::fast::<Replicated<MvRegisters>>();
+pub const G_SET: Protocol = Protocol::fast::<Replicated<GrowSet>>();
+pub const TWO_PHASE_SET: Protocol = Protocol::fast::<Replicated<TwoPhaseSet>>();
+pub const OR_SET: Protocol = Protocol::fast::<Replicated<AddWinsSet>>();
+pub const REMOVE_WINS_SET: Protocol = Protocol::fast::<Replicated<RemoveWinsSet>>();
+pub const OR_MAP: Protocol = Protocol::fast::<Replicated<CounterMap>>();
+pub const SHOPPING_CART: Protocol = Protocol::fast::<Replicated<Cart>>();
+pub const TEXT: Protocol = Protocol::fast::<Replicated<Text>>();
+pub const REPLICATED_TREE: Protocol = Protocol::fast::<Replicated<Tree>>();
 
 /// The part of a protocol declaration that differs between data types. [`Replicated`] supplies the rest.
 pub(super) trait CrdtDeclaration: 'static {

@@ -26,7 +26,7 @@ use quorate_harness::declaration::Declaration;
 use std::collections::VecDeque;
 
 pub const PROTOCOL: Protocol = Protocol {
-    run: |job| run_with_fingerprints(job, run_erased::<LocalProtocol>),
+    run: &|job| run_with_fingerprints(job, run_erased::<LocalProtocol>),
     ..Protocol::on_shared_engine::<LocalProtocol>()
 };
 

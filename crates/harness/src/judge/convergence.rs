@@ -73,7 +73,6 @@ pub(crate) fn check_convergence(final_states: &FinalStates<'_>, outcome: &Outcom
 }
 
 /// Evaluates `converges` from the published digests alone, for a protocol that does not promise it.
-#[doc(hidden)]
 pub fn check_published_convergence(convergence: &ConvergenceOutcome) -> Finding {
     let ConvergenceOutcome { states, live, missing, lost, .. } = convergence;
     if !convergence.replicated {

@@ -75,7 +75,6 @@ impl Report {
     }
 
     /// Changes every finding, and stores them in the order of the checks.
-    #[doc(hidden)]
     pub fn revise_all(&mut self, mut revise: impl FnMut(Finding, &Outcome) -> Finding) {
         let mut findings = Vec::with_capacity(self.checks.len());
         for check in &mut self.checks {

@@ -21,7 +21,6 @@ const CHECKS_OF_ANSWERS: [CheckInfo; 7] =
 
 /// What a protocol's declaration says about its checks.
 #[derive(Clone, Copy, Default)]
-#[doc(hidden)]
 pub struct DeclaredChecks {
     pub cases: &'static [CasesOfChecks],
     pub own: &'static [CheckInfo],
@@ -52,7 +51,6 @@ impl DeclaredChecks {
 }
 
 /// Applies the rules to all checks of a report.
-#[doc(hidden)]
 pub fn apply_rules(job: &Job<'_>, report: &mut Report, declared: &DeclaredChecks) {
     // Most checks of a protocol judge the same cases, and a run may have millions.
     let mut counts: Vec<(Cases, u64)> = Vec::new();

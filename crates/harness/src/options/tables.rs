@@ -95,7 +95,6 @@ impl Values {
     }
 
     /// The values of the table `key.name`, named relative to it, with the defaults of the protocol's `fields`.
-    #[doc(hidden)]
     pub fn of_table(&self, fields: &[Field], key: &str, name: &str) -> Values {
         self.below(&format!("{key}.{name}."), &fields_of_table(fields, key))
     }

@@ -46,7 +46,7 @@ pub struct Gate<'a> {
 impl Gate<'_> {
     /// The entries of `[expect]` that name the base, and then the default comparisons of all other measures.
     pub fn comparisons(&self) -> Vec<(RelativeBound, Terms)> {
-        let own = self.plan.additions().relative_bounds.iter().filter(|bound| bound.reference_case.is_none());
+        let own = self.plan.relative_bounds.iter().filter(|bound| bound.reference_case.is_none());
         let mut metrics = self.metrics();
         metrics.retain(|metric| own.clone().all(|bound| bound.measure.trim() != *metric));
         let of_times = if self.plan.is_hosted() { seconds(RESOLUTION_OF_PROGRAMS) } else { 0.0 };
@@ -64,7 +64,7 @@ impl Gate<'_> {
 
     /// The advice for a program whose `convergence.time` is only the time of a late read.
     pub fn unmeasured_convergence(&self) -> Option<&'static str> {
-        let is_blind = self.plan.entry().capabilities.is_opaque && !self.plan.has_repeated_reads();
+        let is_blind = self.plan.protocol.is_opaque && !self.plan.has_repeated_reads();
         self.before("convergence.time").filter(|_| is_blind).map(|_| quorate_scenario::scenario::LATE_READS)
     }
 

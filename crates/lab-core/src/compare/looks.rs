@@ -25,8 +25,8 @@ pub struct Looks {
 impl Looks {
     /// `limit` replaces that of the scenario. With `is_single`, the only look is at the limit.
     pub fn new(plan: &Plan, limit: Option<u64>, is_single: bool) -> Looks {
-        let usual = if plan.entry().capabilities.is_slow { PASSING_SEEDS_OF_PROGRAMS } else { PASSING_SEEDS };
-        let written = (!plan.additions().has_default_seeds).then_some(u64::from(plan.ci.seeds));
+        let usual = if plan.protocol.is_slow { PASSING_SEEDS_OF_PROGRAMS } else { PASSING_SEEDS };
+        let written = (!plan.has_default_seeds).then_some(u64::from(plan.ci.seeds));
         let limit = limit.or(written.filter(|seeds| *seeds >= COMPARED_SEEDS_MIN)).unwrap_or(*usual.end());
         let doublings = std::iter::successors(Some(*usual.start()), |seeds| Some(2 * seeds));
         let all = EARLY_LOOKS.into_iter().filter(|seeds| seeds < usual.start()).chain(doublings);

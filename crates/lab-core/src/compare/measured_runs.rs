@@ -178,5 +178,5 @@ impl MeasuredRuns {
 }
 
 fn formula_of<'p>(metric: &MetricRef, plan: Option<&'p Plan>) -> Option<&'p Formula> {
-    plan?.additions().derived_metrics.iter().find(|derived| derived.metric == *metric).map(|derived| &derived.formula)
+    plan?.derived_metrics.iter().find(|derived| derived.metric == *metric).map(|derived| &derived.formula)
 }

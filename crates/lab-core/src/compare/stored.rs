@@ -26,13 +26,13 @@ impl StoredComparisons {
     pub fn to_json(sweep: &Sweep) -> Option<Value> {
         let manifest = &sweep.manifest;
         let case_axis = manifest.axes.iter().position(|axis| axis.key == CASE)?;
-        let all_bounds = sweep.plans().iter().flat_map(|plan| &plan.additions().relative_bounds);
+        let all_bounds = sweep.plans().iter().flat_map(|plan| &plan.relative_bounds);
         let references: ChunkSet<(&str, &str)> =
             all_bounds.filter_map(|bound| Some((bound.reference_case.as_deref()?, bound.reference_measure.as_str()))).collect();
         let (mut distinct, mut indices, mut points) = (Vec::new(), ChunkMap::new(), Vec::new());
         for (point, plan) in (0..).zip(sweep.plans()) {
             let (_, case) = manifest.settings(point)[case_axis];
-            let bounds = plan.additions().relative_bounds.iter().filter(|bound| bound.reference_case.is_some());
+            let bounds = plan.relative_bounds.iter().filter(|bound| bound.reference_case.is_some());
             let referred = references.iter().filter(|(reference, _)| *reference == case).map(|(_, text)| *text);
             let store = |text: &str| {
                 let columns = manifest.columns.iter().map(|column| (column.name.clone(), Some(column.unit))).collect();

@@ -44,7 +44,7 @@ enum Goal {
 
 impl Goal {
     fn open_in(run: &RunReport<'_>, down: &NodeSet) -> Vec<Goal> {
-        let metric = run.plan.entry().declared.undecided_metric;
+        let metric = run.plan.protocol.undecided_metric;
         let mut goals = Vec::from_iter(metric.map(Goal::Metric));
         if !down.is_empty() {
             let excused = run.findings().filter(|finding| finding.is_liveness && finding.status == Status::Unpromised);

@@ -119,7 +119,7 @@ impl Judge {
             plan.expectations.retain(|other| other.name != property);
             plan.expectations.push(expectation);
             // A protocol that does not block needs this time to pass the same scenario.
-            if property == blocking::LIVE_NODES_DECIDE && plan.entry().declared.undecided_metric.is_some() {
+            if property == blocking::LIVE_NODES_DECIDE && plan.protocol.undecided_metric.is_some() {
                 plan.duration = blocking.waited / (blocking::FACTORS[1] / blocking::FACTORS[0]);
             }
             let found = counterexample(&plan, property, timetable)?;

@@ -19,7 +19,7 @@ use quorate_scenario::plan::{OperationEntry, Plan, Schedule};
 pub fn starting_at(plan: &Plan, seed: u64, at: Time) -> Result<Plan, RunFailure> {
     let refusal = |reason: &str| RunFailure::new("", format!("--from: {reason}"));
     let mut plan = plan.for_seed(seed).into_owned();
-    if plan.protocol.family != "consensus" || plan.entry().declared.state.is_empty() {
+    if plan.protocol.family != "consensus" || plan.protocol.state.is_empty() {
         return Err(refusal("only raft, paxos and multi-paxos can start from a moment; write the state in [initial]"));
     }
     if plan.nemesis.is_some() {
@@ -37,7 +37,7 @@ pub fn starting_at(plan: &Plan, seed: u64, at: Time) -> Result<Plan, RunFailure>
     restarted.timeline.push(ScheduledFault::new(at + 1, Fault::Restart(all)));
     let states = states_at(restarted, seed, at + 2)?;
 
-    let variables = plan.entry().declared.state;
+    let variables = plan.protocol.state;
     let is_given =
         |name, value: &Datum| *value != Datum::Null && variables.iter().any(|known| known.name == name && known.is_initial);
     let given = |state: &State| {

@@ -65,7 +65,7 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
     plan.faults = liars_fault(original, exploration)?.iter().map(to_fault_entry).collect();
     plan.asks = original.workload.iter().take(exploration.operations as usize).map(to_operation_entry).collect();
     plan.hosts.clear();
-    plan.additions_mut().shared_bandwidths = Default::default();
+    plan.shared_bandwidths = Default::default();
     // These options only postpone messages, and a search tries every timing anyway. Their measurements would keep states apart.
     for flag in [ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING] {
         if original.protocol.options.iter().any(|field| field.name == flag.name && field.doc == flag.doc) {

@@ -114,7 +114,7 @@ impl Explored {
             (of_checks && !timed.is_empty(), timed_text.as_str()),
             (of_checks && !excused.is_empty(), excused_text.as_str()),
             (
-                of_checks && !exploration.allows_restarts && plan.entry().declared.undecided_metric.is_none(),
+                of_checks && !exploration.allows_restarts && plan.protocol.undecided_metric.is_none(),
                 "Blocked nodes, unless a restart would complete an operation or a check: the protocol does not declare what is undecided.",
             ),
             (!exploration.allows_restarts, "Restarts, because explore.restarts is false."),
@@ -158,7 +158,7 @@ impl Explored {
             if exploration.allows_restarts { "faults" } else { "restarts or further faults" }
         );
         let is_unblocked = !exploration.allows_restarts && self.verdict() == VerdictStatus::Held;
-        let blocking = self.plan.entry().declared.undecided_metric.filter(|_| is_unblocked);
+        let blocking = self.plan.protocol.undecided_metric.filter(|_| is_unblocked);
         let blocking =
             blocking.map(|metric| format!("none: after each of these paths the live nodes decide, and {metric} returns to 0"));
         let hints = match exploration.hints {

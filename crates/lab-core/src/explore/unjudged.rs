@@ -8,7 +8,7 @@ use quorate_scenario::expect::{Claim, Expectation};
 impl Explored {
     /// The checks that depend on time. The search has judged them only at the times that its paths happen to have.
     pub(super) fn timed_checks(&self) -> Vec<&'static str> {
-        let mut checks = self.plan.entry().declared.timed_checks.to_vec();
+        let mut checks = self.plan.protocol.timed_checks.to_vec();
         let is_expected = |name: &&str| self.expectations.iter().any(|expectation| expectation.claim.check() == Some(name));
         checks.extend(SHARED.iter().map(|check| check.name).filter(is_expected));
         checks
@@ -31,7 +31,7 @@ impl Explored {
     /// The expectations that the search has not judged, each with the reason.
     pub(super) fn unjudged_expectations(&self) -> Vec<(&Expectation, &'static str)> {
         let (timed, [every_step, whole_runs, _]) = (self.timed_checks(), self.checks_by_coverage());
-        let undecided_metric = self.plan.entry().declared.undecided_metric;
+        let undecided_metric = self.plan.protocol.undecided_metric;
         let is_about_blocking = |claim: &Claim| claim.metric().is_some_and(|metric| Some(&*metric.name) == undecided_metric);
         let reason = |claim: &Claim| match claim {
             Claim::Compare(_) if claim.check().is_some() => Some("a search gives no rates"),

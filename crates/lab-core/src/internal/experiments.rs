@@ -5,19 +5,7 @@ use crate::figures::{Chart, SweepChart, SweepMeasure, SweepTable};
 use crate::sweep::stored_rows::StoredBlock;
 use crate::sweep::{Evidence, PointJudge, PointVerdict, Rows, Sweep};
 use quorate_run::measure::{Estimate, RunNotes, RunRow};
-use quorate_scenario::expect::relative::RelativeBound;
-use quorate_scenario::plan::Plan;
 use std::io;
-
-/// The comparisons that bound the runs of a plan.
-pub fn relative_bounds(plan: &Plan) -> &[RelativeBound] {
-    &plan.additions().relative_bounds
-}
-
-/// The names and texts of the entries of `[measures]`.
-pub fn named_measures(plan: &Plan) -> Vec<(&str, &str)> {
-    plan.additions().measures.iter().map(|measure| (&*measure.name, &*measure.text)).collect()
-}
 
 /// Like [`SweepTable::to_latex`], for every format.
 ///

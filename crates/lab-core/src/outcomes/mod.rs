@@ -153,14 +153,14 @@ fn is_final_state(input: &MetricRef, plan: &Plan) -> bool {
 
 impl Subject {
     fn parse(text: &str, plan: &Plan) -> Result<Subject, String> {
-        let (text, variables) = (text.trim(), plan.entry().declared.state);
+        let (text, variables) = (text.trim(), plan.protocol.state);
         let variable_of = |path: &str| variables.iter().copied().find(|variable| path.split('.').next() == Some(variable.name));
         let has_leaders = plan.protocol.facts.iter().any(|fact| fact.leads);
         if text == "leader" && has_leaders {
             return Ok(Subject::FirstLeader);
         }
         let first_word = text.split([' ', '=', '<', '>']).next().unwrap_or(text);
-        let is_own_measure = plan.additions().measures.iter().any(|measure| measure.name == text);
+        let is_own_measure = plan.measures.iter().any(|measure| measure.name == text);
         let call =
             if variable_of(text).is_some() && first_word == text && !is_own_measure { &format!("state({text})") } else { text };
         let measure = Measure::of_one_run(call, plan).map_err(|error| {

@@ -79,7 +79,7 @@ impl MomentQuestion {
     /// # Errors
     /// Fails unless the states of the nodes at one moment answer the question.
     pub fn new(question: &super::OutcomeQuestion, plan: &Plan) -> Result<MomentQuestion, String> {
-        if plan.entry().declared.state.is_empty() {
+        if plan.protocol.state.is_empty() {
             return Err(format!("{} declares no state; docs/state.md lists the protocols that do", plan.protocol.name));
         }
         check_size(plan)?;
@@ -107,7 +107,7 @@ impl MomentQuestion {
     fn add_inputs(&mut self, formula: &Formula, plan: &Plan) -> Result<(), String> {
         for metric in formula.inputs() {
             let name = metric.name.to_string();
-            if let Some(named) = plan.additions().measures.iter().find(|named| named.name == name) {
+            if let Some(named) = plan.measures.iter().find(|named| named.name == name) {
                 self.add_inputs(&named.formula, plan)?;
                 self.inputs.push((name, Input::Named(Box::new(named.formula.clone()))));
                 continue;
@@ -133,7 +133,7 @@ impl MomentQuestion {
 
     /// Whether the question reads only the variables of `[initial]`.
     pub fn survives_restart(&self, plan: &Plan) -> bool {
-        plan.entry().declared.state.iter().all(|variable| variable.is_initial || !self.reads(variable.name))
+        plan.protocol.state.iter().all(|variable| variable.is_initial || !self.reads(variable.name))
     }
 
     pub(crate) fn begins_at(&self, snapshot: &Snapshot) -> bool {

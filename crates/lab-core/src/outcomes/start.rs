@@ -19,7 +19,7 @@ pub fn describe_assumed_start(plan: &Plan, seed: u64) -> Option<String> {
     let states = states_at(Plan { duration: 1, ..Plan::clone(&plan) }, seed, Time::ZERO).unwrap_or_default();
     let mut groups: Vec<(String, Vec<NodeId>)> = Vec::new();
     let mut has_more = false;
-    for variable in plan.entry().declared.state.iter().filter(|variable| variable.is_initial) {
+    for variable in plan.protocol.state.iter().filter(|variable| variable.is_initial) {
         for (node, value) in states.iter().filter_map(|(node, state)| Some((*node, state.as_ref()?.get(variable.name)))) {
             if value.is_empty() || is_given(value, initial.state(node).get(variable.name)) {
                 continue;
@@ -53,7 +53,7 @@ fn is_given(value: &Datum, given: &Datum) -> bool {
 }
 
 pub(crate) fn states_at(mut plan: Plan, seed: u64, at: Time) -> Result<Vec<(NodeId, Option<State>)>, RunFailure> {
-    let Some(variable) = plan.entry().declared.state.first() else { return Ok(Vec::new()) };
+    let Some(variable) = plan.protocol.state.first() else { return Ok(Vec::new()) };
     let call = format!("state({}, at = {at})", variable.name);
     Measure::for_plan(&call, &mut plan).map_err(|error| RunFailure::new("", error.message))?;
     let run = run_seed_with_detail(&plan, seed, Verify::IfExpected, ReportDetail::Metrics)?;

@@ -47,7 +47,7 @@ impl Cause {
         request: &Request<'_>,
         find_first: &FindFirst<'_>,
     ) -> Result<(Cause, Plan), RunFailure> {
-        let drawn = plan.drawn_values().to_vec();
+        let drawn = plan.drawn_values.clone();
         let (mut failure, mut plan) = Failure::find(plan, seed, request.property)?;
         keep_only_property(&mut plan, &failure);
         // An event that comes too late for the run leaves its metric without a value. A longer run measures how late it is.
@@ -190,7 +190,7 @@ fn starting_points(plan: &Plan, seed: u64, may_stay_random: bool) -> Result<Vec<
 fn promises_about(plan: &Plan, seed: u64, property: &str) -> Vec<bool> {
     let claim = plan.expectations.iter().find(|expectation| expectation.name == property).map(|expectation| &expectation.claim);
     let subject = claim.and_then(|claim| claim.check().or(claim.metric().map(|metric| &*metric.name))).unwrap_or(property);
-    let rules = plan.entry().rules();
+    let rules = plan.protocol.rules();
     let is_due = |(promise, is_kept): (&Promise, bool)| {
         is_kept && plan.variant == RIGHT_VARIANT && (promise.subjects.is_empty() || promise.subjects.contains(&subject))
     };

@@ -52,7 +52,7 @@ impl Control {
     pub(super) fn with_protocol_of(self, other: &Plan, scenario: &Value) -> Control {
         let name = other.protocol.name;
         let mut options = scenario["protocol"][name].as_object().cloned().unwrap_or_default();
-        if other.entry().capabilities.has_outside_code {
+        if other.protocol.has_outside_code {
             let folder = Some(other.options.text(FOLDER)).filter(|folder| folder != ".");
             options.extend(folder.map(|folder| (FOLDER.to_string(), folder.into())));
         }
@@ -60,7 +60,7 @@ impl Control {
             |key: &str, value: Value| Change { path: document::parse_path(&format!("protocol.{key}")), value: Some(value) };
         let table = options.into_iter().map(|(option, value)| change(&format!("{name}.{option}"), value));
         let rest = self.changes().iter().filter(|change| change.path[0] != Step::Key("protocol".to_string())).cloned();
-        Control::Protocol(other.protocol, table.chain([change("use", name.into())]).chain(rest).collect())
+        Control::Protocol(other.protocol.clone(), table.chain([change("use", name.into())]).chain(rest).collect())
     }
 
     /// The controls that undo each override, all but one, and all, in this order. `file` is the scenario without overrides.
@@ -102,9 +102,9 @@ impl Control {
             let faults = plan.faults.iter().filter(|entry| !is_same_fault(entry, fault)).cloned().collect();
             return rebuild(&Plan { faults, ..plan.clone() }).ok();
         }
-        let (mut scenario, mut protocol) = (scenario.clone(), plan.protocol);
+        let (mut scenario, mut protocol) = (scenario.clone(), plan.protocol.0);
         if let Control::Protocol(other, _) = self {
-            (scenario["protocol"], protocol) = (serde_json::json!({}), *other);
+            (scenario["protocol"], protocol) = (serde_json::json!({}), other.0);
         }
         for Change { path, value } in self.changes() {
             let path = document::adapt_path(&scenario, path);

@@ -76,11 +76,10 @@ impl Cause {
             self.cures = self.cures_among(&starts[0], &guess::of_all_faults(&starts[0]).concat());
         }
         // The runs of real programs are too slow for guesses about a check.
-        self.is_guessed = self.cures.is_empty() && (self.failure.is_bound || !starts[0].entry().capabilities.is_slow);
+        self.is_guessed = self.cures.is_empty() && (self.failure.is_bound || !starts[0].protocol.is_slow);
         // What cures a program's late convergence is in its code. A guess would only find that a single node agrees at once.
         let mut metrics = starts[0].expectations.iter().flat_map(|expectation| expectation.claim.inputs());
-        let is_program_late =
-            starts[0].entry().capabilities.is_opaque && metrics.any(|metric| Trait::Convergence.is_of(&metric.name));
+        let is_program_late = starts[0].protocol.is_opaque && metrics.any(|metric| Trait::Convergence.is_of(&metric.name));
         if self.is_guessed && !is_program_late {
             best = self.guess_controls(&starts, request.runs_max, find_first);
         }

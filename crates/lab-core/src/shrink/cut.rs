@@ -22,7 +22,7 @@ impl Shrinker<'_> {
         // Every protocol has undecided work if the run ends early enough.
         let expected = self.plan.expectations.iter().find(|expectation| expectation.name == failure.property);
         let mut metrics = expected.into_iter().flat_map(|expectation| expectation.claim.inputs());
-        if metrics.any(|metric| self.plan.entry().declared.undecided_metric == Some(&metric.name)) {
+        if metrics.any(|metric| self.plan.protocol.undecided_metric == Some(&metric.name)) {
             return false;
         }
         let Ok(report) = run(&self.plan, self.plan.seed) else { return false };
@@ -57,7 +57,7 @@ impl Shrinker<'_> {
     pub(super) fn lengthen_for_deliveries(&mut self) {
         let (failure, plan) = (&self.cause.failure, &self.plan);
         let is_divergence = check_of(plan, &failure.property) == CONVERGES.name && !failure.is_cut_off;
-        if !is_divergence || !self.cause.cures.is_empty() || plan.entry().capabilities.is_opaque {
+        if !is_divergence || !self.cause.cures.is_empty() || plan.protocol.is_opaque {
             return;
         }
         let Ok((_, trace)) = trace_seed(plan, plan.seed, TraceSelection::default()) else { return };

@@ -158,7 +158,7 @@ impl Failure {
 
     /// Whether more time at the end could undo the failure. The checks of programs judge only reads that came late enough.
     fn may_be_cut_off(&self, plan: &Plan) -> bool {
-        self.depends_on_end && (self.is_bound || !plan.entry().capabilities.is_opaque)
+        self.depends_on_end && (self.is_bound || !plan.protocol.is_opaque)
     }
 
     /// The same run with more time at its end, in which no further operation or fault is planned.

@@ -98,16 +98,16 @@ impl ActiveOption {
 
 /// The options of a real program say what is tested, so they do not count.
 fn active_options(plan: &Plan) -> Vec<ActiveOption> {
-    let capabilities = plan.entry().capabilities;
-    if capabilities.has_own_operations {
+    let protocol = plan.protocol.0;
+    if protocol.has_own_operations {
         return Vec::new();
     }
-    let (fields, rules) = (plan.protocol.0.options, plan.entry().rules());
+    let (fields, rules) = (plan.protocol.0.options, plan.protocol.rules());
     let idle = rules.idle_options(fields, &plan.job(&plan.setup(plan.seed), &plan.options));
     let active = rules
         .effective_options(fields, &plan.options)
         .into_iter()
-        .filter(|(path, ..)| !capabilities.locates_code(path) && idle.iter().all(|option| option.path != *path));
+        .filter(|(path, ..)| !protocol.locates_code(path) && idle.iter().all(|option| option.path != *path));
     active
         .map(|(path, field, value)| ActiveOption {
             key: plan.option_key(path),

@@ -41,7 +41,7 @@ impl Shrinker<'_> {
                 }
             }
             // A program's runs are too slow for the search.
-            if original.entry().capabilities.is_slow {
+            if original.protocol.is_slow {
                 break;
             }
             next_seed = self.find_seed(&original, (search * SEEDS_PER_SEARCH)..(search + 1) * SEEDS_PER_SEARCH);

@@ -155,8 +155,9 @@ fn count_listed(plan: &Plan) -> usize {
 /// expectation. `converges` comes last among the checks, because its failure is often a consequence of another. The checks of
 /// actions come after all these, because a story of the harm says more than one of a message that left too early.
 pub fn first_failure(report: &RunReport<'_>) -> Option<String> {
-    let entry = report.plan.entry();
-    let is_action_check = |name: &str| entry.declared.action_checks.contains(&name) || entry.is_cost_check(name);
+    let protocol = report.plan.protocol.0;
+    let is_action_check =
+        |name: &str| protocol.action_checks.iter().any(|check| check.name == name) || protocol.is_cost_check(name);
     let mut violations = report.outcome.violations.iter().map(|violation| violation.broken.property);
     let violation = violations.clone().find(|name| !is_action_check(name));
     let failed_checks = report.checks.iter().filter(|check| matches!(check.verdict, Verdict::Violation(_)));
@@ -237,7 +238,7 @@ fn search(
     unrecorded.schedule.digest = None;
     let mut shrinker = Shrinker::new(unrecorded, cause, request.runs_max, find_first, on_progress);
     shrinker.stop = request.stop;
-    if start.entry().capabilities.is_slow {
+    if start.protocol.is_slow {
         return shrinker.shrink_program();
     }
     shrinker.cut_to_violation();
@@ -315,7 +316,7 @@ impl Shrinker<'_> {
         let mut has_changed = false;
         for index in 0..self.plan.asks.len() {
             // The checks of programs judge the last reads.
-            has_changed |= self.plan.entry().capabilities.is_opaque
+            has_changed |= self.plan.protocol.is_opaque
                 && self.try_change(seed_count, |plan| {
                     let entry = &mut plan.asks[index];
                     entry.at += entry.every.take().unwrap_or(0) * u64::from(std::mem::replace(&mut entry.count, 1) - 1);

@@ -63,7 +63,7 @@ pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
     // Assume that an option equal to the node count, such as the number of members, should shrink along with it.
     let options: Vec<(&'static str, Value)> = plan.options.iter().map(|(name, value)| (name, value.clone())).collect();
     for (name, value) in options {
-        if value == Value::Integer(u64::from(old_count)) && !plan.entry().capabilities.options_define_test {
+        if value == Value::Integer(u64::from(old_count)) && !plan.protocol.options_define_test {
             plan.options.set(name, Value::Integer(u64::from(plan.nodes)));
         }
     }

@@ -51,7 +51,7 @@ impl Shrinker<'_> {
 
     /// Tries to remove each of a program's tables `fault.NAME`, or else to halve the number of times that its command runs.
     pub(super) fn remove_commands(&mut self, seed_count: u64) -> bool {
-        if !self.plan.entry().capabilities.starts_programs {
+        if !self.plan.protocol.starts_programs {
             return false;
         }
         let edit = |plan: &mut Plan, name: &str, times: u64| {
@@ -76,7 +76,7 @@ impl Shrinker<'_> {
         let expectation = self.plan.expectations.iter().find(|expectation| expectation.name == self.cause.failure.property)?;
         let Claim::Compare(comparison) = &expectation.claim else { return None };
         let is_convergence = &*expectation.claim.metric()?.name == "convergence.time";
-        (is_convergence && self.plan.entry().capabilities.is_opaque && !self.plan.has_probes())
+        (is_convergence && self.plan.protocol.is_opaque && !self.plan.has_probes())
             .then_some((comparison.bound * SECOND as f64) as Nanos)
     }
 

@@ -54,7 +54,7 @@ fn listed(plan: &Plan) -> impl Iterator<Item = (usize, &[ListedOperation])> {
 }
 
 fn vary(original: &Plan, mut rng: Rng) -> Plan {
-    let (mut plan, mut all, bodies) = (original.clone(), Bodies::of(original), original.request_bodies());
+    let (mut plan, mut all, bodies) = (original.clone(), Bodies::of(original), &original.request_bodies());
     let (removed, mut index) = (rng.below(count_listed(original) as u64), 0);
     for entry in &mut plan.populations {
         let LoadModel::Listed { operations } = &mut entry.population.load_model else { continue };
@@ -82,7 +82,7 @@ fn vary(original: &Plan, mut rng: Rng) -> Plan {
 
 /// The plans in which an operation has taken over the amount of a nearby one of the same type and node.
 fn merges(plan: &Plan) -> Vec<Plan> {
-    let (bodies, mut plans) = (plan.request_bodies(), Vec::new());
+    let (bodies, mut plans) = (&plan.request_bodies(), Vec::new());
     for (population, operations) in listed(plan) {
         let body = |index: usize| body_of(&operations[index].operation, bodies);
         let is_alike = |first: usize, second: usize| {

@@ -12,7 +12,7 @@ const CHANCE_OF_MISS: f64 = 0.01;
 /// Sets `ci.seeds`, and returns a note that explains it.
 pub(super) fn choose_seeds(plan: &mut Plan, failure: &Failure, runs_max: u64, find_first: &FindFirst<'_>) -> Option<String> {
     // A bound on a statistic would mean something else for several seeds.
-    if !plan.entry().capabilities.starts_programs || failure.is_bound || runs_max < TRIED_SEEDS {
+    if !plan.protocol.starts_programs || failure.is_bound || runs_max < TRIED_SEEDS {
         return None;
     }
     let failed = AtomicU32::new(0);

@@ -31,7 +31,7 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     let property = failure.property.as_str();
     plan.summary = format!("A small run in which {property} fails.");
     plan.teaches = None;
-    let check = plan.entry().all_checks().find(|check| !failure.is_bound && check.name == property);
+    let check = plan.protocol.all_checks().find(|check| !failure.is_bound && check.name == property);
     // A scenario may expect `converges` even if the protocol declares no such check.
     let is_convergence = |claim: &Claim| property == "converges" && *claim == Claim::Check("converges");
     plan.expectations.retain(|expectation| expectation.name == property || is_convergence(&expectation.claim));
@@ -40,10 +40,9 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
             vec![Expectation { name: property.to_string(), text: check.name.to_string(), claim: Claim::Check(check.name) }];
     }
     // A smaller run must meet the conditions of the bound. It is a scenario of its own, whose cures are overrides.
-    let additions = plan.additions_mut();
-    additions.set_aside.clear();
-    additions.provisos.retain(|(name, proviso)| name == property && check.is_none() && !proviso.conditions.is_empty());
-    additions.provisos.iter_mut().for_each(|(_, proviso)| proviso.unchanged = None);
+    plan.set_aside.clear();
+    plan.provisos.retain(|(name, proviso)| name == property && check.is_none() && !proviso.conditions.is_empty());
+    plan.provisos.iter_mut().for_each(|(_, proviso)| proviso.unchanged = None);
     keep_only_expected_measures(plan);
     if plan.monitoring().is_some()
         && plan
@@ -55,22 +54,21 @@ pub(super) fn keep_only_property(plan: &mut Plan, failure: &Failure) {
     }
     // Only the scenario's own seed is known to fail, so CI must not try others.
     plan.ci = Ci { seeds: 1, skip: false };
-    plan.additions_mut().points = 0;
+    plan.points = 0;
 }
 
 fn keep_only_expected_measures(plan: &mut Plan) {
     let mut texts: Vec<String> = plan.expectations.iter().map(|expectation| expectation.text.clone()).collect();
     let mut needed: Vec<MetricRef> = plan.expectations.iter().filter_map(Expectation::reading).cloned().collect();
-    let additions = plan.additions_mut();
     // A measure can use only earlier ones, so one pass from the end finds all indirect uses.
-    for measure in std::mem::take(&mut additions.measures).into_iter().rev() {
+    for measure in std::mem::take(&mut plan.measures).into_iter().rev() {
         if texts.iter().any(|text| has_word(text, &measure.name)) {
             texts.push(measure.text.clone());
             needed.extend(measure.formula.inputs().into_iter().chain(measure.derived_metric().map(|derived| derived.metric)));
-            additions.measures.insert(0, measure);
+            plan.measures.insert(0, measure);
         }
     }
-    additions.derived_metrics.retain(|derived| needed.contains(&derived.metric));
+    plan.derived_metrics.retain(|derived| needed.contains(&derived.metric));
     plan.slices.retain(|slice| needed.iter().any(|metric| metric.needs(&slice.name)));
     // A shorter run must be judged by the same bound, so a parameter hides the built-in name.
     let is_hidden = plan.parameters.iter().any(|(name, _)| name == DURATION) || plan.options.get(DURATION).is_some();
@@ -132,10 +130,10 @@ impl Shrinker<'_> {
     /// Tries default options, simpler clients and rounder times. Returns whether any change was kept.
     pub(super) fn simplify(&mut self, seed_count: u64) -> bool {
         let (cause, mut has_changed) = (self.cause, false);
-        let capabilities = self.plan.entry().capabilities;
+        let protocol = self.plan.protocol.0;
         // Any option could be the cause of a missed bound, unless the cause is known. Those of a program say what is tested.
-        let keeps_options = cause.is_guessed && cause.failure.is_bound || capabilities.has_own_operations;
-        let is_free = |field: &&Field| field.table_key().is_none() && !capabilities.locates_code(field.name);
+        let keeps_options = cause.is_guessed && cause.failure.is_bound || protocol.has_own_operations;
+        let is_free = |field: &&Field| field.table_key().is_none() && !protocol.locates_code(field.name);
         for field in self.plan.protocol.0.options.iter().filter(|field| !keeps_options && is_free(field)) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, plan.option_default(field)));
         }
@@ -160,7 +158,7 @@ impl Shrinker<'_> {
         }
         has_changed |= self.try_change(seed_count, merge_clients);
         // In a program's scenario, a key may stand for a body.
-        has_changed |= self.plan.request_bodies().is_empty() && self.try_change(seed_count, renumber_keys);
+        has_changed |= self.plan.settings().request_bodies.is_empty() && self.try_change(seed_count, renumber_keys);
         for step in [100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND] {
             let round = |nanos: Nanos| (nanos + step / 2) / step * step;
             has_changed |= self.try_change(seed_count, |plan| for_each_time(plan, |_, time| *time = round(*time)));

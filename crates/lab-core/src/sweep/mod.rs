@@ -293,7 +293,7 @@ impl Sweep {
 }
 
 fn is_slow(plans: &[Plan]) -> bool {
-    plans.iter().any(|plan| plan.entry().capabilities.is_slow)
+    plans.iter().any(|plan| plan.protocol.is_slow)
 }
 
 /// Hashes everything that determines the rows. The hash ignores the file's path and whether a value came from the file or from
@@ -313,7 +313,7 @@ fn identity(plan: &Plan) -> serde_json::Value {
     if let Some(checksum) = plan.checksum_of_class() {
         document["protocol"][plan.protocol.name][quorate_harness::hosted::FOLDER] = checksum.into();
     }
-    for bound in &plan.additions().relative_bounds {
+    for bound in &plan.relative_bounds {
         document["expect"][&bound.name] = bound.text.clone().into();
     }
     document

@@ -28,7 +28,7 @@ impl SharedRuns {
         for (point, plan) in (0..).zip(plans) {
             let group = groups.entry((manifest.settings(point)[case_axis].1, hashes[point as usize])).or_default();
             // A program in real time does not repeat.
-            if !plan.entry().capabilities.is_opaque && group.first().is_none_or(|first| plans[*first as usize] == *plan) {
+            if !plan.protocol.is_opaque && group.first().is_none_or(|first| plans[*first as usize] == *plan) {
                 group.push(point);
             }
         }

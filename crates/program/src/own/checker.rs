@@ -4,7 +4,6 @@ use crate::abort::Abort;
 use crate::cluster::Shared;
 use crate::command::Command;
 use crate::envelope::shorten;
-use quorate_harness::compat::hosted::machine_error;
 use quorate_harness::hosted::{CHECK, COMMAND};
 use quorate_harness::judge::Finding;
 use quorate_harness::options::OptionError;
@@ -40,7 +39,7 @@ pub fn judge_by_command(folder: &str, name: &str, words: &[String], entries: &[V
     let command = Command::resolve(words, folder, &[], &[]).map_err(|reason| JobError::Options(cannot_start(name, reason)))?;
     execute(command, name, words, entries).map_err(|abort| match abort {
         Abort::Job(error) => error,
-        Abort::Machine(message) => machine_error(message),
+        Abort::Machine(message) => JobError::Machine(message),
         _ => unreachable!("a check does not restart a run"),
     })
 }

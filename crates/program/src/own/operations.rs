@@ -99,7 +99,7 @@ fn kind_of(body: &Value) -> &str {
 impl Operations {
     pub(crate) fn of_job(job: &Job<'_>) -> Result<Operations, OptionError> {
         let workload = job.options.choice(WORKLOAD);
-        let listed = quorate_harness::compat::values::request_bodies(job.options).to_vec();
+        let listed = job.request_bodies();
         let listed_elements = listed.iter().filter_map(|body| body["message"].as_u64().or(body["element"].as_u64())).collect();
         let mut operations = Operations { workload, declared: Vec::new(), listed, listed_elements, probes: Vec::new() };
         if job.options.flag(PROBE) {

@@ -60,13 +60,12 @@ pub fn serve_if_embedded(build_job: JobBuilder) {
 }
 
 /// The launcher of all classes.
-pub(crate) fn run_embedded(job: &Job<'_>, scenario: &dyn Fn() -> String) -> Option<Result<Report, JobError>> {
-    let class = crate::compat::find_class(job).filter(|_| CAN_SERVE.load(Ordering::Relaxed))?;
-    Some(attempt(class, job, scenario).map_or_else(|| crate::run::run(job), Ok))
+pub(crate) fn run_embedded(class: &'static Class, job: &Job<'_>, scenario: &dyn Fn() -> String) -> Result<Report, JobError> {
+    attempt(class, job, scenario).map_or_else(|| crate::run::run(class, job), Ok)
 }
 
 fn attempt(class: &'static Class, job: &Job<'_>, scenario: &dyn Fn() -> String) -> Option<Report> {
-    if job.setup.duration <= 1 || crate::debugger::debugs_failures() {
+    if !CAN_SERVE.load(Ordering::Relaxed) || job.setup.duration <= 1 || crate::debugger::debugs_failures() {
         return None;
     }
     let worker = pool::take(class)?;
@@ -75,7 +74,7 @@ fn attempt(class: &'static Class, job: &Job<'_>, scenario: &dyn Fn() -> String) 
     let stream = Rc::new(RefCell::new(Stream::new(class, worker, &assignment, job.setup.nodes)));
     let reader = Rc::clone(&stream);
     let channel = Channel { is_compared, exchange: Box::new(move |request| reader.borrow_mut().exchange(request)) };
-    let result = crate::run::run_through(channel, job, crate::run::simulate).and_then(|report| {
+    let result = crate::run::run_through(class, channel, job, crate::run::simulate).and_then(|report| {
         let stream = Rc::into_inner(stream).expect("the session has ended");
         stream.into_inner().finish().map(|()| report)
     });

@@ -1,8 +1,7 @@
 //! Starts and keeps the embedded workers of a class, and decides whether another attempt is worth its cost.
 
 use super::{Arguments, FLAG};
-use crate::class::{Class, IMPORT_LIMIT, LoadError, lock};
-use crate::compat::CLASSES;
+use crate::class::{CLASSES, Class, IMPORT_LIMIT, LoadError, lock};
 use crate::marshal;
 use crate::process::Handle;
 use crate::value::Value;
@@ -68,7 +67,8 @@ pub struct Usage {
 
 /// `None` if the protocol is no class.
 pub fn usage_of(protocol: &Protocol) -> Option<Usage> {
-    let class = lock(&CLASSES).iter().copied().find(|class| std::ptr::eq(&class.protocol, protocol))?;
+    let has_same_code = |class: &&Class| class.protocol.name == protocol.name && class.protocol.source == protocol.source;
+    let class = lock(&CLASSES).iter().copied().find(has_same_code)?;
     Some(lock(&class.embedded).usage.clone())
 }
 

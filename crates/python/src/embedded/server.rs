@@ -2,8 +2,7 @@
 
 use super::stream::{ASSIGNMENT, FAILED, FINISHED, GREETING, REPLY, append_frame, effects_in, hash_of};
 use super::{Arguments, Assignment, FLAG, JobBuilder, library};
-use crate::class::{Class, description_in, lock};
-use crate::compat::CLASSES;
+use crate::class::{CLASSES, Class, description_in, lock};
 use crate::node::Node;
 use crate::session::Channel;
 use crate::value::Value;
@@ -42,7 +41,6 @@ fn start(arguments: Arguments, build_job: JobBuilder) -> io::Result<()> {
     library::run(&library, &[&[executable.as_str()][..], &PYTHON_ARGUMENTS].concat(), move |first_reply| {
         let Ok(description) = description_in(&first_reply) else { return };
         let Ok(class) = Class::new(Some(&protocol), source, description, None) else { return };
-        let class: &'static Class = Box::leak(Box::new(class));
         lock(&CLASSES).push(class);
         // The first worker has shown what the import prints.
         while output.take_prints() {}
@@ -86,7 +84,8 @@ fn simulate_job(class: &'static Class, job: &Job<'_>, is_compared: bool, output:
     let stream = Rc::clone(output);
     let exchange = Box::new(move |request: &[u8]| effects_in(&stream.borrow_mut().call_python(request), class));
     let channel = Channel { is_compared, exchange };
-    match crate::run::run_through(channel, job, |engine, _, _| engine.simulate::<Node>().map(drop).map_err(JobError::Run)) {
+    match crate::run::run_through(class, channel, job, |engine, _, _| engine.simulate::<Node>().map(drop).map_err(JobError::Run))
+    {
         Ok(()) => append_frame(&mut output.borrow_mut().batch, &[&[FINISHED]]),
         Err(reason) => output.borrow_mut().fail(&reason),
     }

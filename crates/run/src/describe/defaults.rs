@@ -1,7 +1,6 @@
 //! Describes the defaults of keys and options in both schemas.
 
 use quorate_engine::groups::group_in_order;
-use quorate_harness::entry::find_entry;
 use quorate_harness::options::OptionRules;
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::registry::Registry;
@@ -22,12 +21,12 @@ pub fn option_schema_note(rules: &OptionRules, option: &str) -> String {
 
 /// Rules that give the defaults of a `Topic::Option`, which are the same in all its protocols.
 pub fn rules_of_topic<'r>(registry: &'r Registry, protocols: &[&str]) -> Option<&'r OptionRules> {
-    Some(find_entry(registry, protocols.first()?)?.rules())
+    Some(registry.find_ref(protocols.first()?)?.rules())
 }
 
 /// Splits the protocols that share an option by its default in schema 2.
 pub(super) fn group_by_default(registry: &Registry, option: &str, protocols: Vec<&'static str>) -> Vec<Vec<&'static str>> {
-    let default = |name| Schema::LATEST.improved_default(find_entry(registry, name)?.rules(), option);
+    let default = |name| Schema::LATEST.improved_default(registry.find_ref(name)?.rules(), option);
     let groups = group_in_order(protocols.into_iter().map(|name| (default(name), name)));
     groups.into_iter().map(|(_, names)| names).collect()
 }

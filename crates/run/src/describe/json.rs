@@ -6,10 +6,9 @@ use super::keys;
 use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
 use quorate_check::checks::CHECKS;
-use quorate_harness::entry::{Entry, registered_entry};
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, FieldKind, OptionRules};
-use quorate_harness::registry::{CheckInfo, MetricInfo, Registry, Variant};
+use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Variant};
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
 use quorate_scenario::text::schema::Key;
 use quorate_scenario::text::schema::improved::improved_default;
@@ -30,7 +29,7 @@ impl Topic {
 
     fn details(&self, registry: &Registry) -> Value {
         match self {
-            Topic::Protocol(protocol) => protocol_json(registered_entry(registry, protocol)),
+            Topic::Protocol(protocol) => protocol_json(protocol),
             Topic::Variant(variant, protocols) => json!({ "caught_by": variant.caught_by, "protocols": protocols }),
             Topic::Fault(name, _, key) => json!({ "key": key_json(key.name, key), "example": fault_example(registry, name) }),
             Topic::Nemesis(_, _, key) => json!({ "key": key_json(key.name, key), "example": nemesis_example(registry, key) }),
@@ -81,12 +80,12 @@ fn option_json(field: &Field, rules: Option<&OptionRules>) -> Value {
     option
 }
 
-fn protocol_json(protocol: &Entry) -> Value {
+fn protocol_json(protocol: &Protocol) -> Value {
     let name_and_summary = |name: &str, summary: &str| json!({ "name": name, "summary": summary });
     let variant = |variant: &Variant| json!({ "name": variant.name, "summary": variant.summary, "caught_by": variant.caught_by });
     let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit, "nature": metric.nature().name() });
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
-    let rules = protocol.rules();
+    let rules = &protocol.build_rules();
     let option = |field: &Field| {
         let mut option = option_json(field, Some(rules));
         option["needs"] = json!(rules.condition(field.name).map(ToString::to_string));
@@ -95,19 +94,19 @@ fn protocol_json(protocol: &Entry) -> Value {
     json!({
         "family": protocol.family,
         "source": protocol.source,
-        "catalogue": protocol.catalogue,
+        "catalogue": [],
         "options": protocol.options.iter().map(option).collect::<Vec<_>>(),
         "variants": protocol.variants.iter().map(variant).collect::<Vec<_>>(),
         "promises": rules.promises().iter().map(|promise| json!({ "subjects": promise.subjects, "needs": promise.needs.to_string() })).collect::<Vec<_>>(),
         "checks": protocol.checks.iter().map(check).collect::<Vec<_>>(),
-        "cost_checks": protocol.declared.cost_checks.iter().map(check).collect::<Vec<_>>(),
-        "read_checks": protocol.read_checks().iter().map(check).collect::<Vec<_>>(),
-        "order_checks": protocol.order_checks().iter().map(check).collect::<Vec<_>>(),
+        "cost_checks": protocol.cost_checks.iter().map(check).collect::<Vec<_>>(),
+        "read_checks": protocol.read_checks.iter().map(check).collect::<Vec<_>>(),
+        "order_checks": protocol.order_checks.iter().map(check).collect::<Vec<_>>(),
         "kinds": protocol.kinds.iter().map(|kind| json!({ "name": kind.name, "role": kind.role.name() })).collect::<Vec<_>>(),
-        "quiescent": protocol.declared.is_quiescent,
-        "updates_wait_for_timer": protocol.declared.updates_wait_for_timer,
+        "quiescent": protocol.is_quiescent,
+        "updates_wait_for_timer": protocol.updates_wait_for_timer,
         "records": protocol.records,
-        "state": protocol.declared.state.iter().map(|variable| json!({ "name": variable.name, "summary": variable.doc, "initial": variable.is_initial })).collect::<Vec<_>>(),
+        "state": protocol.state.iter().map(|variable| json!({ "name": variable.name, "summary": variable.doc, "initial": variable.is_initial })).collect::<Vec<_>>(),
         "facts": protocol.facts.iter().map(|fact| name_and_summary(fact.name, fact.summary)).collect::<Vec<_>>(),
         "metrics": protocol.metrics.iter().map(metric).collect::<Vec<_>>(),
         "scenarios": protocol.scenarios,

@@ -7,7 +7,6 @@ use super::option::option_default;
 use super::shared_schemas::share_repeated;
 use super::{child_keys, meaning_and_default, option_takes};
 use quorate_engine::fault::FAULTS;
-use quorate_harness::entry::registered_entry;
 use quorate_harness::options::{Field, OptionRules, OptionType, fields_of_table, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_scenario::text::CHOICE_KEY;
@@ -319,7 +318,7 @@ fn type_schema(value_type: ValueType) -> Value {
 /// Returns the schema of `protocol`: a name, one `[protocol.NAME]` table, or any number of them and the choice of one.
 fn protocol_schema(registry: &Registry) -> Value {
     let named_options = |protocol: &'static Protocol| {
-        let rules = registered_entry(registry, protocol).rules();
+        let rules = &protocol.build_rules();
         (protocol.name.to_string(), options_schema(protocol.options, rules, protocol.summary))
     };
     let name = json!({ "enum": registry.names().collect::<Vec<_>>() });

@@ -8,7 +8,6 @@ use quorate_check::history::model::MODELS;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::fault::FAULTS;
 use quorate_engine::nemesis::PATTERNS;
-use quorate_harness::entry::registered_entry;
 use quorate_harness::options::Field;
 use quorate_harness::registry::{MetricInfo, Protocol, Registry};
 use quorate_scenario::expect::checks::SHARED;
@@ -109,12 +108,9 @@ fn find_key(keys: &'static [Key], name: &str) -> Option<&'static Key> {
 fn check_topics(registry: &Registry) -> Vec<Topic> {
     let mut checks: Vec<Topic> = Vec::new();
     let declared = distinct_items(registry, |protocol| protocol.checks, |check| (check.name, check.summary));
-    let cost_checks = |protocol| registered_entry(registry, protocol).declared.cost_checks;
-    let of_cost = distinct_items(registry, cost_checks, |check| (check.name, check.summary));
-    let order_checks = |protocol| registered_entry(registry, protocol).order_checks();
-    let of_order = distinct_items(registry, order_checks, |check| (check.name, check.summary));
-    let read_checks = |protocol| registered_entry(registry, protocol).read_checks();
-    let of_reads = distinct_items(registry, read_checks, |check| (check.name, check.summary));
+    let of_cost = distinct_items(registry, |protocol| protocol.cost_checks, |check| (check.name, check.summary));
+    let of_order = distinct_items(registry, |protocol| protocol.order_checks, |check| (check.name, check.summary));
+    let of_reads = distinct_items(registry, |protocol| protocol.read_checks, |check| (check.name, check.summary));
     let shared = SHARED.iter().map(|check| (check, registry.names().collect()));
     for (check, protocols) in declared.chain(of_cost).chain(of_order).chain(of_reads).chain(shared) {
         let meaning = CheckMeaning { summary: check.summary, protocols };
@@ -179,10 +175,7 @@ mod tests {
             checks.iter().map(|check| check.to_json(&builtin())["protocols"].as_array().map_or(0, Vec::len)).sum();
         assert_eq!(
             listed_protocols,
-            protocols()
-                .iter()
-                .map(|protocol| registered_entry(&builtin(), protocol).all_checks().count() + SHARED.len())
-                .sum::<usize>()
+            protocols().iter().map(|protocol| protocol.all_checks().count() + SHARED.len()).sum::<usize>()
         );
     }
 }

@@ -7,7 +7,6 @@ use crate::run::{ReportDetail, Verify, run_seed_with_detail};
 use quorate_engine::collections::CompactSort;
 use quorate_engine::named_steps::NamedStep;
 use quorate_engine::time::{SECOND, format_duration};
-use quorate_harness::entry::registered_entry;
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::tuning::tunings;
 use quorate_harness::options::{Field, Tuning, table_keys};
@@ -128,7 +127,7 @@ fn render(template: &Template<'_>, base: &Base, option_count: usize, bounds: &st
 
 /// The options that apply by default: the timeouts of elections, and then the others in the order of their declaration.
 fn main_options(template: &Template<'_>) -> Vec<&'static Field> {
-    let rules = registered_entry(template.registry, template.protocol).rules();
+    let rules = &template.protocol.build_rules();
     let is_plain = |field: &&Field| field.table_key().is_none() && rules.condition(field.name).is_none();
     let mut fields: Vec<&Field> = template.protocol.options.iter().filter(is_plain).collect();
     fields.compact_sort_by_key(|field| !tunings(rules).contains(&(field.name, Tuning::ElectionTimeout)));
@@ -137,7 +136,7 @@ fn main_options(template: &Template<'_>) -> Vec<&'static Field> {
 
 /// An option with its default as a comment, and the first clause of its description.
 fn suggestion(template: &Template<'_>, field: &Field) -> String {
-    let rules = registered_entry(template.registry, template.protocol).rules();
+    let rules = &template.protocol.build_rules();
     let line = format!("# {} = {}", field.name, format_inline(&option_json(&Schema::LATEST.option_default(rules, field))));
     let clause = [". ", "; ", ": "].iter().fold(field.doc, |text, end| text.split(end).next().unwrap_or(text));
     let clause = clause.trim_end_matches('.');

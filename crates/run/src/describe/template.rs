@@ -5,7 +5,6 @@
 use super::option_takes;
 use crate::run::{Verify, run_seed};
 use quorate_figure::wrap;
-use quorate_harness::entry::registered_entry;
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, FieldKind, OptionRules, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
@@ -191,7 +190,7 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
     }
     let _ = writeln!(text, "\n[protocol.{}]", protocol.name);
     let own_fields = protocol.options.iter().filter(|field| field.table_key().is_none());
-    let rules = registered_entry(template.registry, protocol).rules();
+    let rules = &protocol.build_rules();
     text += &own_fields.map(|field| format_option(field, rules, base.options.get(field.name))).collect::<Vec<_>>().join("\n");
     for key in table_keys(protocol.options) {
         let _ = writeln!(text, "\n# For the tables [protocol.{0}.{key}.NAME]:\n#     quorate describe {0}", protocol.name);

@@ -333,7 +333,7 @@ mod tests {
     fn with_scope<T>(test: impl FnOnce(&Scope<'_>) -> T) -> T {
         let protocol = registry::find("gossip").unwrap();
         let options = Values::defaults(protocol.options);
-        test(&Scope { protocol, options: &options, nodes: 4, parameters: &Parameters::default(), rtt: None })
+        test(&Scope { protocol, options: &options, nodes: 4, parameters: &Parameters::default(), rtt: None, duration: 1 })
     }
 
     fn evaluate(text: &str, runs: &[Run]) -> Result<(Statistics, Unit), String> {

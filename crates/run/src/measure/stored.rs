@@ -68,7 +68,7 @@ impl Measure {
     pub fn to_stored(&self, plan: &Plan) -> Value {
         let node = Node::Leaf(Box::new(Term::OverRuns(self.aggregate, self.formula.clone())));
         let whole = Formula { node, dimension: self.dimension, ..self.formula.clone() };
-        whole.to_stored(&plan.additions().derived_metrics)
+        whole.to_stored(&plan.derived_metrics)
     }
 
     pub fn from_stored(stored: &Value) -> Option<Measure> {

@@ -16,12 +16,12 @@ const OPERATIONS: [&str; 3] = ["read", "update", "remove"];
 
 /// One line for each data file of the scenario.
 pub fn describe_data_files(plan: &Plan) -> Vec<String> {
-    plan.additions().data_files.0.iter().map(|file| one_line(&describe(file)).into_owned()).collect()
+    plan.data_files.0.iter().map(|file| one_line(&describe(file)).into_owned()).collect()
 }
 
 /// One object for each data file of the scenario.
 pub fn data_files_json(plan: &Plan) -> Vec<Value> {
-    plan.additions().data_files.0.iter().map(to_json).collect()
+    plan.data_files.0.iter().map(to_json).collect()
 }
 
 pub(super) fn facts(plan: &Plan) -> impl Iterator<Item = (&'static str, String)> {

@@ -142,7 +142,7 @@ fn badness(row: &Row<'_>, metric: &MetricInfo, is_high_worse: bool) -> Option<f6
 
 impl<'r> PartTables<'r> {
     fn new(plan: &Plan, values: Vec<(&'r str, f64)>, are_means: bool) -> PartTables<'r> {
-        let declared = plan.entry().declared.parts.iter().chain([&PROGRAM_TABLE, &REGION_TABLE]);
+        let declared = plan.protocol.parts.iter().chain([&PROGRAM_TABLE, &REGION_TABLE]);
         PartTables(declared.filter_map(|declared| Table::new(plan, declared, &values, are_means)).collect())
     }
 

@@ -28,7 +28,7 @@ impl RunReport<'_> {
     pub(super) fn find_censored(&self, setup: &Setup, events: &EventMeasures<'_>) -> Vec<(Arc<str>, Censoring)> {
         let mut found = ChunkMap::from_iter(self.censored_latencies(setup, events));
         let bounded = self.plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
-        let derived_metrics = &self.plan.additions().derived_metrics;
+        let derived_metrics = &self.plan.derived_metrics;
         for metric in bounded.chain(derived_metrics.iter().flat_map(|derived| derived.formula.inputs())) {
             if let Some(censoring) = self.censoring_by_marks(setup, &metric.name, metric.unit) {
                 found.entry(metric.name).or_insert(censoring);

@@ -37,7 +37,7 @@ pub(super) fn judge(plan: &Plan, job: &Job<'_>, report: &mut Report) {
 
 /// Adds the expected checks that repeat the run. Longer runs do without them, because they cannot undo a violation.
 pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, report: &mut Report) {
-    let of_reads = plan.entry().read_checks().iter();
+    let of_reads = plan.protocol.read_checks.iter();
     for check in of_reads.chain([&BACK_TO_NORMAL]).filter(|check| has_expectation_on(plan, check.name)) {
         if let Some(finding) = judge_on_request(plan, job, check.name, &report.outcome) {
             report.judge(check.name, finding);
@@ -50,7 +50,7 @@ pub(super) fn judge_by_repeating(plan: &Plan, job: &Job<'_>, report: &mut Report
 pub(super) fn skip_pending_deadlines(plan: &Plan, report: &mut Report) {
     let is_pending = |finding: &&Finding| finding.status == Status::TooShort && finding.has_time_left;
     let pending: Vec<Finding> = report.outcome.findings().iter().filter(is_pending).cloned().collect();
-    let has_expectations = !plan.expectations.is_empty() || !plan.additions().set_aside.is_empty();
+    let has_expectations = !plan.expectations.is_empty() || !plan.set_aside.is_empty();
     for mut finding in pending {
         finding.additions_mut().needs_quiet_clients = reruns::has_busy_clients(plan);
         finding.reason.extend(reruns::settings_that_stop_clients(plan).map(|setting| format!(", with {setting}")));
@@ -129,11 +129,11 @@ fn judge_on_request(plan: &Plan, job: &Job<'_>, name: &'static str, outcome: &Ou
     if name == BACK_TO_NORMAL.name {
         return Some(back_to_normal::judge(plan, job, outcome));
     }
-    if plan.entry().read_checks().iter().any(|check| check.name == name) {
+    if plan.protocol.read_checks.iter().any(|check| check.name == name) {
         return Some(judge_own_history(plan, job, name).unwrap_or_else(|| Finding::nothing_seen("no client got an answer")));
     }
-    let is_order = plan.entry().order_checks().iter().any(|check| check.name == name);
-    let mut setup = (is_order || plan.entry().is_cost_check(name)).then(|| job.setup.clone())?;
+    let is_order = plan.protocol.order_checks.iter().any(|check| check.name == name);
+    let mut setup = (is_order || plan.protocol.is_cost_check(name)).then(|| job.setup.clone())?;
     let expect = if is_order { set_expected_orders } else { set_expected_costs };
     expect(setup.settings_mut(), vec![name]);
     let job = Job { setup: &setup, keep: ReportDetail::Metrics, ..job.clone() };

@@ -5,8 +5,10 @@ use quorate_harness::registry::{Job, JobError, Report};
 use quorate_scenario::plan::Plan;
 
 pub(super) fn launch(plan: &Plan, job: &Job<'_>) -> Result<Report, JobError> {
-    let launched = plan.entry().launcher().and_then(|launcher| launcher(job, &|| plan.to_json().to_string()));
-    launched.unwrap_or_else(|| (plan.protocol.run)(job))
+    match plan.protocol.launcher {
+        Some(launcher) => launcher(job, &|| plan.to_json().to_string()),
+        None => (plan.protocol.run)(job),
+    }
 }
 
 /// Passes `action` a job with the same events as the one that a launcher gets for this plan and seed.

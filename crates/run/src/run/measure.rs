@@ -93,10 +93,10 @@ impl<'r> SharedInputs<'r> {
             writes: OnceCell::new(),
             window_latencies: window.latencies().map(seconds).collect(),
             is_overloaded: window.overload().is_some(),
-            measures_updates: match plan.entry().capabilities.hides_updates {
+            measures_updates: match plan.protocol.hides_updates {
                 true => do_states_show_updates(&outcome.convergence),
                 false => {
-                    !plan.entry().capabilities.is_opaque
+                    !plan.protocol.is_opaque
                         || outcome.convergence.replicated && (!plan.has_probes() || outcome.convergence.missing > 0)
                 }
             },
@@ -341,7 +341,7 @@ fn mean_of(values: impl Iterator<Item = f64>) -> Option<f64> {
 
 /// The message delays of each answered operation.
 pub(crate) fn message_delays<'a>(plan: &Plan, outcome: &'a Outcome) -> impl Iterator<Item = u16> + use<'a> {
-    let has_chains = !plan.entry().declared.updates_wait_for_timer;
+    let has_chains = !plan.protocol.updates_wait_for_timer;
     let answered = (0..).zip(&outcome.operations).filter(move |(_, operation)| has_chains && is_answered(operation));
     answered.map(|(id, _)| delays_of(outcome, OpId(id)))
 }

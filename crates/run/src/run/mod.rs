@@ -260,7 +260,7 @@ fn measure_run<'p>(
     if plan.checksum_of_class().is_some() {
         set_scenario_id(&mut setup, id_of_scenario(plan));
     }
-    if plan.additions().only_measures {
+    if plan.only_measures {
         quorate_engine::internal::set_only_measures(&mut setup);
     }
     let options = plan.options_of(seed);
@@ -287,7 +287,7 @@ fn measure_run<'p>(
         None => measure::slice(&report.outcome, &metrics, &report.metrics, &events, metric),
     };
     let mut slices: Vec<_> = plan.slices.iter().map(|metric| (metric.name.clone(), value_of(metric))).chain(of_parts).collect();
-    for derived in &plan.additions().derived_metrics {
+    for derived in &plan.derived_metrics {
         if let Some(index) = plan.slices.iter().position(|slice| slice.name == derived.metric.name) {
             slices[index].1 = derived.formula.value(derived.infinite, &|name| find_metric(&metrics, &slices, name));
         }

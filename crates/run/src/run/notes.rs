@@ -159,7 +159,7 @@ impl RunReport<'_> {
         match metric {
             "convergence.time" if has_diverged => Some(Some(seconds(waited_since(convergence.last_update)))),
             "convergence.after_heal" if has_diverged => convergence.last_heal.map(|heal| Some(seconds(waited_since(Some(heal))))),
-            "convergence.rounds" if has_diverged && !self.plan.entry().capabilities.is_opaque => {
+            "convergence.rounds" if has_diverged && !self.plan.protocol.is_opaque => {
                 let round_length = self.plan.for_seed(self.seed).round_length(self.seed);
                 Some(waited_since(convergence.last_update).checked_div(round_length).map(|rounds| rounds as f64))
             }
@@ -201,7 +201,7 @@ impl RunReport<'_> {
             },
         };
         let lacks_slice = row.slices.iter().any(|(_, value)| value.is_none());
-        if !self.plan.additions().derived_metrics.is_empty() && (lacks_slice || row.notes.noted_metrics().next().is_some()) {
+        if !self.plan.derived_metrics.is_empty() && (lacks_slice || row.notes.noted_metrics().next().is_some()) {
             qualify_derived_metrics(&self.plan.for_seed(self.seed), &mut row);
         }
         row
@@ -231,7 +231,7 @@ impl RunReport<'_> {
             let of_kind = causes.iter().filter(|cause| cause.symptom.caveat() == Some(kind));
             caveats.extend(listing(kind, of_kind.map(|cause| cause.text.clone()).collect()));
         }
-        caveats.extend(self.plan.additions().only_measures.then(|| RunCaveat::plain(CaveatKind::Unjudged)));
+        caveats.extend(self.plan.only_measures.then(|| RunCaveat::plain(CaveatKind::Unjudged)));
         let probe_messages = self.metric(PROBE_MESSAGES).filter(|count| *count > 0.0 && self.plan.has_probes());
         let probe_traffic = probe_messages.map(|count| format!("{PROBE_MESSAGES} is {}", format_count(count as u64)));
         caveats.extend(probe_traffic.map(|detail| RunCaveat { kind: CaveatKind::ProbeTraffic, detail }));
@@ -254,7 +254,7 @@ fn gaps_until(recovery: &str) -> &'static [&'static str] {
 
 /// The listed value of a derived metric follows the released rules for missing inputs. Notes its reading where that differs.
 fn qualify_derived_metrics(plan: &Plan, row: &mut RunRow) {
-    for derived in &plan.additions().derived_metrics {
+    for derived in &plan.derived_metrics {
         let reading = derived.formula.read(&|metric| row.reading(metric));
         if reading != row.reading(&derived.metric) {
             row.notes.readings.push((derived.metric.name.clone(), reading));

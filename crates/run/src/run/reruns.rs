@@ -82,7 +82,7 @@ fn suspects(plan: &Plan, job: &Job<'_>, report: &Report) -> Vec<Finding> {
     // The checks of programs judge only reads that came late enough.
     let findings = report.checks.iter().filter(|check| check.verdict != Verdict::Ok).map(|check| finding_of(check, outcome));
     let open = findings.filter(|finding| matches!(finding.status, Status::Violated | Status::Undecided));
-    open.filter(|finding| !plan.entry().capabilities.is_opaque && !is_final(finding.check)).collect()
+    open.filter(|finding| !plan.protocol.is_opaque && !is_final(finding.check)).collect()
 }
 
 fn is_of_safety(outcome: &Outcome, check: &str) -> bool {
@@ -107,7 +107,7 @@ fn try_longer_runs(
         return Vec::new();
     }
     let (duration, mut quiet, mut unconfirmed) = (job.setup.duration, job.setup.duration, Vec::new());
-    let budget_min = if plan.entry().capabilities.has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
+    let budget_min = if plan.protocol.has_outside_code { SLOW_WORK_BUDGET_MIN } else { WORK_BUDGET_MIN };
     let work_budget = work(outcome).saturating_mul(WORK_FACTOR_MAX).max(budget_min);
     let timer = longest_timer(plan, job, outcome);
     let loses_messages = job.setup.network.links.iter().any(|link| !link.loss.is_never())
@@ -127,7 +127,7 @@ fn try_longer_runs(
         let cured = suspects.extract_if(.., is_cured);
         unconfirmed.extend(cured.map(|finding| with_settings(&finding, format!("{} holds with {settings}", finding.check))));
         // The option `settle` gives programs their time.
-        if plan.entry().capabilities.is_opaque {
+        if plan.protocol.is_opaque {
             break;
         }
 

@@ -269,6 +269,5 @@ fn qualify(verdict: &mut ExpectationVerdict, claim: &Claim, estimate: &Estimate)
 /// Whether an expectation or a named measure of the plan takes `duration` for the length of a run.
 pub(crate) fn uses_duration(plan: &Plan) -> bool {
     let mut bounded = plan.expectations.iter().filter_map(|expectation| Measure::of_expectation(expectation, None));
-    bounded.any(|measure| measure.uses_duration)
-        || plan.additions().derived_metrics.iter().any(|derived| derived.formula.uses_duration())
+    bounded.any(|measure| measure.uses_duration) || plan.derived_metrics.iter().any(|derived| derived.formula.uses_duration())
 }

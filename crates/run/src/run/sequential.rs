@@ -60,7 +60,7 @@ impl<'p> StoppingTest<'p> {
     pub fn extend_if_close(&mut self, report: &MultiRunReport<'_>) -> bool {
         let plan = report.plan;
         let limit = (u64::from(plan.ci.seeds) * EXTENSION_FACTOR_MAX).min(DEFAULT_SEEDS_MAX.into());
-        let may_extend = plan.additions().has_default_seeds && self.runs == self.budget && self.budget < limit;
+        let may_extend = plan.has_default_seeds && self.runs == self.budget && self.budget < limit;
         let is_close =
             plan.expectations.iter().zip(&report.expectations).any(|(expectation, verdict)| expectation.is_close(verdict));
         if !may_extend || !is_close || report.verdict == VerdictStatus::Failed {
@@ -99,7 +99,7 @@ impl<'p> StoppingTest<'p> {
         self.runs += 1;
         self.has_storm |= !self.is_fixed_sample && run.check(NO_STORM).is_some();
         self.has_hung |= is_fatal_hang(self.plan, run);
-        if self.plan.additions().points > 0 && !self.is_fixed_sample {
+        if self.plan.points > 0 && !self.is_fixed_sample {
             let is_violated =
                 |name: &'static str| run.check(name).is_some() && Claim::Check(name).judge_run(run) == VerdictStatus::Failed;
             self.has_lost_points |= self.tests.iter().any(SequentialTest::has_failed_for_good)

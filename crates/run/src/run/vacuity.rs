@@ -55,7 +55,7 @@ impl RunReport<'_> {
             let is_tested = has_case || !claims.all(is_met_by_idleness);
             return (!is_tested).then_some("no operation succeeded, so no check had anything to judge");
         }
-        let expects_nothing = claims.next().is_none() && self.plan.additions().relative_bounds.is_empty();
+        let expects_nothing = claims.next().is_none() && self.plan.relative_bounds.is_empty();
         (expects_nothing && self.judged_check_count() == 0).then_some("no check had anything to judge, and nothing is expected")
     }
 
@@ -91,7 +91,7 @@ impl RunReport<'_> {
 
     fn lacks_update(&self) -> bool {
         // A program has no coverage in any run, and no time without an update.
-        !self.plan.entry().capabilities.is_opaque
+        !self.plan.protocol.is_opaque
             && self.metric("convergence.time") == Some(0.0)
             && self.metric("convergence.coverage").is_none()
     }

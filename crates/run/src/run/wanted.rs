@@ -35,7 +35,7 @@ impl WantedMetrics {
     /// What it takes to judge and to explain the plan's expectations.
     pub fn for_verdicts(plan: &Plan) -> WantedMetrics {
         let bounded = plan.expectations.iter().flat_map(|expectation| expectation.claim.inputs());
-        let derived = plan.additions().derived_metrics.iter().flat_map(|derived| derived.formula.inputs());
+        let derived = plan.derived_metrics.iter().flat_map(|derived| derived.formula.inputs());
         let inputs = bounded.chain(derived).chain(plan.slices.iter().flat_map(MetricRef::inputs));
         let name_of = |input: MetricRef| match input.of {
             MetricSource::Metric(name) => Some(name),

@@ -1,17 +1,16 @@
 //! Spells out the requests that a program's clients have drawn, so that each keeps its values when others are removed.
 
 use quorate_engine::workload::ClientOperation;
-use quorate_harness::compat::values::set_request_bodies;
 use quorate_harness::hosted::FIRST_BODY_KEY;
 use quorate_scenario::plan::Plan;
 use serde_json::Value;
 
 /// Adds bodies to those of a plan. The plan must be rebuilt afterwards.
-pub struct Bodies(Vec<Value>);
+pub struct Bodies(Vec<String>);
 
 impl Bodies {
     pub fn of(plan: &Plan) -> Bodies {
-        Bodies(plan.request_bodies().to_vec())
+        Bodies(plan.settings().request_bodies.to_vec())
     }
 
     /// Gives the operation this body, unless it is null.
@@ -21,7 +20,7 @@ impl Bodies {
         }
         let (key, is_read) = (FIRST_BODY_KEY + self.0.len() as u32, matches!(operation, ClientOperation::Read { .. }));
         *operation = if is_read { ClientOperation::Read { key } } else { ClientOperation::Update { key, amount: 1 } };
-        self.0.push(body.clone());
+        self.0.push(body.to_string());
     }
 
     /// Gives each entry of the plan that stands for one update its body. `sent` has the body of each operation of the run.
@@ -41,6 +40,6 @@ impl Bodies {
     }
 
     pub fn store(self, plan: &mut Plan) {
-        set_request_bodies(&mut plan.options, self.0);
+        plan.settings_mut().request_bodies = self.0.into();
     }
 }

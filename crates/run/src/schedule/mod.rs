@@ -13,7 +13,7 @@ use quorate_engine::script::Script;
 use quorate_engine::time::Time;
 use quorate_engine::workload::{KeyDistribution, ListedOperation, LoadModel, Population, ReplicaChoice};
 use quorate_harness::hosted::BODIES;
-use quorate_harness::registry::Registry;
+use quorate_harness::registry::{Protocol, Registry};
 use quorate_scenario::plan::{Plan, PopulationEntry, Schedule};
 use quorate_scenario::scenario::parse_with;
 use quorate_scenario::text::schedule::{format_draw, format_fate};
@@ -154,12 +154,12 @@ pub fn with_listed_operations(plan: &Plan, entry: &PopulationEntry, operations: 
 
 /// Parses a JSON scenario that was derived from `plan`, using a registry that contains only this plan's protocol.
 pub fn parse_json_scenario(plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
-    parse_for_protocol(plan.protocol, plan, scenario)
+    parse_for_protocol(plan.protocol.0, plan, scenario)
 }
 
 /// Like [`parse_json_scenario`], for a scenario that may have another protocol than the plan.
-pub fn parse_for_protocol(protocol: quorate_scenario::plan::ProtocolRef, plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
-    let registry = Registry::new().and(std::slice::from_ref(protocol.0));
+pub fn parse_for_protocol(protocol: &'static Protocol, plan: &Plan, scenario: &Value) -> Result<Plan, Errors> {
+    let registry = Registry::new().and(std::slice::from_ref(protocol));
     let text = scenario.to_string();
     parse_with(&registry, &Source { name: plan.name.clone(), bytes: text.as_bytes() }, &[], &Files::of_plan(plan))
 }

@@ -12,8 +12,6 @@ use std::cell::{Cell, RefCell};
 pub struct Parameters {
     parameters: Vec<Parameter>,
     index_by_name: ChunkMap<String, usize>,
-    /// See `compat::duration`.
-    pub(crate) duration: Cell<Option<u64>>,
     /// The values of the keys `nodes` and `duration`, which the keys that are parsed later may use.
     top_level_values: RefCell<Vec<(&'static str, Quantity)>>,
 }

@@ -55,10 +55,8 @@ impl Plan {
         let constants = &Parameters::default();
         let scope = EventScope {
             protocol: self.protocol.0,
-            capabilities: self.entry().capabilities,
             constants,
             nodes: self.nodes,
-            state: self.entry().declared.state,
             groups: Some(&groups),
             link_classes: Some(&link_classes),
         };

@@ -22,7 +22,7 @@ pub(super) struct Admission<'p> {
 impl<'p> Admission<'p> {
     pub(super) fn new(written: &'p Plan, drawn_bounds: &'p [Expectation], seed: u64) -> Admission<'p> {
         assert!(written.drawn.is_empty(), "the seed must have chosen its options");
-        let rules = written.entry().rules();
+        let rules = written.protocol.rules();
         let setup = written.setup(seed);
         let mut required = satisfied(rules, written, &written.job(&setup, &written.options));
         for (is_required, promise) in required.iter_mut().zip(rules.promises()) {
@@ -33,11 +33,10 @@ impl<'p> Admission<'p> {
 
     /// Returns the scenario with its setup, or `None` if it is refused.
     pub(super) fn admit(&self, mut drawn: Plan) -> Option<(Plan, Setup)> {
-        drawn.additions_mut().nemesis_faults = self.written.additions().nemesis_faults.clone();
+        drawn.nemesis_faults = self.written.nemesis_faults.clone();
         // All seeds have the same metrics and expectations, so a value must change neither the filter of a named measure, nor
         // whether an expectation applies.
-        let has_same_metrics =
-            drawn.additions().derived_metrics.iter().all(|derived| self.written.slices.contains(&derived.metric));
+        let has_same_metrics = drawn.derived_metrics.iter().all(|derived| self.written.slices.contains(&derived.metric));
         let is_comparable = has_same_metrics && has_same_claims(self.written, &drawn, self.drawn_bounds);
         let setup = is_comparable.then(|| drawn.setup(self.seed))?;
         self.trial(&drawn, &setup).admits(&drawn.options).then_some((drawn, setup))
@@ -86,22 +85,21 @@ impl Trial<'_> {
             satisfied.iter().zip(required).all(|(is_met, is_required)| *is_met || !is_required)
         };
         // Starting a program takes as long as many runs. A panic is a finding, which the run will report.
-        (plan.entry().capabilities.is_slow
-            || validate_options(plan, validation, options.clone()).err().is_none_or(|failure| failure.is_panic))
+        (plan.protocol.is_slow || validate_options(plan, validation, options).err().is_none_or(|failure| failure.is_panic))
             && keeps_promises()
     }
 }
 
 /// The promises of the protocol whose conditions the run with this seed does not meet. The plan must draw nothing.
 pub fn broken_promises(plan: &Plan, seed: u64) -> Vec<Promise> {
-    let rules = plan.entry().rules();
+    let rules = plan.protocol.rules();
     let promises = rules.promises().iter().zip(kept_promises(plan, seed));
     promises.filter(|(_, is_kept)| !is_kept).map(|(promise, _)| promise.clone()).collect()
 }
 
 /// For each promise of the protocol, whether the run with this seed meets its condition.
 pub fn kept_promises(plan: &Plan, seed: u64) -> Vec<bool> {
-    plan.entry().rules().kept_promises(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)))
+    plan.protocol.rules().kept_promises(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)))
 }
 
 fn satisfied(rules: &OptionRules, plan: &Plan, job: &Job<'_>) -> Vec<bool> {

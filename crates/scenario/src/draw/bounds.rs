@@ -10,11 +10,10 @@ use super::{short_key, try_listed};
 use crate::arithmetic::{Binary, Cursor, NameResolver, Node, TokenKind};
 use crate::expect::{Aggregate, Claim, Comparator, Comparison, DerivedMetric, Expectation, Formula, Names, Place};
 use crate::expect::{Statistic, Subject, Term};
-use crate::plan::{Plan, PlanScope};
+use crate::plan::{Draws, Plan, PlanScope};
 use crate::text::error::ParseResult;
 use crate::text::spanned_value::SpannedValue;
 use crate::units::quoted;
-use quorate_harness::draws::Draws;
 
 /// The number of values that are tried to learn whether an option changes the number of nodes.
 const LAYOUT_TRIALS: u64 = 32;
@@ -47,7 +46,7 @@ pub(super) fn follow_draws(root: &SpannedValue<'_>, plan: &mut Plan, draws: &Dra
         let problem = root.require("expect")?.problem_at(expectation, refusal.message());
         Err(problem.with_help(refusal.help(draws)))
     };
-    for comparison in &plan.additions().relative_bounds {
+    for comparison in &plan.relative_bounds {
         if let Some(drawn) = finder.in_text(&comparison.text) {
             refuse(&comparison.name, Refusal::Comparison(drawn))?;
         }
@@ -62,7 +61,7 @@ pub(super) fn follow_draws(root: &SpannedValue<'_>, plan: &mut Plan, draws: &Dra
     for (index, condition) in conditions {
         let written = plan.expectations[index].clone();
         plan.expectations[index].claim = expect_condition(&written.claim, &condition);
-        plan.additions_mut().drawn_bounds.push(written);
+        plan.drawn_bounds.push(written);
         plan.add_derived_metric(condition);
     }
     Ok(())
@@ -70,7 +69,7 @@ pub(super) fn follow_draws(root: &SpannedValue<'_>, plan: &mut Plan, draws: &Dra
 
 /// Gives a plan its ordinary bounds back. Its runs still measure the conditions.
 pub(super) fn use_written_values(plan: &mut Plan) {
-    for written in std::mem::take(&mut plan.additions_mut().drawn_bounds) {
+    for written in std::mem::take(&mut plan.drawn_bounds) {
         let is_same = |expectation: &&mut Expectation| expectation.name == written.name && expectation.text == written.text;
         if let Some(expectation) = plan.expectations.iter_mut().find(is_same) {
             *expectation = written;

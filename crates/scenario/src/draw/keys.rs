@@ -53,21 +53,19 @@ impl Plan {
 
 pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     let key = |name: String, kind, is_offered| DrawableKey { paths: vec![name.clone()], name, is_offered, rarity: 1, kind };
-    let rules = plan.entry().rules();
+    let rules = plan.protocol.rules();
     let mut keys = vec![
         key(NODES.to_string(), Kind::Nodes, true),
         key("network.topology".to_string(), Kind::Topology, rules.allows_any_topology()),
     ];
     // The options of a real program say what is tested.
-    for (path, field, _) in rules
-        .effective_options(plan.protocol.options, &plan.options)
-        .into_iter()
-        .filter(|_| !plan.entry().capabilities.has_own_operations)
+    for (path, field, _) in
+        rules.effective_options(plan.protocol.options, &plan.options).into_iter().filter(|_| !plan.protocol.has_own_operations)
     {
         if !matches!(field.option_type(), OptionType::Text | OptionType::Words | OptionType::Data) {
             // Named tables repeat their options many times.
             let rarity = if field.table_key().is_some() { 4 } else { 1 };
-            let is_known = plan.additions().schema != Schema::One || schema_1::draws_option(plan.protocol.family, field.name);
+            let is_known = plan.schema != Schema::One || schema_1::draws_option(plan.protocol.family, field.name);
             let is_offered = rules.is_drawn(field.name) && is_known;
             keys.push(DrawableKey { rarity, ..key(plan.option_key(path), Kind::Option(path, field), is_offered) });
         }
@@ -193,9 +191,8 @@ fn draw_option(dice: &mut Dice, field: &Field, value: &OptionValue, plan: &Plan)
     OptionValue::Basic(match (option_type, value) {
         (OptionType::Flag, OptionValue::Basic(Flag(is_set))) => Flag(!is_set),
         (OptionType::Choice(choices), _) => {
-            let is_offered = |name: &&str| {
-                plan.additions().schema != Schema::One || schema_1::draws_choice(plan.protocol.family, field.name, name)
-            };
+            let is_offered =
+                |name: &&str| plan.schema != Schema::One || schema_1::draws_choice(plan.protocol.family, field.name, name);
             let names: Vec<&str> = choices.iter().map(|choice| choice.name).filter(is_offered).collect();
             Choice(dice.pick::<&str>(&names))
         }

@@ -15,7 +15,8 @@ mod tests;
 mod values;
 
 use crate::document;
-use crate::plan::{Memo, Plan};
+pub use crate::plan::DrawnValue;
+use crate::plan::{Draws, Memo, Plan};
 use crate::resolved::layout::format_inline;
 use crate::text::{Errors, Files, parse_value};
 use admission::Admission;
@@ -27,8 +28,6 @@ use keys::{DrawableKey, drawable_keys};
 pub(crate) use parse::add_draws;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::setup::Setup;
-pub use quorate_harness::draws::DrawnValue;
-use quorate_harness::draws::Draws;
 use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::Registry;
 use serde_json::Value;
@@ -71,11 +70,11 @@ impl Plan {
         if !self.differs_by_seed() {
             return Cow::Borrowed(self);
         }
-        let mut plan = match self.draws() {
+        let mut plan = match self.draws.as_deref() {
             Some(draws) => draw(draws, self, seed).unwrap_or_else(|| self.without_draws()),
             None => self.clone(),
         };
-        plan.additions_mut().is_drawn |= self.draws().is_some();
+        plan.is_drawn |= self.draws.is_some();
         plan.fix_fault_times(|index, width| Dice::new(seed, &format!("faults[{index}].at.uniform")).between(0, width));
         Cow::Owned(plan)
     }
@@ -83,17 +82,16 @@ impl Plan {
     /// A copy for one seed.
     fn without_draws(&self) -> Plan {
         let mut plan = self.clone();
-        plan.set_draws(None);
+        plan.draws = None;
         bounds::use_written_values(&mut plan);
-        let additions = plan.additions_mut();
-        additions.draw_template = Memo::default();
-        additions.nemesis_faults = Memo::enabled();
+        plan.draw_template = Memo::default();
+        plan.nemesis_faults = Memo::enabled();
         plan
     }
 
     /// Whether [`Plan::for_seed`] has anything to draw.
     pub fn differs_by_seed(&self) -> bool {
-        self.draws().is_some() || self.additions().fault_ranges.is_some()
+        self.draws.is_some() || self.fault_ranges.is_some()
     }
 }
 
@@ -106,7 +104,7 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     let mut base = written.without_draws();
     // A branch must start from the scenario that the seed has without it.
     base.set_branches(Vec::new());
-    let memo = &written.additions().draw_template;
+    let memo = &written.draw_template;
     let template = memo.get_or_compute(|known: &Template| known.written == base, || Template::new(draws, &base));
     template.make_current();
     base.options = base.options_of(seed);
@@ -115,11 +113,11 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     if changes.is_empty() {
         return None;
     }
-    let admission = Admission::new(&base, &written.additions().drawn_bounds, seed);
+    let admission = Admission::new(&base, &written.drawn_bounds, seed);
     let (mut kept, (mut plan, setup)) = select(draws, &changes, &base, &template, &admission)?;
-    bounds::measure_conditions(&mut plan, &written.additions().drawn_bounds);
+    bounds::measure_conditions(&mut plan, &written.drawn_bounds);
     plan.measure_like(written);
-    plan.additions_mut().data_files = written.additions().data_files.clone();
+    plan.data_files = written.data_files.clone();
     // An expression has already taken the drawn value of an option that it reads.
     let drawn_options =
         kept.iter().filter_map(|change| Some(change.option.as_ref()?.0)).filter(|path| !template.is_read(path)).collect();
@@ -127,7 +125,7 @@ fn draw(draws: &Draws, written: &Plan, seed: u64) -> Option<Plan> {
     kept.retain(|change| change.option.as_ref().is_none_or(|(path, _)| !undone.contains(path)));
     plan.set_branches(written.branches().to_vec());
     let is_kept = |drawn: &&DrawnValue| kept.iter().any(|change| change.drawn.key == drawn.key);
-    plan.set_drawn_values(changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect());
+    plan.drawn_values = changes.iter().map(|change| &change.drawn).filter(is_kept).cloned().collect();
     Some(plan)
 }
 
@@ -193,7 +191,7 @@ fn propose(draws: &Draws, base: &Plan, template: &Template, seed: u64, quarters:
         let document = if key.trim_start().starts_with("protocol") { &*protocol } else { &template.document };
         Some(Change::listed(document, key, value))
     });
-    let presets = base.entry().rules().preset_values(base.protocol.options, &base.options);
+    let presets = base.protocol.rules().preset_values(base.protocol.options, &base.options);
     let declared = template.keys.iter().filter_map(|key| Some(key.draw(base, &presets, &mut dice_of(&key.name, key.rarity)?)));
     listed.chain(declared).filter(|change| change.drawn.value != change.drawn.instead_of).collect()
 }

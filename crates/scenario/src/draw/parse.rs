@@ -3,7 +3,7 @@
 use super::bounds::{follow_draws, has_same_claims};
 use super::{DrawableKey, drawable_keys, short_key};
 use crate::document::{self, Step};
-use crate::plan::{Memo, Plan};
+use crate::plan::{Draws, Memo, Plan};
 use crate::suggest::did_you_mean;
 use crate::text::data::parse_any;
 use crate::text::error::ParseResult;
@@ -12,8 +12,8 @@ use crate::text::spanned_value::SpannedValue;
 use crate::text::tree::{Content, Position};
 use crate::units::quoted;
 use quorate_engine::collections::CompactSort;
-use quorate_harness::draws::Draws;
 use serde_json::Value;
+use std::sync::Arc;
 
 /// Selects all options that take a duration.
 const DURATIONS: &str = "durations";
@@ -25,8 +25,8 @@ const FIXED_KEYS: &[&str] =
 pub(crate) fn add_draws(root: &SpannedValue<'_>, mut plan: Plan) -> ParseResult<Plan> {
     let draws = parse_draws(root, &plan)?;
     draws.iter().try_for_each(|draws| follow_draws(root, &mut plan, draws))?;
-    plan.set_draws(draws);
-    plan.additions_mut().draw_template = Memo::enabled();
+    plan.draws = draws.map(Arc::new);
+    plan.draw_template = Memo::enabled();
     Ok(plan)
 }
 

@@ -7,13 +7,12 @@ use super::change::{Change, Edit};
 use super::keys::{DrawableKey, drawable_keys};
 use super::parse_changed;
 use crate::document::{self, Step};
-use crate::plan::Plan;
+use crate::plan::{Draws, Plan};
 use crate::resolved::option_json;
 use crate::text::Errors;
 use crate::text::edit::{EditableKey, edit_plan};
 use quorate_engine::Roles;
 use quorate_engine::workload::writes::Writes;
-use quorate_harness::draws::Draws;
 use quorate_harness::options::Field;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
@@ -58,10 +57,10 @@ impl Template {
         let is_read = |name: &str| EXPRESSION_SECTIONS.iter().any(|section| mentions(&document[*section], name));
         let keys = drawable_keys(written);
         let (read, private): (Vec<_>, Vec<_>) = keys.iter().filter_map(DrawableKey::option).partition(|(path, _)| is_read(path));
-        let capabilities = written.entry().capabilities;
+        let protocol = written.protocol.0;
         Template {
             written: written.clone(),
-            allows_edits: !(capabilities.has_outside_code || capabilities.starts_programs || has_recording(written)),
+            allows_edits: !(protocol.has_outside_code || protocol.starts_programs || has_recording(written)),
             private_options: private.into_iter().map(|(path, field)| (option_path(written, path), path, field)).collect(),
             read_options: read.into_iter().map(|(path, _)| path).collect(),
             is_network_read: is_read("network") || is_read("rtt"),

@@ -25,26 +25,26 @@ fn parse_changed(text: &str, overrides: &[Override]) -> Result<Plan, Errors> {
 
 fn check(plan: &Plan, seeds: u64) {
     let mut parsing = plan.clone();
-    parsing.additions_mut().draw_template = Memo::enabled();
+    parsing.draw_template = Memo::enabled();
     let without_edits = || {
-        let mut template = Template::new(plan.draws().unwrap(), &plan.without_draws());
+        let mut template = Template::new(plan.draws.as_deref().unwrap(), &plan.without_draws());
         template.allows_edits = false;
         template
     };
-    parsing.additions().draw_template.get_or_compute(|_| false, without_edits);
+    parsing.draw_template.get_or_compute(|_| false, without_edits);
     let all_parsed = Vec::from_iter((0..seeds).map(|seed| parsing.for_seed(seed).into_owned()));
     assert_eq!(stage_count(&parsing), 0, "the oracle has reused a plan");
     for (seed, mut parsed) in (0..).zip(all_parsed) {
         let edited = plan.for_seed(seed);
-        parsed.additions_mut().nemesis_faults = Memo::default();
-        assert_eq!(edited.drawn_values(), parsed.drawn_values(), "{}, seed {seed}", plan.name);
+        parsed.nemesis_faults = Memo::default();
+        assert_eq!(edited.drawn_values, parsed.drawn_values, "{}, seed {seed}", plan.name);
         assert!(*edited == parsed, "{}, seed {seed}:\n{}\n{}", plan.name, edited.to_json(), parsed.to_json());
         assert!(edited.setup(seed).faults == parsed.setup(seed).faults, "{}, seed {seed}", plan.name);
     }
 }
 
 fn stage_count(plan: &Plan) -> usize {
-    plan.additions().draw_template.get_or_compute::<Template>(|_| true, || panic!("no seed has drawn")).stages().len()
+    plan.draw_template.get_or_compute::<Template>(|_| true, || panic!("no seed has drawn")).stages().len()
 }
 
 fn files_in(path: &Path) -> Vec<PathBuf> {

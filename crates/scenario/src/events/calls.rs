@@ -163,7 +163,7 @@ fn parse_selection(
 fn parse_kinds(source: EventSource, cursor: &mut Cursor<'_, '_>, scope: &EventScope<'_>) -> Spelled<Vec<&'static str>> {
     let protocol = scope.protocol;
     let (noun, known): (_, Vec<&str>) = match source {
-        EventSource::Messages if scope.capabilities.has_open_names => return parse_names(cursor, "message kind", None),
+        EventSource::Messages if scope.protocol.has_open_names => return parse_names(cursor, "message kind", None),
         EventSource::Messages => (
             "message kind",
             protocol.kinds.iter().filter(|kind| kind.role != MessagePurpose::Client).map(|kind| kind.name).collect(),
@@ -183,7 +183,7 @@ fn check_selection(selection: &Selection, scope: &EventScope<'_>, needs_latency:
     let is_selected = |name| selection.kinds.as_ref().is_none_or(|kinds| kinds.contains(&name));
     // A message of any kind can be a retry, unless a program sends it.
     let can_occur = |role: &MessagePurpose| {
-        *role == MessagePurpose::Retry && !scope.capabilities.is_opaque
+        *role == MessagePurpose::Retry && !scope.protocol.is_opaque
             || scope.protocol.kinds.iter().any(|kind| [kind.role, role_of(*kind, None)].contains(role) && is_selected(kind.name))
     };
     Err(match selection.source {
@@ -210,7 +210,7 @@ fn parse_times(name: &Token<'_>, cursor: &mut Cursor<'_, '_>, scope: &EventScope
         "spread" => (&["since", "share", "node", "during", "statistic"], false),
         _ => (&["since", "node", "during", "statistic"], false),
     };
-    if !takes_events && scope.capabilities.is_opaque {
+    if !takes_events && scope.protocol.is_opaque {
         let error = name.error(format!("a program does not report which updates it holds, so {function} cannot be measured"));
         return Err(error.with_help("convergence.time and convergence.after_heal are measured from reads"));
     }

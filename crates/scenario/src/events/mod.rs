@@ -13,8 +13,6 @@ pub use calls::FUNCTIONS;
 pub(crate) use calls::{MESSAGE_ROLES, parse_call};
 use quorate_engine::events::Query;
 use quorate_engine::id::NodeSet;
-use quorate_engine::state::StateVariable;
-use quorate_harness::capabilities::Capabilities;
 use quorate_harness::registry::Protocol;
 pub use state::StateReading;
 pub use value::Missing;
@@ -47,10 +45,8 @@ pub enum EventStatistic {
 #[derive(Clone, Copy)]
 pub(crate) struct EventScope<'a> {
     pub(crate) protocol: &'a Protocol,
-    pub(crate) capabilities: Capabilities,
     pub(crate) constants: &'a dyn NameResolver,
     pub(crate) nodes: u32,
-    pub(crate) state: &'static [StateVariable],
     /// `None` until the whole scenario is known. Any group is accepted then, and stands for no nodes.
     pub(crate) groups: Option<&'a [NodeGroup<'a>]>,
     /// Likewise.

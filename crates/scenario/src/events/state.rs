@@ -31,9 +31,10 @@ pub(super) fn parse_state(
 ) -> Result<EventMeasure, ExpressionError> {
     cursor.expect("(")?;
     let (written, span) = take_name(cursor)?;
-    let (mut parts, known) = (written.split('.'), Vec::from_iter(scope.state.iter().map(|variable| variable.name)));
+    let (mut parts, known) = (written.split('.'), Vec::from_iter(scope.protocol.state.iter().map(|variable| variable.name)));
     let first = parts.next().unwrap_or_default();
     let variable = scope
+        .protocol
         .state
         .iter()
         .find(|known| known.name == first)
@@ -41,7 +42,7 @@ pub(super) fn parse_state(
     let path = StatePath { variable: variable.name, keys: parts.map(String::from).collect() };
     let (mut nodes, mut at, mut wanted, mut statistic) = (None, None, None, None);
     let mut filters = Vec::new();
-    let selectors = || scope.state.iter().filter(|other| !other.name.contains('-') && !ARGUMENTS.contains(&other.name));
+    let selectors = || scope.protocol.state.iter().filter(|other| !other.name.contains('-') && !ARGUMENTS.contains(&other.name));
     let keys = Vec::from_iter(ARGUMENTS.into_iter().chain(selectors().map(|other| other.name)));
     let text = parse_arguments(name.text, Some(written), &keys, cursor, &mut |key, cursor| match key {
         "node" => store(&mut nodes, parse_nodes(cursor, scope)),

@@ -58,7 +58,7 @@ impl Scope<'_> {
         let built_in = ["nodes", QUORUM]
             .into_iter()
             .chain(self.rtt.map(|_| RTT))
-            .chain(self.duration().map(|_| DURATION))
+            .chain([DURATION])
             .filter(|name| !self.parameters.has(name));
         built_in.chain(options).chain(self.parameters.names()).collect()
     }
@@ -79,7 +79,7 @@ impl NameResolver for Scope<'_> {
             (Some(_), _) => return None,
             (None, QUORUM) => (i128::from(self.nodes / 2 + 1), Dimension::Plain),
             (None, RTT) => (i128::from(self.rtt?), Dimension::Time),
-            (None, DURATION) => (i128::from(self.duration()?), Dimension::Time),
+            (None, DURATION) => (i128::from(self.duration), Dimension::Time),
             (None, _) => return None,
         };
         Some(Quantity { value: Rational::from_integer(number)?, dimension })

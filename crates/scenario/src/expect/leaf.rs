@@ -21,13 +21,13 @@ use quorate_harness::options::{metric_of_table, table_keys};
 use quorate_harness::registry::MetricInfo;
 
 pub(super) fn check_names(scope: &Scope<'_>) -> impl Iterator<Item = &'static str> + use<> {
-    let on_request = scope.entry().checks_on_request().chain(&crate::expect::checks::SHARED);
+    let on_request = scope.protocol.checks_on_request().chain(&crate::expect::checks::SHARED);
     scope.protocol.checks.iter().chain(on_request).map(|check| check.name)
 }
 
 /// Only the runs of a program know its assertions, so any message is accepted.
 pub(super) fn find_check(name: &str, scope: &Scope<'_>) -> Option<&'static str> {
-    let assertion = || (scope.entry().capabilities.has_open_names && is_assertion(name)).then(|| hosted::intern(name));
+    let assertion = || (scope.protocol.has_open_names && is_assertion(name)).then(|| hosted::intern(name));
     check_names(scope).find(|check| *check == name).or_else(assertion)
 }
 
@@ -67,16 +67,8 @@ pub(crate) fn parse_metric(
     cursor: &mut Cursor<'_, '_>,
     scope: &Scope<'_>,
 ) -> Result<MetricRef, ExpressionError> {
-    let capabilities = scope.entry().capabilities;
-    let event_scope = EventScope {
-        protocol: scope.protocol,
-        capabilities,
-        constants: scope,
-        nodes: scope.nodes,
-        state: scope.entry().declared.state,
-        groups: None,
-        link_classes: None,
-    };
+    let event_scope =
+        EventScope { protocol: scope.protocol, constants: scope, nodes: scope.nodes, groups: None, link_classes: None };
     if let Some(measure) = events::parse_call(token, cursor, &event_scope) {
         return measure.map(MetricRef::from);
     }
@@ -102,7 +94,7 @@ pub(crate) fn parse_metric(
         let table = parse_table_name(key, cursor, scope)?;
         return Ok(MetricRef::metric(metric_of_table(metric.name, table), Unit::of_metric(metric)));
     }
-    if scope.entry().capabilities.has_open_names
+    if scope.protocol.has_open_names
         && let Some(metric) = program::parse_metric(token, cursor)
     {
         return metric;
@@ -192,10 +184,7 @@ pub(crate) fn parse_message_filter(cursor: &mut Cursor<'_, '_>, scope: &Scope<'_
             "kind" => {
                 let kinds = scope.protocol.kinds.iter().filter(|kind| kind.role != MessagePurpose::Client);
                 let names: Vec<&str> = kinds.map(|kind| kind.name).collect();
-                filter
-                    .kind
-                    .replace(parse_filter_value(key.text, cursor, &names, scope.entry().capabilities.has_open_names)?)
-                    .is_some()
+                filter.kind.replace(parse_filter_value(key.text, cursor, &names, scope.protocol.has_open_names)?).is_some()
             }
             "role" => {
                 let name = parse_filter_value(key.text, cursor, &MESSAGE_ROLES.map(MessagePurpose::name), false)?;

@@ -130,6 +130,8 @@ pub struct Scope<'a> {
     pub parameters: &'a Parameters,
     /// The round-trip time between replicas, available in bounds as `rtt`. `None` if latencies vary.
     pub rtt: Option<Nanos>,
+    /// Available in bounds as `duration`.
+    pub duration: Nanos,
 }
 
 impl Expectation {

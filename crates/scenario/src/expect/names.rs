@@ -62,7 +62,7 @@ impl<'a> Names<'a> {
     }
 
     pub(crate) fn tokenize<'t>(&self, text: &'t str) -> Result<Vec<Token<'t>>, ExpressionError> {
-        let is_program = self.scope.is_some_and(|scope| scope.entry().capabilities.has_open_names);
+        let is_program = self.scope.is_some_and(|scope| scope.protocol.has_open_names);
         let whole_name = |start: usize| match self.scope {
             None => self.columns.iter().filter_map(|column| length_of_name(&text[start..], &column.name)).max(),
             Some(_) if is_program && text[start..].starts_with("assertion(") => program::assertion_length(text, start),

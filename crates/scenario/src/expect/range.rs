@@ -112,7 +112,7 @@ mod tests {
         let mut add = |name: &str, text: &str| parameters.add(name, crate::units::parse_any_quantity(text).unwrap());
         add("limit", "80");
         add("none", "0");
-        let scope = Scope { protocol, options: &options, nodes: 10, parameters: &parameters, rtt: None };
+        let scope = Scope { protocol, options: &options, nodes: 10, parameters: &parameters, rtt: None, duration: 1 };
         Expectation::parse("e", text, &scope).map_err(|error| format!("{}: {}", &text[error.span], error.message))
     }
 

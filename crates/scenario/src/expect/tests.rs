@@ -34,7 +34,12 @@ pub(super) fn expectation(text: &str) -> Expectation {
     let protocol = registry::find("gossip").unwrap();
     let options = Values::defaults(protocol.options);
     let parameters = Parameters::default();
-    Expectation::parse("e", text, &Scope { protocol, options: &options, nodes: 10, parameters: &parameters, rtt: None }).unwrap()
+    Expectation::parse(
+        "e",
+        text,
+        &Scope { protocol, options: &options, nodes: 10, parameters: &parameters, rtt: None, duration: 1 },
+    )
+    .unwrap()
 }
 
 fn judge<R: RunResults>(text: &str, runs: &[R]) -> ExpectationVerdict {

@@ -20,7 +20,7 @@ impl TimelineEvent {
 
 /// Until a seed has drawn, the plan has each fault at its earliest time.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct FaultRanges {
+pub struct FaultRanges {
     /// How much later an entry may start, by its index.
     pub(crate) widths: ChunkMap<usize, Nanos>,
     /// The event behind each fault of the timeline.
@@ -30,14 +30,14 @@ pub(crate) struct FaultRanges {
 impl Plan {
     /// How much later than its `at` an entry of `faults` may start.
     pub(crate) fn fault_range_width(&self, entry_index: usize) -> Option<Nanos> {
-        self.additions().fault_ranges.as_ref()?.widths.get(&entry_index).copied()
+        self.fault_ranges.as_ref()?.widths.get(&entry_index).copied()
     }
 
     /// Gives each fault one time. `draw` gets an entry's index and the width of its range, and returns its delay.
     ///
     /// The parser has checked that faults which depend on each other keep their order, so the timeline stays valid.
     pub(crate) fn fix_fault_times(&mut self, draw: impl Fn(usize, Nanos) -> Nanos) {
-        let Some(FaultRanges { widths, origins }) = self.additions_mut().fault_ranges.take() else { return };
+        let Some(FaultRanges { widths, origins }) = self.fault_ranges.take() else { return };
         assert_eq!(origins.len(), self.timeline.len(), "call Plan::for_seed before you change faults whose time is drawn");
         let delay_of = |index: usize| widths.get(&index).map_or(0, |width| draw(index, *width));
         for (index, entry) in self.faults.iter_mut().enumerate() {

@@ -23,7 +23,7 @@ impl Plan {
 
     /// Gives a drawn plan the metrics of the written one. Its own formulas stay, because they hold the drawn values.
     pub(crate) fn measure_like(&mut self, written: &Plan) {
-        written.additions().derived_metrics.iter().for_each(|derived| self.add_derived_metric(derived.clone()));
+        written.derived_metrics.iter().for_each(|derived| self.add_derived_metric(derived.clone()));
         self.slices.clone_from(&written.slices);
     }
 
@@ -33,10 +33,10 @@ impl Plan {
 
     /// Whether an expectation or a named measure needs the latencies of all operations.
     pub fn pools_latencies(&self) -> bool {
-        let mut aggregates = self.additions().measures.iter().filter_map(|measure| measure.formula.over_runs());
-        let set_aside = self.additions().set_aside.iter().filter_map(|entry| entry.expectation.as_ref());
+        let mut aggregates = self.measures.iter().filter_map(|measure| measure.formula.over_runs());
+        let set_aside = self.set_aside.iter().filter_map(|entry| entry.expectation.as_ref());
         self.expectations.iter().chain(set_aside).any(|expectation| expectation.claim.pools_latencies())
-            || self.additions().compares_latencies
+            || self.compares_latencies
             || aggregates.any(|(aggregate, _)| matches!(aggregate, Aggregate::Pooled(..)))
     }
 
@@ -52,7 +52,7 @@ impl Plan {
         if !self.slices.contains(&derived.metric) {
             self.add_inputs_of(&derived.formula);
             self.add_message_count(&derived.metric);
-            self.additions_mut().derived_metrics.push(derived);
+            self.derived_metrics.push(derived);
         }
     }
 

@@ -8,7 +8,7 @@ type Slot = Mutex<Option<Arc<dyn Any + Send + Sync>>>;
 
 /// The latest result, which clones share. The default remembers nothing.
 #[derive(Clone, Default)]
-pub(crate) struct Memo(Option<Arc<Slot>>);
+pub struct Memo(Option<Arc<Slot>>);
 
 impl Memo {
     pub(crate) fn enabled() -> Memo {

@@ -3,9 +3,9 @@
 //! *Planned operations* are listed in the scenario with fixed times, whereas a *population* is a group of clients that generate
 //! their own operations. The *nemesis* injects random faults.
 
-mod additions;
 mod branches;
 mod data_files;
+mod draws;
 pub(crate) mod editing_session;
 mod engine_network;
 mod fault_times;
@@ -21,10 +21,10 @@ pub(crate) mod traces;
 mod unlinked;
 pub(crate) mod window;
 
-pub(crate) use additions::Additions;
 pub use branches::branch_off;
 pub(crate) use data_files::{ColumnUsage, DataFiles, Skipped};
 pub use data_files::{DataContent, DataFile, Direction, DurationRange, Reading};
+pub use draws::{DrawnValue, Draws};
 pub use engine_network::{DEFAULT_CLASS, REGION_CLASSES};
 pub(crate) use engine_network::{InvalidLinks, LINKS_MAX, engine_network};
 pub(crate) use fault_times::{FaultRanges, TimelineEvent};
@@ -34,6 +34,7 @@ pub(crate) use measures::default_interval;
 pub(crate) use memo::Memo;
 pub use network::{ChangeEntry, ChangeKind, LinkEntry, LinkOptions, LinkSelection, Matrix, NetworkPlan, NodeSelection, Region};
 pub(crate) use provisos::SetAside;
+pub use quorate_harness::registry::ProtocolRef;
 pub use scope::PlanScope;
 pub(crate) use shared_links::SharedBandwidths;
 pub(crate) use traces::{LISTED_ROWS_MAX, VALUE_BYTES_MAX, reference_table, select_rows, with_mean_size};
@@ -41,7 +42,7 @@ pub(crate) use unlinked::starts_with_node_and_edge_counts;
 pub use window::Window;
 
 use crate::arithmetic::Quantity;
-use crate::expect::{Expectation, MetricRef, SIMULATED_TIME};
+use crate::expect::{DerivedMetric, Expectation, MetricRef, NamedMeasure, Proviso, RelativeBound, SIMULATED_TIME};
 use editing_session::EditingSession;
 use quorate_engine::actions::costs::set_expected_costs;
 use quorate_engine::collections::CompactSort;
@@ -60,11 +61,10 @@ use quorate_engine::time::{Nanos, SECOND, Time};
 use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
 use quorate_harness::hosted::PROBE;
+use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Field, OptionValue, Value, Values};
 use quorate_harness::registry::CheckInfo;
-use quorate_harness::registry::{ClientOperation, Job, Protocol, ReportDetail, ScheduledOperation};
-use std::fmt;
-use std::ops::Deref;
+use quorate_harness::registry::{ClientOperation, Job, ReportDetail, ScheduledOperation};
 use std::sync::Arc;
 
 /// The first version of the scenario format. A scenario may also have `schema = 2`, which selects other defaults.
@@ -132,11 +132,46 @@ pub struct Plan {
     /// Filtered message counts, such as `messages(kind = append)`, and the metrics of alerts. Every run measures them. No duplicates.
     pub slices: Vec<MetricRef>,
     pub ci: Ci,
+    /// What the seeds have yet to draw.
+    pub draws: Option<Arc<Draws>>,
+    /// The values that [`Plan::for_seed`] has drawn for this plan.
+    pub drawn_values: Vec<DrawnValue>,
+    /// The comparisons that bound these runs.
+    pub relative_bounds: Vec<RelativeBound>,
+    /// The names of the entries of `[expect]` that name a case.
+    pub comparisons_of_cases: Vec<String>,
+    /// Whether a comparison needs the latencies of all operations.
+    pub compares_latencies: bool,
+    /// The entries of `[measures]`.
+    pub measures: Vec<NamedMeasure>,
+    /// By the name of the expectation, whether it applies or not.
+    pub provisos: Vec<(String, Proviso)>,
+    /// The entries of `[expect]` that do not apply, in file order.
+    pub set_aside: Vec<SetAside>,
+    /// The entries of `slices` that each run computes from its other metrics.
+    pub derived_metrics: Vec<DerivedMetric>,
+    /// The expectations whose bounds use a drawn key, with the written value. `expectations` has them as
+    /// conditions, which each seed evaluates with its own value.
+    pub drawn_bounds: Vec<Expectation>,
+    pub data_files: DataFiles,
+    pub shared_bandwidths: SharedBandwidths,
+    pub schema: Schema,
+    /// The entries of `[inputs]`. They describe one file, so a plan is written without them.
+    pub inputs: Vec<(String, String)>,
+    /// `ci.points`, which is 0 unless the scenario is graded.
+    pub points: u32,
+    /// Whether `[ci]` omits `seeds`, so that the gate or a statistic may choose their number.
+    pub has_default_seeds: bool,
+    /// Whether the plan is one seed of a scenario with `draw`.
+    pub is_drawn: bool,
+    /// `judge-histories = false`.
+    pub only_measures: bool,
+    pub fault_ranges: Option<FaultRanges>,
+    /// What the seeds of a scenario with `draw` share.
+    pub draw_template: Memo,
+    /// Enabled in the plan of one seed, whose draws are validated with the faults that its run needs again.
+    pub nemesis_faults: Memo,
 }
-
-/// A reference to a registered protocol. Two references are equal if the protocols have the same name.
-#[derive(Clone, Copy)]
-pub struct ProtocolRef(pub &'static Protocol);
 
 /// An entry of `[workload]` with planned operations.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -200,16 +235,30 @@ pub struct Ci {
 }
 
 impl Plan {
+    /// Each run starts from these settings.
+    pub fn settings(&self) -> &Settings {
+        self.links.settings()
+    }
+
+    pub fn settings_mut(&mut self) -> &mut Settings {
+        self.links.settings_mut()
+    }
+
+    /// The bodies of the requests that the workload spells out.
+    pub fn request_bodies(&self) -> Vec<serde_json::Value> {
+        quorate_harness::hosted::parse_bodies(&self.settings().request_bodies)
+    }
+
     /// Whether the nodes are real programs, which makes each run thousands of times as expensive.
     pub fn is_hosted(&self) -> bool {
-        self.entry().capabilities.starts_programs
+        self.protocol.starts_programs
     }
 
     /// For a protocol in Python, words that change with its code. A real program has no such mark.
     #[doc(hidden)]
     pub fn checksum_of_class(&self) -> Option<&'static str> {
-        let capabilities = self.entry().capabilities;
-        (capabilities.has_outside_code && !capabilities.starts_programs).then_some(self.protocol.source)
+        let protocol = self.protocol.0;
+        (protocol.has_outside_code && !protocol.starts_programs).then_some(self.protocol.source)
     }
 
     /// Builds the engine setup for the run with this seed. The key `draw` and ranges of times have no effect here; see [`Plan::for_seed`].
@@ -253,7 +302,7 @@ impl Plan {
     }
 
     fn is_swarm(&self) -> bool {
-        self.draws().is_some() || self.additions().is_drawn || self.nemesis.as_ref().is_some_and(|nemesis| nemesis.swarm)
+        self.draws.is_some() || self.is_drawn || self.nemesis.as_ref().is_some_and(|nemesis| nemesis.swarm)
     }
 
     /// Those of `checks` that an expectation names. No others are run.
@@ -265,8 +314,8 @@ impl Plan {
     /// The settings of the run with this seed and these populations.
     fn settings_of(&self, seed: u64, populations: &[Population]) -> Settings {
         let mut settings = self.settings().clone();
-        set_expected_costs(&mut settings, self.expected_among(self.entry().declared.cost_checks));
-        set_expected_orders(&mut settings, self.expected_among(self.entry().order_checks()));
+        set_expected_costs(&mut settings, self.expected_among(self.protocol.cost_checks));
+        set_expected_orders(&mut settings, self.expected_among(self.protocol.order_checks));
         settings.withholds_freed_records |= self.is_swarm();
         // The engine meters the queues within the window. Signatures queue in any scenario.
         if !populations.is_empty() || self.workload.len() > 1 {
@@ -336,22 +385,21 @@ impl Plan {
     pub fn has_only_listed_requests(&self) -> bool {
         let is_listed =
             |entry: &PopulationEntry| matches!(entry.population.load_model, quorate_engine::workload::LoadModel::Listed { .. });
-        !self.request_bodies().is_empty() && self.populations.iter().all(is_listed)
+        !self.settings().request_bodies.is_empty() && self.populations.iter().all(is_listed)
     }
 
     /// Whether the program is asked for a state that must converge.
     pub fn has_probes(&self) -> bool {
         let names_state = |name| self.options.get(&format!("operation.{name}.converges")).is_some();
-        self.entry().capabilities.options_define_test
+        self.protocol.options_define_test
             && (self.options.flag(PROBE) || self.options.table_names(quorate_harness::hosted::OPERATION).any(names_state))
     }
 
     /// The checks whose `client` is an integration test of real servers.
     pub fn integration_tests(&self) -> Vec<&'static str> {
         let key = quorate_harness::hosted::CHECK;
-        let is_test = |name: &&str| {
-            self.entry().capabilities.options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some()
-        };
+        let is_test =
+            |name: &&str| self.protocol.options_define_test && self.options.get(&format!("{key}.{name}.client")).is_some();
         self.options.table_names(key).filter(is_test).collect()
     }
 
@@ -410,7 +458,7 @@ impl Plan {
             first_number: self.faults.len() as u32,
         };
         let schedule = || nemesis.schedule_with_branches(seed, branches, &context);
-        let memo = &self.additions().nemesis_faults;
+        let memo = &self.nemesis_faults;
         if !memo.is_enabled() || !branches.is_empty() {
             return schedule();
         }
@@ -439,7 +487,7 @@ impl Plan {
 
     /// The value of an option that the scenario omits, presets aside.
     pub fn option_default(&self, field: &Field) -> OptionValue {
-        self.additions().schema.option_default(self.entry().rules(), field)
+        self.schema.option_default(self.protocol.rules(), field)
     }
 
     /// Makes every run measure `metric` if runs do so only on request. Ignores other metrics and duplicates.
@@ -458,26 +506,6 @@ impl Plan {
         if metric.is_event_rate() && self.slices.iter().all(|slice| *slice.name != *SIMULATED_TIME) {
             self.slices.push(MetricRef::metric(SIMULATED_TIME, crate::metrics::Unit::Seconds));
         }
-    }
-}
-
-impl Deref for ProtocolRef {
-    type Target = Protocol;
-
-    fn deref(&self) -> &Protocol {
-        self.0
-    }
-}
-
-impl PartialEq for ProtocolRef {
-    fn eq(&self, other: &ProtocolRef) -> bool {
-        self.name == other.name
-    }
-}
-
-impl fmt::Debug for ProtocolRef {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("ProtocolRef").field(&self.name).finish()
     }
 }
 

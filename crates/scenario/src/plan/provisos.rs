@@ -25,7 +25,7 @@ impl Plan {
     /// The name and the whole text of each entry of `[expect]`.
     pub(crate) fn written_expectations(&self) -> Vec<(String, String)> {
         let write = |name: &str, claim: &str| {
-            let proviso = self.additions().provisos.iter().find(|(owner, _)| owner == name);
+            let proviso = self.provisos.iter().find(|(owner, _)| owner == name);
             (name.to_string(), proviso.map_or_else(|| claim.to_string(), |(_, proviso)| proviso.after(claim)))
         };
         let applied = self.expectations.iter().map(|expectation| write(&expectation.name, &expectation.text)).collect();
@@ -36,7 +36,7 @@ impl Plan {
 
     fn in_file_order<T>(&self, mut items: Vec<T>, item_of: impl Fn(&SetAside) -> Option<T>) -> Vec<T> {
         let mut skipped = 0;
-        for entry in &self.additions().set_aside {
+        for entry in &self.set_aside {
             match item_of(entry) {
                 Some(item) => items.insert((entry.index - skipped).min(items.len()), item),
                 None => skipped += 1,
@@ -46,7 +46,7 @@ impl Plan {
     }
 
     pub fn not_applied(&self) -> Vec<NotApplied> {
-        self.additions().set_aside.iter().map(|entry| entry.listed.clone()).collect()
+        self.set_aside.iter().map(|entry| entry.listed.clone()).collect()
     }
 
     /// The expectations, and the bounds that do not apply. Figures and tables can show the values of both.
@@ -59,10 +59,9 @@ impl Plan {
     pub fn ignoring_changes(mut self) -> Plan {
         let applied = std::mem::take(&mut self.expectations);
         self.expectations = self.in_file_order(applied, |entry| entry.expectation.clone().filter(|_| entry.binds_search()));
-        let additions = self.additions_mut();
-        additions.set_aside.retain(|entry| !entry.binds_search());
-        for (name, proviso) in &mut additions.provisos {
-            proviso.unchanged.take_if(|_| additions.set_aside.iter().all(|entry| entry.listed.name != *name));
+        self.set_aside.retain(|entry| !entry.binds_search());
+        for (name, proviso) in &mut self.provisos {
+            proviso.unchanged.take_if(|_| self.set_aside.iter().all(|entry| entry.listed.name != *name));
         }
         self
     }

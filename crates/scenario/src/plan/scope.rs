@@ -24,11 +24,17 @@ impl<'a> PlanScope<'a> {
 
     pub fn scope(&self) -> Scope<'_> {
         let PlanScope { plan, parameters, fixed_options } = self;
-        Scope { protocol: plan.protocol.0, options: fixed_options, nodes: plan.nodes, parameters, rtt: plan.network.rtt() }
-            .with_duration(plan.duration)
+        Scope {
+            protocol: plan.protocol.0,
+            options: fixed_options,
+            nodes: plan.nodes,
+            parameters,
+            rtt: plan.network.rtt(),
+            duration: plan.duration,
+        }
     }
 
     pub fn names(&self, place: Place) -> Names<'_> {
-        Names::new(place, Some(self.scope()), &self.plan.additions().measures)
+        Names::new(place, Some(self.scope()), &self.plan.measures)
     }
 }

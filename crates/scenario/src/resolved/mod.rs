@@ -11,7 +11,7 @@ mod steering;
 mod topology;
 
 use crate::arithmetic::{Dimension, Quantity};
-use crate::plan::fresh_keys;
+use crate::plan::{Draws, fresh_keys};
 use crate::plan::{OperationEntry, Plan, body_of};
 use crate::text::divisions::needs_lists;
 use crate::text::explore::bounds_of;
@@ -32,7 +32,6 @@ use quorate_engine::state::initial::Initial;
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, TextEdit};
-use quorate_harness::draws::Draws;
 use quorate_harness::options::{self, OptionValue};
 use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
@@ -132,7 +131,7 @@ impl Plan {
         let settings = self.settings();
         let expect: Map<String, Value> =
             self.written_expectations().into_iter().map(|(name, text)| (name, text.into())).collect();
-        let schema = self.additions().schema;
+        let schema = self.schema;
         let regions = self.regions.iter().map(|region| (region.name.as_str(), &region.nodes)).collect();
         let mut scenario = JsonTable::default()
             .with("schema", schema.number())
@@ -157,16 +156,16 @@ impl Plan {
                 "nemesis",
                 self.nemesis.as_ref().map(|nemesis| nemesis::nemesis_json(nemesis, settings.nemesis.as_ref(), self.duration)),
             )
-            .with_some("draw", self.draws().map(draws_json))
+            .with_some("draw", self.draws.as_deref().map(draws_json))
             .with("workload", workload_json(self))
             .with_some("window", self.window_margins().map(|margins| WINDOW.write(&margins)))
             .with_some("monitoring", self.monitoring().map(monitoring_json))
             .with_items("alerts", self.monitoring().into_iter().flat_map(|section| &section.alerts).map(|rule| ALERT.write(rule)))
             .with_some("schedule", schedule::schedule_json(&self.schedule, settings, self.nodes))
             .with_some("explore", settings.search_bounds.map(|_| EXPLORE.write(&bounds_of(settings))))
-            .with_entries("measures", self.additions().measures.iter().map(|measure| (&measure.name, json!(measure.text))))
+            .with_entries("measures", self.measures.iter().map(|measure| (&measure.name, json!(measure.text))))
             .with("expect", expect)
-            .with_some("judge-histories", self.additions().only_measures.then_some(false))
+            .with_some("judge-histories", self.only_measures.then_some(false))
             .with("ci", ci_json(self))
             .with_section(&TOP_LEVEL, self)
             .with_section(&TOP_LEVEL.settings(), settings)
@@ -178,10 +177,10 @@ impl Plan {
 
 fn ci_json(plan: &Plan) -> Value {
     let mut table = CI.write(&plan.ci);
-    if plan.additions().has_default_seeds && plan.ci.seeds == plan.default_seeds() {
+    if plan.has_default_seeds && plan.ci.seeds == plan.default_seeds() {
         table.shift_remove("seeds");
     }
-    table.extend(CI_POINTS.write(Some(&plan.additions().points)).map(|points| (CI_POINTS.key.name.to_string(), points)));
+    table.extend(CI_POINTS.write(Some(&plan.points)).map(|points| (CI_POINTS.key.name.to_string(), points)));
     table.into()
 }
 
@@ -285,7 +284,7 @@ fn items_and_nodes_json(mut items: Vec<Value>, set: &NodeSet) -> Value {
 }
 
 fn workload_json(plan: &Plan) -> JsonTable {
-    let (bodies, settings) = (plan.request_bodies(), plan.settings());
+    let (bodies, settings) = (&plan.request_bodies(), plan.settings());
     let writes = Writes::of(settings);
     let has_fresh_keys = !writes.planned_fresh_keys.is_empty() || !writes.fresh_populations.is_empty();
     let entries_of_kind = |is_kind: fn(&ClientOperation) -> bool| {

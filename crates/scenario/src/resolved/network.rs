@@ -13,7 +13,7 @@ use quorate_engine::time::format_duration;
 use serde_json::{Value, json};
 
 pub(super) fn network_json(plan: &Plan) -> JsonTable {
-    let (network, settings, shared) = (&plan.network, plan.settings(), &plan.additions().shared_bandwidths);
+    let (network, settings, shared) = (&plan.network, plan.settings(), &plan.shared_bandwidths);
     let entry_json = |entry: &LinkEntry| {
         link_entry_json(entry, settings).with_some("shared-bandwidth", shared.by_name.get(&entry.name).map(bandwidth_json))
     };

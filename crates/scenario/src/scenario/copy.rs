@@ -67,13 +67,13 @@ fn copy_scenario(plan: &Plan, root: &SyntaxNode) -> Map<String, Value> {
         *faults = faults.as_array().into_iter().flatten().cloned().chain(outages).collect();
     }
     // Only the resolved text says which keys have changed.
-    for entry in &plan.additions().set_aside {
+    for entry in &plan.set_aside {
         scenario["expect"][&entry.listed.name] = resolved["expect"][&entry.listed.name].clone();
     }
     // The copy is the chosen case alone.
     scenario.retain(|key, _| ![CASE, CASES].contains(&key.as_str()));
     if let Some(Value::Object(expect)) = scenario.get_mut("expect") {
-        expect.retain(|name, _| !plan.additions().comparisons_of_cases.contains(name));
+        expect.retain(|name, _| !plan.comparisons_of_cases.contains(name));
     }
     // The copy writes every option and every override, which would change what `draw = true` stands for.
     if let Some(draws) = resolved.get("draw") {

@@ -23,7 +23,7 @@ const DRAWN_SEEDS: u64 = 64;
 /// Returns the path and the warning of each option that is written, and whose condition no seed meets. A built-in scenario may
 /// have options for its variants, which the user cannot remove.
 pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<(&'static str, String)> {
-    let (Ok(root), rules) = (parse_tree_of_case(source, overrides), plan.entry().rules()) else { return Vec::new() };
+    let (Ok(root), rules) = (parse_tree_of_case(source, overrides), plan.protocol.rules()) else { return Vec::new() };
     with_empty_context(&root, |root| {
         let Some(section) = root.get("protocol").and_then(|section| section.get(plan.protocol.name)) else { return Vec::new() };
         let setup = setup_with_all_populations(plan);
@@ -36,7 +36,7 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
             idle.retain(|option| others.iter().any(|other| other.path == option.path));
         }
         // A drawn option may meet the condition of another.
-        for seed in (0..DRAWN_SEEDS).filter(|_| plan.draws().is_some()) {
+        for seed in (0..DRAWN_SEEDS).filter(|_| plan.draws.is_some()) {
             let drawn = if idle.is_empty() { break } else { plan.for_seed(seed) };
             let others = rules
                 .idle_options(plan.protocol.options, &drawn.job(&setup_with_all_populations(&drawn), &drawn.options_of(seed)));
@@ -60,7 +60,7 @@ pub fn idle_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) ->
 
 /// Returns a warning for each caution of the protocol that applies to any seed.
 pub fn risky_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec<String> {
-    let rules = plan.entry().rules();
+    let rules = plan.protocol.rules();
     let of_clients = unretried_refusals(plan, source, overrides);
     if rules.cautions().is_empty() {
         return Vec::from_iter(of_clients);
@@ -79,7 +79,7 @@ pub fn risky_options(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -
 
 /// Warns of a risk that comes from the old default of an omitted option.
 fn outdated_default(plan: &Plan, source: &Source<'_>, risk: &OptionError) -> Option<String> {
-    let improved = Schema::LATEST.improved_default(plan.entry().rules(), risk.field)?;
+    let improved = Schema::LATEST.improved_default(plan.protocol.rules(), risk.field)?;
     (plan.options.get(risk.field)? != *improved && !source.name.starts_with(BUILT_IN_PREFIX))
         .then(|| format!("{}: warning: {}: {}, or schema = 2", source.name, plan.option_key(risk.field), risk.message))
 }
@@ -94,7 +94,7 @@ fn unretried_refusals(plan: &Plan, source: &Source<'_>, overrides: &[Override]) 
     let is_written = with_empty_context(&parse_tree_of_case(source, overrides).ok()?, |root| {
         root.get("workload")?.list_at("clients").get(index)?.get("retries")?.get("refusals").map(|_| ())
     });
-    if is_written.is_some() || plan.draws().is_some() {
+    if is_written.is_some() || plan.draws.is_some() {
         return None;
     }
     let is_crash = |fault: &ScheduledFault| matches!(fault.fault, Fault::Crash(..));
@@ -142,7 +142,7 @@ fn is_deliberate(option: &IdleOption, root: &SpannedValue<'_>, section: &Spanned
     let Some(written) = find(section, option.path) else { return false };
     let is_drawn = plan.drawn.iter().any(|(path, _)| *path == option.path);
     // Either default counts, because an override may have changed the schema of such a file.
-    let improved = Schema::LATEST.improved_default(plan.entry().rules(), option.path);
+    let improved = Schema::LATEST.improved_default(plan.protocol.rules(), option.path);
     let defaults: Vec<String> = improved.into_iter().chain([&option.default]).map(option_text).collect();
     let is_default = !is_drawn && plan.options.get(option.path).is_some_and(|value| defaults.contains(&option_text(&value)));
     let mut own_options = plan.protocol.options.iter().filter(|field| field.table_key().is_none());

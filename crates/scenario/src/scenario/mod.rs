@@ -66,7 +66,7 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
         .then(|| warning("disks", "sync", format!("this has no effect, because {} writes nothing to disk", plan.protocol.name)));
     let idle = idle_options(plan, source, overrides).into_iter().map(|(_, warning)| warning);
     let risky = risky_options(plan, source, overrides);
-    let no_draws = plan.draws().filter(|draws| draws.names().next().is_none());
+    let no_draws = plan.draws.as_deref().filter(|draws| draws.names().next().is_none());
     let no_draws =
         no_draws.map(|_| format!("{}: warning: draw: this has no effect, because no key is left to draw", source.name));
     never_failing
@@ -81,7 +81,7 @@ pub fn warnings(plan: &Plan, source: &Source<'_>, overrides: &[Override]) -> Vec
 
 fn unseen_losses(plan: &Plan, expectation: &Expectation) -> Option<String> {
     let counts_losses = expectation.claim.inputs().iter().any(|metric| *metric.name == *"updates.lost");
-    (counts_losses && plan.entry().capabilities.hides_updates)
+    (counts_losses && plan.protocol.hides_updates)
         .then(|| "the class does not say which updates a node holds; give it a method applied_requests".to_string())
 }
 
@@ -106,14 +106,14 @@ fn unmeasured_convergence(plan: &Plan, expectation: &Expectation) -> Option<Stri
     if counts_rounds && plan.checksum_of_class().is_some() && plan.options.get("interval").is_none() {
         return Some("the class has no rounds; give it an option interval = duration(…), or bound convergence.time".to_string());
     }
-    if counts_rounds && plan.entry().capabilities.is_opaque {
+    if counts_rounds && plan.protocol.is_opaque {
         return Some("a program's rounds are unknown; bound convergence.time".to_string());
     }
     let is_convergence = expectation.claim.inputs().iter().any(|metric| Trait::Convergence.is_of(&metric.name));
-    let is_own = plan.entry().capabilities.options_define_test
-        && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
+    let is_own =
+        plan.protocol.options_define_test && plan.options.choice(quorate_harness::hosted::WORKLOAD) == own_requests::OWN_WORKLOAD;
     if is_own && is_convergence && !plan.has_probes() {
         return Some("nothing says on what the nodes must agree; add converges = \"FIELD\" to the table of a read".to_string());
     }
-    (plan.entry().capabilities.is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| LATE_READS.to_string())
+    (plan.protocol.is_opaque && is_convergence && !plan.has_repeated_reads()).then(|| LATE_READS.to_string())
 }

@@ -5,8 +5,7 @@ use super::proviso::split_proviso;
 use super::tree::{Content, SyntaxNode};
 use crate::expect::Unchanged;
 use crate::plan::Plan;
-use quorate_harness::hosted::FOLDER;
-use quorate_harness::internal::INVARIANTS;
+use quorate_harness::hosted::{FOLDER, INVARIANTS};
 
 /// Keys that describe, sample or judge the runs. A bound must also survive newer defaults, and must catch a planted mistake.
 const NEUTRAL_KEYS: [&str; 14] = [

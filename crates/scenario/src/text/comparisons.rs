@@ -46,20 +46,19 @@ impl ComparisonEntry {
         for formula in &self.needed {
             check_inputs(plan, &formula.inputs()).map_err(|message| section.problem_at(&self.name, message))?;
             plan.add_inputs_of(formula);
-            plan.additions_mut().compares_latencies |= matches!(formula.over_runs(), Some((Aggregate::Pooled(..), _)));
+            plan.compares_latencies |= matches!(formula.over_runs(), Some((Aggregate::Pooled(..), _)));
         }
-        let index = plan.expectations.len() + plan.additions().set_aside.len();
-        let additions = plan.additions_mut();
+        let index = plan.expectations.len() + plan.set_aside.len();
         if self.names_case {
-            additions.comparisons_of_cases.push(self.name);
+            plan.comparisons_of_cases.push(self.name);
         }
         match (self.bound, obstacle) {
             (Some(RelativeBound { name, text, .. }), Some(reason)) => {
-                additions.provisos.push((name.clone(), self.proviso));
+                plan.provisos.push((name.clone(), self.proviso));
                 let listed = NotApplied { name, text, reason };
-                additions.set_aside.push(SetAside { listed, index, expectation: None, meets_conditions: false });
+                plan.set_aside.push(SetAside { listed, index, expectation: None, meets_conditions: false });
             }
-            (bound, _) => additions.relative_bounds.extend(bound),
+            (bound, _) => plan.relative_bounds.extend(bound),
         }
         Ok(())
     }

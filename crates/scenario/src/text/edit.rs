@@ -57,7 +57,7 @@ pub(crate) fn edit_plan(mut plan: Plan, edits: &[(EditableKey, &Value)]) -> Opti
     }
     if edits.iter().any(|(key, _)| matches!(key, EditableKey::Network(name) if *name != "ordered")) {
         // The shared links depend only on the sites, so those in the settings stay valid.
-        let shared = &plan.additions().shared_bandwidths;
+        let shared = &plan.shared_bandwidths;
         let links = engine_network(&plan.network, &plan.regions, plan.nodes, shared, &mut Bottlenecks::default()).ok()?;
         plan.links = links.with_settings(plan.settings().clone());
     }

@@ -57,7 +57,7 @@ impl Questions {
                 Some(derived) => plan.add_derived_metric(derived),
                 None => plan.add_inputs_of(&measure.formula),
             }
-            plan.additions_mut().measures.push(measure);
+            plan.measures.push(measure);
         }
         let mut provisos =
             self.expectations.iter().map(|entry| &entry.proviso).chain(self.comparisons.iter().map(|entry| &entry.proviso));
@@ -80,12 +80,12 @@ impl Questions {
                 }
                 Ok(expectation)
             });
-            plan.additions_mut().provisos.extend((proviso != Proviso::default()).then(|| (name.clone(), proviso)));
+            plan.provisos.extend((proviso != Proviso::default()).then(|| (name.clone(), proviso)));
             match false_clause {
                 None => plan.expectations.push(expectation?),
                 Some(FalseClause { reason, meets_conditions }) => {
                     let (listed, expectation) = (NotApplied { name, text, reason }, expectation.ok());
-                    plan.additions_mut().set_aside.push(SetAside { listed, index, expectation, meets_conditions });
+                    plan.set_aside.push(SetAside { listed, index, expectation, meets_conditions });
                 }
             }
         }

@@ -8,11 +8,10 @@ use crate::units::quoted;
 use quorate_engine::NodeId;
 use quorate_engine::state::Datum;
 use quorate_engine::state::initial::Initial;
-use quorate_harness::entry::Entry;
+use quorate_harness::registry::Protocol;
 
-pub(super) fn parse_initial(section: &SpannedValue<'_>, protocol: &Entry, node_count: u32) -> ParseResult<Option<Initial>> {
-    let names: Vec<&str> =
-        protocol.declared.state.iter().filter(|variable| variable.is_initial).map(|variable| variable.name).collect();
+pub(super) fn parse_initial(section: &SpannedValue<'_>, protocol: &Protocol, node_count: u32) -> ParseResult<Option<Initial>> {
+    let names: Vec<&str> = protocol.state.iter().filter(|variable| variable.is_initial).map(|variable| variable.name).collect();
     if names.is_empty() {
         let help = "raft, paxos, multi-paxos, the commit protocols, gossip, counters, sets and registers can; a class needs declared_state";
         return Err(section.problem(format!("{} cannot start from a given state", protocol.name)).with_help(help));

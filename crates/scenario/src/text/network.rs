@@ -100,7 +100,7 @@ pub(super) fn parse_message_kind(
 ) -> ParseResult<&'static str> {
     let Some(protocol) = cluster.protocol else { return Err(value.problem("the kinds of message need a valid protocol")) };
     let kinds: Vec<&'static str> = protocol.kinds.iter().map(|kind| kind.name).chain(others.iter().copied()).collect();
-    let own_kind = protocol.capabilities.has_open_names.then(|| hosted::intern(name));
+    let own_kind = protocol.has_open_names.then(|| hosted::intern(name));
     own_kind
         .or(kinds.iter().copied().find(|kind| *kind == name))
         .ok_or_else(|| cluster.unknown_name_problem(value, "message", name, &kinds).with_names("kinds of message", &kinds))

@@ -16,8 +16,8 @@ use crate::units::{float_to_rational, quoted};
 use quorate_engine::fault::TargetSelector;
 use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::{FactKind, Roles};
-use quorate_harness::entry::Entry;
 use quorate_harness::hosted;
+use quorate_harness::registry::Protocol;
 
 /// The scenario's node count, regions and protocol. Parsers use these to validate node sets and the names of facts and message
 /// kinds.
@@ -28,7 +28,7 @@ pub(crate) struct Cluster<'a> {
     /// `None` while regions and roles are parsed.
     pub(crate) roles: Option<&'a Roles>,
     /// `None` if the scenario's protocol is invalid.
-    pub(crate) protocol: Option<&'a Entry>,
+    pub(crate) protocol: Option<&'a Protocol>,
 }
 
 impl Cluster<'_> {
@@ -82,7 +82,7 @@ impl Cluster<'_> {
         }
         let names: Vec<String> = facts.iter().map(|fact| format!("\"fact:{}\"", fact.name)).collect();
         let problem = match name {
-            None if self.protocol.is_some_and(|protocol| protocol.capabilities.starts_programs) => {
+            None if self.protocol.is_some_and(|protocol| protocol.starts_programs) => {
                 value.problem("no command says which node leads; add the option leader, or name the nodes by number")
             }
             None => value.problem(format!("{} has no leader; name the nodes by number", self.protocol_name())),
@@ -96,7 +96,7 @@ impl Cluster<'_> {
     }
 
     pub(crate) fn parse_message_kind(&self, value: &SpannedValue<'_>) -> ParseResult<&'static str> {
-        if self.protocol.is_some_and(|protocol| protocol.capabilities.has_open_names) {
+        if self.protocol.is_some_and(|protocol| protocol.has_open_names) {
             return value.text().map(hosted::intern);
         }
         let kinds = self.protocol.map_or(&[][..], |protocol| protocol.kinds);
@@ -287,7 +287,7 @@ fn fixed_nodes_problem(value: &SpannedValue<'_>, text: &str, cluster: &Cluster<'
     let key = value.path.rsplit('.').next().filter(|key| !key.ends_with(']'));
     let node = key.map_or("0".to_string(), |key| format!("{key} = 0"));
     let reason = format!("{} is known only during the run, so only faults can strike it", quoted(text));
-    let can_choose_leader = cluster.protocol.is_some_and(|protocol| !protocol.capabilities.has_outside_code);
+    let can_choose_leader = cluster.protocol.is_some_and(|protocol| !protocol.has_outside_code);
     if text != "leader" || cluster.protocol.is_none() {
         value.problem(format!("{reason}; write a number, such as {node}"))
     } else if !cluster.facts().iter().any(|fact| fact.leads) {

@@ -7,7 +7,6 @@ use super::tree::Position;
 use super::unknown_keys::is_first_word_of_override;
 use crate::plan::Plan;
 use quorate_engine::wire::ValueSize;
-use quorate_harness::entry::Entry;
 use quorate_harness::registry::Protocol;
 
 pub(super) fn is_chosen_by_flag(section: &SpannedValue<'_>) -> bool {
@@ -19,9 +18,9 @@ fn has_chosen_protocol(root: &SpannedValue<'_>) -> bool {
 }
 
 /// Returns `true`, after a warning, if `protocol` cannot place a first leader and may therefore ignore the key.
-pub(super) fn ignores_first_leader(root: &SpannedValue<'_>, value: &SpannedValue<'_>, protocol: &Entry) -> bool {
+pub(super) fn ignores_first_leader(root: &SpannedValue<'_>, value: &SpannedValue<'_>, protocol: &Protocol) -> bool {
     let has_leader = protocol.facts.iter().any(|fact| fact.leads);
-    let reason = if has_leader { protocol.first_leader_refusal() } else { Some("it has no leader") };
+    let reason = if has_leader { protocol.first_leader_refusal } else { Some("it has no leader") };
     let reason = reason.filter(|_| has_chosen_protocol(root));
     reason.inspect(|reason| value.warn(&format!("{} ignores this key, because {reason}", protocol.name))).is_some()
 }
@@ -35,7 +34,7 @@ pub(super) fn ignore_value_size(plan: &mut Plan, root: &SpannedValue<'_>) {
 }
 
 pub(super) fn counts_values(plan: &Plan) -> bool {
-    let (Some(counts_values), setup) = (plan.entry().declared.counts_values, plan.setup(plan.seed)) else { return false };
+    let (counts_values, setup) = (plan.protocol.counts_values, plan.setup(plan.seed));
     (0..plan.option_combinations()).any(|combination| counts_values(&plan.job(&setup, &plan.options_of_combination(combination))))
 }
 

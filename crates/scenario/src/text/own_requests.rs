@@ -11,7 +11,6 @@ use crate::expect::{Claim, Expectation};
 use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
-use quorate_harness::compat::values::set_request_bodies;
 use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
 use quorate_harness::options::Value;
 use quorate_harness::run::CONVERGES;
@@ -19,27 +18,21 @@ use quorate_harness::run::CONVERGES;
 /// The workload that has no requests but the scenario's.
 pub(crate) const OWN_WORKLOAD: &str = "own";
 
-/// Gives the run its bodies, and returns their JSON. They are sorted, so that equal workloads have equal keys.
-pub(super) fn collect_bodies(
-    root: &SpannedValue<'_>,
-    choice: Option<&mut ProtocolChoice>,
-    problems: &mut Problems,
-) -> Vec<String> {
+/// The bodies of the workload in JSON. They are sorted, so that equal workloads have equal keys.
+pub(super) fn collect_bodies(root: &SpannedValue<'_>, choice: Option<&ProtocolChoice>, problems: &mut Problems) -> Vec<String> {
     let (Some(workload), Some(choice)) = (root.get("workload"), choice) else { return Vec::new() };
     let planned = ["updates", "reads"].into_iter().filter_map(|kind| workload.get(kind)).flat_map(|entries| entries.items());
     let sends = workload.list_at("clients").into_iter().flat_map(|clients| clients.list_at("sends"));
     let listed = sends.filter_map(|send| send.get("read").or_else(|| send.get("update")).filter(SpannedValue::is_table));
     let mut bodies = ChunkSet::new();
     for body in planned.filter_map(|entry| entry.get("body")).chain(listed) {
-        if !choice.protocol.capabilities.has_own_operations {
+        if !choice.protocol.has_own_operations {
             problems.add(body.problem(
                 "only the protocol program takes the body of a request, or a class with offers = \"own\"; name a key instead",
             ));
         }
         bodies.extend(parse_data(&body).ok().map(|body| body.to_string()));
     }
-    let parsed = bodies.iter().map(|body| serde_json::from_str::<serde_json::Value>(body).expect("a body is JSON"));
-    set_request_bodies(&mut choice.options, parsed.collect());
     bodies.into_iter().collect()
 }
 
@@ -52,7 +45,7 @@ pub(super) fn parse_body(value: &SpannedValue<'_>) -> ParseResult<u32> {
 
 /// Makes `own` the workload of a program whose options have operations and name no workload.
 pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolChoice) {
-    if choice.protocol.capabilities.options_define_test
+    if choice.protocol.options_define_test
         && options.get(WORKLOAD).is_none()
         && choice.options.table_names(OPERATION).next().is_some()
     {
@@ -62,10 +55,10 @@ pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolC
 
 /// Gives the clients without a `mix` the one that follows from the weights of the program's operations.
 pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice, populations: &mut [PopulationEntry]) {
-    if !choice.protocol.capabilities.has_own_operations {
+    if !choice.protocol.has_own_operations {
         return;
     }
-    let is_program = choice.protocol.capabilities.options_define_test;
+    let is_program = choice.protocol.options_define_test;
     let built_in = u32::from(is_program && choice.options.choice(WORKLOAD) != OWN_WORKLOAD);
     let (mut reads, mut updates) = (built_in, built_in);
     for name in choice.options.table_names(OPERATION) {
@@ -86,7 +79,7 @@ pub(super) fn weigh_operations(root: &SpannedValue<'_>, choice: &ProtocolChoice,
 pub(super) fn expect_own_checks(plan: &mut Plan) {
     let probed = plan.has_probes().then_some(CONVERGES.name);
     let demanded = plan.options.table_names(quorate_harness::hosted::CHECK).filter(|_| plan.checksum_of_class().is_some());
-    let own = probed.into_iter().chain(plan.entry().own_checks.iter().map(|check| check.name));
+    let own = probed.into_iter().chain(plan.protocol.own_checks.iter().map(|check| check.name));
     let own: Vec<&'static str> = own.chain(demanded).collect();
     for check in own {
         if plan.expectations.iter().all(|expectation| expectation.claim.check() != Some(check)) {

@@ -8,12 +8,10 @@ use super::tree::Position;
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
 use quorate_harness::compat::option_types::holds_numbers;
-use quorate_harness::entry::{Entry, find_entry};
 use quorate_harness::hosted::intern;
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};
-use quorate_harness::registry::Protocol;
-use std::sync::Arc;
+use quorate_harness::registry::{Protocol, ProtocolRef};
 
 /// The name of a protocol's correct variant, which has no planted bug.
 pub const RIGHT_VARIANT: &str = "right";
@@ -26,7 +24,7 @@ const COMBINATIONS_MAX: u64 = 4_096;
 
 /// The protocol of a scenario and its options.
 pub(crate) struct ProtocolChoice {
-    pub(crate) protocol: Arc<Entry>,
+    pub(crate) protocol: ProtocolRef,
     /// The option values. A random option holds its first candidate value.
     pub(crate) options: Values,
     /// The candidate values of each random option.
@@ -43,7 +41,7 @@ pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -
     let other_problems = if matches!(section.node.position, Position::Override(_)) { &mut ignored } else { &mut *problems };
     let idle = super::python::idle_python_tables(&section);
     for (name, options) in section.entries().filter(|(name, _)| *name != protocol.name && !idle.contains(name)) {
-        if let Some(other) = find_entry(section.context.registry, name) {
+        if let Some(other) = section.context.registry.find_ref(name) {
             parse_options(other, Some(options), root.context.schema, other_problems);
         }
     }
@@ -51,12 +49,13 @@ pub(crate) fn parse_protocol(root: &SpannedValue<'_>, problems: &mut Problems) -
 }
 
 fn parse_options(
-    protocol: &Arc<Entry>,
+    protocol: &ProtocolRef,
     options: Option<SpannedValue<'_>>,
     schema: Schema,
     problems: &mut Problems,
 ) -> ProtocolChoice {
-    let mut choice = ProtocolChoice { protocol: protocol.clone(), options: Values::of(protocol), random_options: Vec::new() };
+    let mut choice =
+        ProtocolChoice { protocol: protocol.clone(), options: Values::defaults(protocol.options), random_options: Vec::new() };
     for field in protocol.options {
         if let Some(default) = schema.improved_default(protocol.rules(), field.name) {
             choice.options.set_value(field.name, default.clone());
@@ -131,9 +130,9 @@ pub(crate) fn chosen_name<'a>(section: &SpannedValue<'a>) -> Option<SpannedValue
 }
 
 /// Looks up the protocol. Also returns its table of options, unless the scenario gives only the name.
-fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'a Arc<Entry>, Option<SpannedValue<'a>>)> {
+fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'a ProtocolRef, Option<SpannedValue<'a>>)> {
     let section = root.require("protocol")?;
-    let protocol = protocol_name(&section).and_then(|name| find_entry(section.context.registry, name));
+    let protocol = protocol_name(&section).and_then(|name| section.context.registry.find_ref(name));
     let protocol = protocol.ok_or_else(|| section.problem("unknown protocol; see quorate list protocols"))?;
     Ok((protocol, section.get(protocol.name)))
 }

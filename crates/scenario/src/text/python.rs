@@ -9,9 +9,7 @@ use super::spanned_value::SpannedValue;
 use super::tree::Position;
 use super::{Errors, Override, Source, is_plain_name, parse_tree, with_empty_context};
 use crate::units::quoted;
-use quorate_harness::entry::find_entry;
-use quorate_harness::hosted::{FOLDER, PYTHON};
-use quorate_harness::internal::INVARIANTS;
+use quorate_harness::hosted::{FOLDER, INVARIANTS, PYTHON};
 use quorate_harness::registry::Registry;
 use std::ops::Deref;
 
@@ -47,7 +45,7 @@ impl Deref for ClassTable {
 
 /// Whether a table of `[protocol]` names a class. A compiled protocol that has an option `python` keeps its table.
 fn is_python_table(registry: &Registry, name: &str, table: &SpannedValue<'_>) -> bool {
-    let compiled = || find_entry(registry, name).filter(|protocol| !protocol.capabilities.has_outside_code);
+    let compiled = || registry.find_ref(name).filter(|protocol| !protocol.has_outside_code);
     table.get(PYTHON).is_some() && compiled().is_none_or(|protocol| protocol.options.iter().all(|field| field.name != PYTHON))
 }
 

@@ -25,15 +25,14 @@ use super::{faults, is_plain_name, is_plain_name_character, nemesis, network, pr
 use crate::arithmetic::Dimension;
 use crate::expect::Scope;
 use crate::monitoring::alert_metric_refs;
-use crate::plan::{Additions, Ci, Plan, ProtocolRef, Region, engine_network};
+use crate::plan::{Ci, DataFiles, Memo, Plan, Region, engine_network};
 use quorate_engine::bottlenecks::Bottlenecks;
 use quorate_engine::named_steps::NamedStep;
 use quorate_engine::setup::{StopCondition, TieBreak};
 use quorate_engine::state::initial::Initial;
 use quorate_engine::workload::writes::Writes;
-use quorate_harness::entry::Entry;
 use quorate_harness::options::schemas::Schema;
-use quorate_harness::registry::Footprint;
+use quorate_harness::registry::{Footprint, Protocol};
 
 /// Memory limit for a scenario, in bytes.
 pub(crate) const MEMORY_MAX: u64 = 16 << 30;
@@ -56,8 +55,8 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         table.entries().map(|(name, hash)| Ok((name.to_string(), hash.text_as_typed()?.to_string()))).collect()
     };
     let inputs = problems.optional(root, "inputs", parse_inputs).unwrap_or_default();
-    let mut protocol = protocol::parse_protocol(root, problems);
-    let bodies = super::own_requests::collect_bodies(root, protocol.as_mut(), problems);
+    let protocol = protocol::parse_protocol(root, problems);
+    let bodies = super::own_requests::collect_bodies(root, protocol.as_ref(), problems);
     let implied_roles = protocol.as_ref().and_then(|choice| layout::implied_roles(root, choice));
     let nodes = nodes.and_then(|written| problems.record(layout::node_count(root, written, implied_roles.as_ref())));
     let nodes =
@@ -95,6 +94,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         parse_workload(section, &cluster, default_contacts, duration, client_rtt(&network), problems);
     protocol.iter().for_each(|choice| super::own_requests::weigh_operations(root, choice, &mut populations));
     settings.contacts = contacts;
+    settings.request_bodies = bodies.as_slice().into();
     *Writes::of_mut(&mut settings) = writes;
     settings.first_keys = population_settings.first_keys;
     settings.request_traces = population_settings.traces;
@@ -118,14 +118,18 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let initial =
         cluster.protocol.and_then(|entry| problems.optional(root, "initial", |section| parse_initial(section, entry, nodes)));
     Initial::set(&mut settings, initial.flatten());
-    let protocol::ProtocolChoice { protocol: entry, mut options, random_options } = protocol?;
-    let protocol = entry.protocol;
-    Additions::default().attach(entry, &mut options);
+    let protocol::ProtocolChoice { protocol, options, random_options } = protocol?;
     // Expectations can use only the options that are the same for all seeds.
     let mut fixed_options = options.clone();
     random_options.iter().for_each(|(name, _)| fixed_options.remove(name));
-    let scope = Scope { protocol, options: &fixed_options, nodes, parameters: root.context.parameters, rtt: network.rtt() }
-        .with_duration(duration);
+    let scope = Scope {
+        protocol: protocol.0,
+        options: &fixed_options,
+        nodes,
+        parameters: root.context.parameters,
+        rtt: network.rtt(),
+        duration,
+    };
     let (section, bottlenecks) = (root.table_or_empty("network"), Bottlenecks::of_mut(&mut settings));
     bottlenecks.loses_packets = problems.optional(&section, "loss-per", |unit| parse_loss_unit(unit, &network)).unwrap_or(false);
     let shared_bandwidths = parse_shared_bandwidths(&section, &regions, problems);
@@ -142,7 +146,7 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
     let plan = Plan {
         name: name?,
         duration,
-        protocol: ProtocolRef(protocol),
+        protocol,
         options,
         drawn: random_options,
         variant,
@@ -163,9 +167,31 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         trace: editing_session,
         workload,
         schedule,
+        ci,
+        schema,
+        inputs,
+        fault_ranges,
+        points,
+        shared_bandwidths,
+        // Later steps fill these in, because they need the plan.
         expectations: Vec::new(),
         slices: Vec::new(),
-        ci,
+        relative_bounds: Vec::new(),
+        comparisons_of_cases: Vec::new(),
+        compares_latencies: false,
+        measures: Vec::new(),
+        provisos: Vec::new(),
+        set_aside: Vec::new(),
+        derived_metrics: Vec::new(),
+        data_files: DataFiles::default(),
+        has_default_seeds: false,
+        only_measures: false,
+        draws: None,
+        drawn_values: Vec::new(),
+        drawn_bounds: Vec::new(),
+        is_drawn: false,
+        draw_template: Memo::default(),
+        nemesis_faults: Memo::default(),
         // `TOP_LEVEL` fills these in.
         summary: String::new(),
         teaches: None,
@@ -174,19 +200,14 @@ pub(crate) fn parse_plan(root: &SpannedValue<'_>, changed: Option<&[String]>, pr
         ties: TieBreak::Permuted,
     };
     let mut plan = TOP_LEVEL.read_all(root, plan, problems);
-    plan.additions_mut().schema = schema;
-    plan.additions_mut().inputs = inputs;
-    plan.additions_mut().fault_ranges = fault_ranges;
-    plan.additions_mut().only_measures = problems.optional(root, "judge-histories", SpannedValue::boolean) == Some(false);
-    plan.additions_mut().points = points;
-    plan.additions_mut().shared_bandwidths = shared_bandwidths;
-    plan.additions_mut().data_files = crate::plan::DataFiles(root.context.data_files.take().into());
+    plan.only_measures = problems.optional(root, "judge-histories", SpannedValue::boolean) == Some(false);
+    plan.data_files = DataFiles(root.context.data_files.take().into());
     problems.record(root.get("window").map_or(Ok(()), |window| check_window(&window, &plan)))?;
     plan.slices = alert_metric_refs(&plan);
     problems.record(questions.add_to(&mut plan, root, scope))?;
     if root.table_or_empty("ci").get("seeds").is_none() {
         plan.ci.seeds = plan.default_seeds();
-        plan.additions_mut().has_default_seeds = true;
+        plan.has_default_seeds = true;
     }
     super::other_protocol::ignore_value_size(&mut plan, root);
     root.get("workload").iter().for_each(|workload| warn_of_unused_data(&mut plan, workload));
@@ -223,7 +244,7 @@ pub fn parse_name(root: &SpannedValue<'_>, kind: &str) -> ParseResult<String> {
 }
 
 /// Fails if this many nodes of the protocol would need too much memory.
-fn limit_nodes(root: &SpannedValue<'_>, node_count: u64, protocol: Option<&Entry>) -> ParseResult<u32> {
+fn limit_nodes(root: &SpannedValue<'_>, node_count: u64, protocol: Option<&Protocol>) -> ParseResult<u32> {
     let footprint = protocol.map_or(Footprint::SMALL, |protocol| root.context.registry.footprint(protocol));
     let nodes_max = footprint.nodes_within(MEMORY_MAX).min(u32::MAX.into());
     if node_count <= nodes_max {

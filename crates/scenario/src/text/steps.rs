@@ -15,7 +15,7 @@ const ACTIONS: [(&str, &[&str]); 3] = [
 ];
 
 pub(super) fn parse_step(entry: &SpannedValue<'_>, cluster: &Cluster<'_>, duration: Nanos) -> ParseResult<NamedStep> {
-    if cluster.protocol.is_some_and(|protocol| protocol.capabilities.is_opaque) {
+    if cluster.protocol.is_some_and(|protocol| protocol.is_opaque) {
         return Err(entry.problem("the messages and timers of a program cannot be chosen by name; use [[faults]]"));
     }
     let Some((action, keys)) = ACTIONS.into_iter().find(|(action, _)| entry.get(action).is_some()) else {

@@ -44,7 +44,7 @@ pub(super) fn is_word(value: &SpannedValue<'_>, word: &str) -> bool {
 
 impl WriteParser {
     pub(super) fn new(section: &SpannedValue<'_>, cluster: &Cluster<'_>, problems: &mut Problems) -> WriteParser {
-        let is_set = cluster.protocol.is_some_and(|protocol| protocol.is_set());
+        let is_set = cluster.protocol.is_some_and(|protocol| protocol.is_set);
         let wants_fresh = problems.record(FRESH_ELEMENTS.read(section)).unwrap_or(false);
         let flag = section.get(FRESH_ELEMENTS.key.name);
         if let Some(flag) = flag.as_ref().filter(|_| wants_fresh && !is_set) {
@@ -55,7 +55,7 @@ impl WriteParser {
         let updates = section.get("updates").map_or_else(Vec::new, |updates| updates.items());
         let is_fresh = |entry: &SpannedValue<'_>| entry.get("key").map_or(is_set && wants_fresh, |key| is_word(&key, "fresh"));
         WriteParser {
-            is_program: cluster.protocol.is_some_and(|protocol| protocol.capabilities.has_own_operations),
+            is_program: cluster.protocol.is_some_and(|protocol| protocol.has_own_operations),
             is_fresh_by_default: is_set && wants_fresh,
             repeats_by_default: is_set && !wants_fresh && flag.is_none(),
             has_fresh_updates: updates.iter().any(is_fresh),

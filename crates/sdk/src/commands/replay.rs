@@ -8,7 +8,6 @@ use crate::running::repetition::is_own_crate;
 use crate::running::run::run_scenario;
 use crate::terminal::{CliError, PathText, Status, print_to_stderr};
 use quorate_lab_core::corrections::{Change, Correction};
-use quorate_lab_core::internal::entry_of;
 use quorate_run::run::simulate;
 
 pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<Status, CliError> {
@@ -36,7 +35,7 @@ pub(crate) fn replay_schedule(loader: &Loader, flags: &ReplayFlags) -> Result<St
             ));
             return Ok(Status::Undecided);
         }
-        let cause = match entry_of(&plan).capabilities.has_outside_code {
+        let cause = match plan.protocol.has_outside_code {
             _ if !changes(&before, &now).is_empty() => "its inputs have changed".to_string(),
             true if !before.is_empty() => {
                 "this file was edited, or something has changed that it does not list, such as the names in a folder".to_string()

@@ -8,7 +8,6 @@ use crate::sweeps::request::key_of;
 use crate::terminal::{CliError, SourceTexts, Status, json_text, print, print_raw, print_to_stderr};
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
-use quorate_lab_core::internal::entry_of;
 use quorate_run::describe::option_text;
 use quorate_scenario::escape;
 use quorate_scenario::plan::Plan;
@@ -37,10 +36,10 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
         let key = key_of(set);
         let sets_option = |option: &str| stands_for(key, &format!("{table}{option}"));
         let is_option = key.starts_with(&table) || plan.protocol.options.iter().any(|field| sets_option(field.name));
-        is_option && entry_of(&plan).capabilities.starts_programs && !library::is_built_in(&flags.file)
+        is_option && plan.protocol.starts_programs && !library::is_built_in(&flags.file)
             || [PYTHON, FOLDER].into_iter().any(sets_option)
     };
-    if let Some(folder) = folder.filter(|_| entry_of(&plan).capabilities.has_outside_code && !sets.iter().any(moves_code)) {
+    if let Some(folder) = folder.filter(|_| plan.protocol.has_outside_code && !sets.iter().any(moves_code)) {
         let folder = portable_path(&library::join(folder, &plan.options.text(FOLDER)));
         sets.push(format!("{table}{FOLDER}={}", serde_json::Value::from(folder.as_str())));
         plan.options.set_value(FOLDER, OptionValue::Text(folder));
@@ -70,7 +69,7 @@ pub(crate) fn print_scenario(loader: &Loader, flags: &ShowFlags) -> Result<Statu
 
 /// Lists what presets set. As keys, these values would keep a copy from following a change of its preset.
 fn preset_comments(plan: &Plan) -> String {
-    let values = entry_of(plan).rules().preset_values(plan.protocol.options, &plan.options_of(plan.seed));
+    let values = plan.protocol.rules().preset_values(plan.protocol.options, &plan.options_of(plan.seed));
     let split = |path: &'static str| path.rsplit_once('.').unwrap_or(("", path));
     let mut text = String::new();
     for table in values.chunk_by(|(first, _), (second, _)| split(first).0 == split(second).0) {

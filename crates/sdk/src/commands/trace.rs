@@ -14,7 +14,7 @@ use quorate_check::visible::one_line;
 use quorate_engine::state::log::StateDetail;
 use quorate_engine::trace::{Trace, TraceSelection};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_lab_core::internal::{entry_of, trace_with_states};
+use quorate_lab_core::internal::trace_with_states;
 use quorate_run::event_tables::event_tables;
 use quorate_run::run::logged::log_seed;
 use quorate_run::run::{RunReport, Verify, run_seed, trace_seed};
@@ -39,7 +39,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         Some(_) => classify_failure(&failure, format!("{}, seed {seed}: {failure}", plan.summary)),
         None => scenario.run_error(seed, &failure),
     };
-    if flags.values && (output_format(flags) != TraceFormat::Jsonl || entry_of(&plan).capabilities.is_opaque) {
+    if flags.values && (output_format(flags) != TraceFormat::Jsonl || plan.protocol.is_opaque) {
         return Err(CliError::Input("--values applies only to --to jsonl, and not to programs".to_string()));
     }
     if let Some((folder, encoding)) = output_of_tables(flags)? {
@@ -78,7 +78,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
         ..TraceSelection::default()
     };
     if output_format(flags) == TraceFormat::Logs {
-        if !entry_of(&plan).capabilities.starts_programs {
+        if !plan.protocol.starts_programs {
             return Err(CliError::Input(format!(
                 "--to logs: only real programs have logs; use --to jsonl for {}",
                 plan.protocol.name
@@ -172,7 +172,7 @@ pub(crate) fn write_trace(loader: &Loader, flags: &TraceFlags) -> Result<Status,
 
 fn state_detail(plan: &Plan, flags: &TraceFlags) -> Option<StateDetail> {
     match output_format(flags) {
-        TraceFormat::Text if entry_of(plan).declared.state.is_empty() => Some(StateDetail::Private),
+        TraceFormat::Text if plan.protocol.state.is_empty() => Some(StateDetail::Private),
         TraceFormat::Svg | TraceFormat::Text => Some(StateDetail::Declared),
         format => (format == TraceFormat::Html || flags.values).then_some(StateDetail::Private),
     }

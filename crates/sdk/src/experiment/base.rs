@@ -10,8 +10,8 @@ use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::{plan_sweep, varied_set_args};
 use crate::terminal::CliError;
 use quorate_lab_core::compare::looks::Looks;
-use quorate_lab_core::internal::{named_measures, relative_bounds};
 use quorate_lab_core::sweep::{Axis, Manifest, Sweep, grid};
+use quorate_scenario::expect::NamedMeasure;
 use quorate_scenario::text::cases::CASE;
 use quorate_scenario::text::short_keys::stands_for;
 use std::path::{Path, PathBuf};
@@ -158,14 +158,16 @@ impl Experiment {
         request.vary.splice(0..0, self.request.vary.iter().filter(|axis| key_of(axis) != CASE).cloned());
         (request.seed, request.seeds) = (Some(self.sweep.manifest.first_seed), Some(self.sweep.manifest.seeds));
         let mut measures: Vec<String> = Vec::new();
-        for bound in self.sweep.plans().iter().flat_map(relative_bounds).filter(|bound| bound.reference_case.is_none()) {
+        for bound in
+            self.sweep.plans().iter().flat_map(|plan| &plan.relative_bounds).filter(|bound| bound.reference_case.is_none())
+        {
             if !measures.contains(&bound.reference_measure) {
                 measures.push(bound.reference_measure.clone());
             }
         }
         // A named measure can use only those above it.
         let mut texts = measures.join(" ");
-        for (name, text) in named_measures(&self.sweep.plans()[0]).into_iter().rev() {
+        for NamedMeasure { name, text, .. } in self.sweep.plans()[0].measures.iter().rev() {
             if texts.contains(name) {
                 request.set.insert(0, format!("measures.{name}={text}"));
                 texts += text;

@@ -15,7 +15,6 @@ use crate::sweeps::stored_result::{Row, StoredResult};
 use crate::sweeps::varied_set_args;
 use crate::terminal::{CliError, PathText};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
-use quorate_lab_core::internal::relative_bounds;
 use quorate_lab_core::sweep::PointVerdict;
 use quorate_run::run::plan_runs::RunSummary;
 use quorate_scenario::expect::VerdictStatus::{Failed, Held};
@@ -102,7 +101,7 @@ impl<'e> Round<'e, '_> {
         let OwnRuns { runs, report, seeds_wanted, warning } =
             own_seeds.judge(plan, (results, verdict.point), reader, has_base_failed)?;
         // Runs that judge nothing themselves still test something if they are compared.
-        let is_compared = base.is_some() || sweep.plans().iter().any(|plan| !relative_bounds(plan).is_empty());
+        let is_compared = base.is_some() || sweep.plans().iter().any(|plan| !plan.relative_bounds.is_empty());
         let is_only_compared = is_compared && plan.expectations.is_empty() && report.judged_check_count() == 0;
         let report = if self.is_test && !is_only_compared { report.into_test() } else { report };
         let mut point = judge_runs(scenario, &report, &runs, report.seeds)?;

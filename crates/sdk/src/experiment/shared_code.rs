@@ -4,7 +4,6 @@ use crate::running::repetition::is_own_crate;
 use quorate_engine::collections::ChunkSet;
 use quorate_harness::hosted::{FOLDER, PYTHON};
 use quorate_harness::options::OptionValue;
-use quorate_lab_core::internal::entry_of;
 use quorate_scenario::plan::Plan;
 use std::path::{Path, PathBuf};
 
@@ -13,7 +12,7 @@ pub(super) fn runs_same_code(base: &Plan, checked: &Plan) -> bool {
     if base.protocol.name != checked.protocol.name {
         return false;
     }
-    match entry_of(checked).capabilities.has_outside_code {
+    match checked.protocol.has_outside_code {
         true => files_of_code(base) == files_of_code(checked),
         false => is_own_crate(checked),
     }

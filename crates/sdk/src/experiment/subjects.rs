@@ -9,7 +9,6 @@ use crate::loading::{Loader, ScenarioInput};
 use crate::running::verdicts::{CheckedFile, check_file};
 use crate::sweeps::request::SweepRequest;
 use crate::terminal::{CliError, PathText, SourceTexts, classify_failure};
-use quorate_lab_core::internal::points_of;
 use quorate_lab_core::table::parse::is_table;
 use quorate_run::run::check_with_protocol;
 use quorate_run::run::plan_runs::RunSummary;
@@ -38,7 +37,7 @@ impl Subject {
 
     /// `ci.points`, which all cases of a file share.
     pub(crate) fn possible_points(&self) -> u32 {
-        self.plans().first().map_or(0, points_of)
+        self.plans().first().map_or(0, |plan| plan.points)
     }
 
     /// The path of its base, even if that is unfit.

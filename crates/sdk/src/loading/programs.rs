@@ -9,7 +9,6 @@ use crate::terminal::{CliError, PathText, json_text, warn_once};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
 use quorate_harness::options::{OptionValue, Value};
 use quorate_harness::registry::Registry;
-use quorate_lab_core::internal::entry_of;
 use quorate_program::{INSTALL, PROTOCOLS, check_supervisor, files_of_nodes, files_of_tests, locate, set_unpacked_folder};
 use quorate_scenario::plan::Plan;
 use std::path::{Component, Path, PathBuf};
@@ -114,7 +113,7 @@ pub(crate) fn folder_of(file: &Path) -> &Path {
 
 /// The option `folder` for a copy of the plan that is stored as `file`. `None` for other protocols.
 pub(crate) fn folder_seen_from(plan: &Plan, file: &Path) -> Option<String> {
-    let folder = entry_of(plan).capabilities.has_outside_code.then(|| PathBuf::from(plan.options.text(FOLDER)));
+    let folder = plan.protocol.has_outside_code.then(|| PathBuf::from(plan.options.text(FOLDER)));
     let folder = folder.filter(|folder| folder.is_relative())?;
     if library::is_built_in(&folder) {
         return library::canonical(&folder);
@@ -137,7 +136,7 @@ pub(crate) const CLASS_FIELD: &str = "class";
 
 /// The JSON report as the result folder `out` stores it: its scenario finds the user's code from there.
 pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> String {
-    let Some(out) = out.filter(|_| entry_of(plan).capabilities.has_outside_code) else { return document.to_string() };
+    let Some(out) = out.filter(|_| plan.protocol.has_outside_code) else { return document.to_string() };
     let mut report: serde_json::Value = serde_json::from_str(document).expect("a report is JSON");
     if let Some(folder) = folder_seen_from(plan, &out.join("report.json")) {
         report["scenario"]["protocol"][plan.protocol.name][FOLDER] = folder.into();
@@ -147,7 +146,7 @@ pub(crate) fn stored_report(plan: &Plan, document: &str, out: Option<&Path>) -> 
 }
 
 fn is_real_time(plan: &Plan) -> bool {
-    entry_of(plan).capabilities.is_unrepeatable.is_some_and(|applies| applies(&plan.options))
+    (plan.protocol.is_unrepeatable)(&plan.options)
 }
 
 /// Fails if the plan runs in real time. `user` is the command or flag that runs a seed more than once.
@@ -167,5 +166,5 @@ pub(crate) fn repeats(plan: &Plan) -> bool {
 
 /// Names the code that a plan runs.
 pub(crate) fn code_of(plan: &Plan) -> &'static str {
-    if entry_of(plan).capabilities.starts_programs { "the program" } else { "the protocol's code" }
+    if plan.protocol.starts_programs { "the program" } else { "the protocol's code" }
 }

@@ -6,7 +6,7 @@ use crate::terminal::{CliError, SourceTexts, print_to_stderr};
 use quorate_harness::hosted::PYTHON;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_python::LoadError;
-use quorate_python::class::{Loaded, load_with_invariants};
+use quorate_python::class::{Loaded, load};
 use quorate_scenario::escape;
 use quorate_scenario::text::python::{ClassTable, class_tables};
 use quorate_scenario::text::{Override, PathBase, locate_error};
@@ -98,7 +98,7 @@ pub(crate) fn import(
     if !quorate_program::are_programs_allowed() {
         return Err(CliError::Input(NEEDS_PERMISSION.to_string()));
     }
-    let loaded = load_with_invariants(name, folder, class, invariants, loader.runs_seeds).map_err(|error| match error {
+    let loaded = load(name, folder, class, invariants, loader.runs_seeds).map_err(|error| match error {
         LoadError::Class(problem) => CliError::Input(escape::log(&problem).into_owned()),
         LoadError::Machine(problem) => CliError::System(problem),
     })?;

@@ -9,7 +9,6 @@ use crate::terminal::{CliError, PathText, SourceTexts, classify_failure, program
 use flate2::read::MultiGzDecoder;
 use quorate_harness::hosted;
 use quorate_harness::registry::Registry;
-use quorate_lab_core::internal::entry_of;
 use quorate_run::run::{RunFailure, check_with_protocol};
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::short_keys::stands_for;
@@ -132,7 +131,7 @@ impl<'a> Parser<'a> {
             };
         warn_once(&warnings);
         class_base.into_iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));
-        if entry_of(&plan).capabilities.starts_programs {
+        if plan.protocol.starts_programs {
             let key_of = |option: &str| format!("protocol.{}.{option}", plan.protocol.name);
             let (command_key, folder_key) = (key_of(hosted::COMMAND), key_of(hosted::FOLDER));
             // An entry of the museum needs its own files, also with another command.

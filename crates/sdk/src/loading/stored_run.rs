@@ -7,7 +7,6 @@ use crate::files::protect_input;
 use crate::terminal::{CliError, PathText, SourceTexts, warn_once};
 use quorate_engine::outcome::Digest;
 use quorate_lab_core::corrections::{Change, Correction};
-use quorate_lab_core::internal::entry_of;
 use quorate_run::run::RunFailure;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::scenario::parse_with;
@@ -61,7 +60,7 @@ impl RunResult {
         let mut plan = parse_with(&registry, &source, &[], &crate::loading::scenario_file::files_of_report(&source))
             .map_err(|_| input_error(&format!("this version of quorate cannot parse the stored scenario; {RERUN_HINT}")))?;
         class_base.into_iter().for_each(|base| programs::move_folder(&mut plan, base, loader.permission));
-        if entry_of(&plan).capabilities.starts_programs {
+        if plan.protocol.starts_programs {
             programs::prepare(&mut plan, path.parent().unwrap_or(Path::new("")), loader.permission, |problem| {
                 input_error(&problem)
             })?;
@@ -92,7 +91,7 @@ impl RunResult {
         if digest.to_string() == self.digest {
             return Ok(());
         }
-        if entry_of(&self.plan).capabilities.has_outside_code {
+        if self.plan.protocol.has_outside_code {
             let code = programs::code_of(&self.plan);
             return Err(self.error(&format!("the runs now have different digests: {code} has changed, or does not repeat")));
         }

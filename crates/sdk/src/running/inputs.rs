@@ -4,7 +4,6 @@ use crate::built_in::library::is_built_in;
 use crate::built_in::version;
 use crate::terminal::{PathText, print_to_stderr};
 use quorate_engine::collections::{ChunkSet, CompactSort};
-use quorate_lab_core::internal::{entry_of, recorded_inputs};
 use quorate_program::fixed_paths::FIXED_PATHS;
 use quorate_program::inputs::{InputKind, Inputs, UNHASHED};
 use quorate_program::portable::PORTABLE;
@@ -39,7 +38,7 @@ pub(crate) fn to_toml(inputs: &Inputs) -> String {
 }
 
 pub(crate) fn stored_in(plan: &Plan) -> Inputs {
-    recorded_inputs(plan).iter().cloned().collect()
+    plan.inputs.iter().cloned().collect()
 }
 
 /// An input that differs. `None` stands for one that the run did not have.
@@ -98,7 +97,7 @@ pub(crate) fn describe_changes(plan: &Plan, before: &Inputs, now: &Inputs) -> St
     if changes.len() > SHOWN_MAX {
         text += &format!("  and {} more\n", changes.len() - SHOWN_MAX);
     }
-    if entry_of(plan).capabilities.starts_programs && !plan.options.flag(PORTABLE) {
+    if plan.protocol.starts_programs && !plan.options.flag(PORTABLE) {
         text += "With portable = true, paths, caches and limits would not change a run.\n";
     }
     if changes.iter().any(|change| change.name == "$PATH") && !plan.options.flag(FIXED_PATHS) {

@@ -3,7 +3,6 @@
 use super::story::describe_run;
 use crate::terminal::print_to_stderr;
 use quorate_engine::trace::{Trace, TraceSelection};
-use quorate_lab_core::internal::entry_of;
 use quorate_program::JOURNAL;
 use quorate_run::run::{RunFailure, RunReport, trace_seed};
 use quorate_scenario::plan::Plan;
@@ -24,7 +23,7 @@ pub(crate) fn run_with_journal<'p>(
     selection: TraceSelection,
     property: Option<&str>,
 ) -> Result<Option<JournalledRun<'p>>, RunFailure> {
-    if !entry_of(plan).capabilities.starts_programs {
+    if !plan.protocol.starts_programs {
         return Ok(None);
     }
     let (report, trace) = trace_seed(plan, seed, TraceSelection { events_max: 0, ..selection })?;

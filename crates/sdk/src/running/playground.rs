@@ -8,7 +8,6 @@ use crate::terminal::SourceTexts;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use quorate_engine::outcome::Digest;
-use quorate_lab_core::internal::entry_of;
 use quorate_run::describe::plan_to_toml;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::text::required_files;
@@ -22,7 +21,7 @@ const DIGEST_DIGITS: usize = 8;
 pub(crate) fn link_line(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, seed: u64, digest: Digest) -> String {
     let base_url = flags.playground.clone().or_else(|| std::env::var("QUORATE_PLAYGROUND").ok());
     let Some(base_url) = base_url.filter(|base_url| !base_url.is_empty()) else { return String::new() };
-    if entry_of(plan).capabilities.has_outside_code {
+    if plan.protocol.has_outside_code {
         return "  Playground   no link, because a browser cannot run your code\n".to_string();
     }
     let overrides = scenario.sets.iter().map(|set| ("set", set.clone()));

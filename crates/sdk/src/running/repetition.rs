@@ -7,7 +7,6 @@ use quorate_engine::Time;
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::outcome::{Digest, Outcome};
 use quorate_engine::trace::TraceSelection;
-use quorate_lab_core::internal::entry_of;
 use quorate_program::log_to_stderr;
 use quorate_run::run::{simulate, trace_seed};
 use quorate_scenario::expect::checks::HANG_CHECKS;
@@ -17,12 +16,12 @@ use quorate_trace::divergence::first_difference;
 /// Whether the protocol is the user's own in Rust, or a library under an adapter. A class in Python checks its first run itself,
 /// and a further run of a program would take long.
 pub(crate) fn is_own_crate(plan: &Plan) -> bool {
-    !entry_of(plan).capabilities.has_outside_code && bundle::registry().find(plan.protocol.name).is_none()
+    !plan.protocol.has_outside_code && bundle::registry().find(plan.protocol.name).is_none()
 }
 
 /// Runs a failing seed again, unless its protocol is built in. Says so if the digest differs.
 pub(crate) fn confirm_failure(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
-    let is_users = entry_of(plan).capabilities.has_outside_code || is_own_crate(plan);
+    let is_users = plan.protocol.has_outside_code || is_own_crate(plan);
     (is_users && repeats(plan)).then(|| repeat(plan, seed, digest)).flatten()
 }
 
@@ -65,8 +64,8 @@ fn repeat(plan: &Plan, seed: u64, digest: Digest) -> Option<String> {
 
 /// What to do about the user's code if it does not repeat.
 pub(crate) fn remedy(plan: &Plan) -> &'static str {
-    let capabilities = entry_of(plan).capabilities;
-    match (capabilities.starts_programs, capabilities.has_outside_code) {
+    let protocol = plan.protocol.0;
+    match (protocol.starts_programs, protocol.has_outside_code) {
         (true, _) => {
             "Look for what a seed cannot decide: files outside the node's folder, the path of that folder, or the instruction RDRAND"
         }

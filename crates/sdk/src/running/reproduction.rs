@@ -4,7 +4,6 @@
 use crate::loading::{ScenarioInput, programs};
 use crate::terminal::{labelled_command, shell_quoted};
 use quorate_check::Verdict;
-use quorate_lab_core::internal::entry_of;
 use quorate_lab_core::shrink::{expectation_of_one_run, first_failure};
 use quorate_lab_core::why::bill::BillSubject;
 use quorate_run::report::cases::Case;
@@ -56,8 +55,7 @@ impl Reproduction {
         // A program that violates a check usually misses bounds as a consequence, and the check shrinks to a clearer story.
         let is_violation =
             |other: &Case| other.expectation.is_none() && other.standing == VerdictStatus::Failed && other.seed == case.seed;
-        let expectation =
-            expectation.filter(|_| !entry_of(report.plan).capabilities.is_opaque || !report.cases().iter().any(is_violation));
+        let expectation = expectation.filter(|_| !report.plan.protocol.is_opaque || !report.cases().iter().any(is_violation));
         let single_run = case.seed.filter(|_| case.standing == VerdictStatus::Failed).and_then(|seed| match expectation {
             Some(expectation) if check.is_none() => Reproduction::of_expectation(expectation, seed),
             Some(expectation) if demands_violations(&expectation.claim) => None,

@@ -22,7 +22,7 @@ use crate::terminal::{CliError, Status, json_text, labelled_command, print, prin
 use quorate_check::history::write;
 use quorate_engine::additions::HasAdditions;
 use quorate_lab_core::guide::Guide;
-use quorate_lab_core::internal::{entry_of, row_of};
+use quorate_lab_core::internal::row_of;
 use quorate_run::describe::plan_to_toml;
 use quorate_run::measure::row::RunRow;
 use quorate_run::run::diagnosis::DiagnosisTally;
@@ -48,8 +48,8 @@ pub(crate) fn run_scenario(scenario: ScenarioInput<'_>, flags: &RunFlags) -> Res
     let plan = scenario.load()?;
     let first_seed = flags.seed.unwrap_or(plan.seed);
     if flags.debug {
-        let capabilities = entry_of(&plan).capabilities;
-        if !capabilities.has_outside_code || capabilities.starts_programs {
+        let protocol = plan.protocol.0;
+        if !protocol.has_outside_code || protocol.starts_programs {
             return Err(CliError::Input(
                 "--debug needs a protocol in Python; step through others with quorate playground".to_string(),
             ));
@@ -175,7 +175,7 @@ fn run_many(
     }
     unjudged_comparisons(plan).for_each(|(_, note)| print_to_stderr(&format!("note: {note}\n")));
     let finding = Finding::of(scenario);
-    let may_stop_early = flags.fail_fast || entry_of(plan).capabilities.has_outside_code;
+    let may_stop_early = flags.fail_fast || plan.protocol.has_outside_code;
     let run = |index: u64| {
         let seed = first_seed + index;
         let plan = &*plan.for_seed(seed);
@@ -187,7 +187,7 @@ fn run_many(
         }
         let reached = report.outcome.additions().observations.marks().to_vec();
         let is_finding = finding.as_ref().is_some_and(|finding| finding.is_shown_by(&report));
-        let drawn = (index < RunSummary::DRAWN_SEEDS_MAX).then(|| plan.drawn_values().to_vec());
+        let drawn = (index < RunSummary::DRAWN_SEEDS_MAX).then(|| plan.drawn_values.clone());
         Ok((row_of(&report), history, reached, DiagnosisTally::of(&report), is_finding, drawn))
     };
     let mut results = spill::accumulator(plan);
@@ -272,7 +272,7 @@ fn next_steps(scenario: ScenarioInput<'_>, flags: &RunFlags, plan: &Plan, verdic
         }
         _ => vec![("Details", vec!["add --full".to_string()])],
     };
-    if entry_of(plan).capabilities.starts_programs && verdict == VerdictStatus::Held && flags.seeds.is_none() {
+    if plan.protocol.starts_programs && verdict == VerdictStatus::Held && flags.seeds.is_none() {
         steps.push(("More seeds", run_command(scenario, flags, &Reproduction::of_seeds(runs.seed, 20))));
     }
     // These commands read the scenario again, and standard input can be read only once.
@@ -303,9 +303,7 @@ fn planted_hint(plan: &Plan, verdict: VerdictStatus) -> String {
 /// Formats the history of client operations, if there were any.
 fn take_history(report: &mut RunReport<'_>) -> Option<String> {
     // The operations of a program's own workload fit no model of histories.
-    if let Some(entries) =
-        report.evidence.get(quorate_program::HISTORY).filter(|_| entry_of(report.plan).capabilities.options_define_test)
-    {
+    if let Some(entries) = report.evidence.get(quorate_program::HISTORY).filter(|_| report.plan.protocol.options_define_test) {
         let lines: String = entries.as_array().into_iter().flatten().map(|entry| format!("{entry}\n")).collect();
         report.evidence = serde_json::Value::Null;
         return Some(lines).filter(|lines| !lines.is_empty());
@@ -345,7 +343,7 @@ fn run_seed<'p>(
 
 /// Describes the first event that differs, to help locate the nondeterminism.
 fn describe_divergence(plan: &Plan, seed: u64) -> String {
-    let is_users = entry_of(plan).capabilities.has_outside_code || repetition::is_own_crate(plan);
+    let is_users = plan.protocol.has_outside_code || repetition::is_own_crate(plan);
     match repetition::describe_difference(plan, seed) {
         Some(difference) => format!(". {difference}. {}", repetition::remedy(plan)),
         None if is_users => format!(". {}", repetition::remedy(plan)),

@@ -2,7 +2,7 @@
 
 use quorate_engine::collections::CompactSort;
 use quorate_engine::trace::Trace;
-use quorate_lab_core::internal::{entry_of, trace_periods};
+use quorate_lab_core::internal::trace_periods;
 use quorate_lab_core::why::bill::BilledRun;
 use quorate_playground::pictures::{bill_json, synopsis_json, viewed_run};
 use quorate_run::run::RunReport;
@@ -26,7 +26,7 @@ pub(crate) fn embedded_run(run: &RunReport<'_>, trace: &Trace, run_info: &RunInf
     if let Some(again) = again.filter(|again| again.events.len() == trace.events.len()) {
         data["recordings"] = vec![data["recordings"][0].take(), further_recording(&again, run_info)].into();
     }
-    if operations.is_empty() || run.outcome.events > EVENTS_MAX || entry_of(&plan).capabilities.starts_programs {
+    if operations.is_empty() || run.outcome.events > EVENTS_MAX || plan.protocol.starts_programs {
         return data;
     }
     let opens_at = data["opening"]["from"].as_u64().unwrap_or(0);

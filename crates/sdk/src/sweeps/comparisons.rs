@@ -12,7 +12,6 @@ use quorate_lab_core::compare::gate::LEADER_RECOVERY;
 use quorate_lab_core::compare::measured_runs::MeasuredRuns;
 use quorate_lab_core::compare::relative::{self, Pair, Terms};
 use quorate_lab_core::compare::verdict::ComparisonVerdict;
-use quorate_lab_core::internal::relative_bounds;
 use quorate_lab_core::sweep::PointVerdict;
 use quorate_run::measure::notes::RunNotes;
 use quorate_run::run::Unanswered;
@@ -114,7 +113,12 @@ impl<'a> PairedRuns<'a> {
     pub(crate) fn expectations(&self, side: usize) -> Result<Vec<[String; 2]>, CliError> {
         let (result, point) = &self.sides[side];
         let mut entries = result.expectations(point)?;
-        entries.extend(self.plans()[side].iter().flat_map(relative_bounds).map(|bound| [bound.name.clone(), bound.text.clone()]));
+        entries.extend(
+            self.plans()[side]
+                .iter()
+                .flat_map(|plan| &plan.relative_bounds)
+                .map(|bound| [bound.name.clone(), bound.text.clone()]),
+        );
         Ok(entries)
     }
 
@@ -177,7 +181,7 @@ fn bounds_at(results: &Results, point: u64) -> Option<Vec<RelativeBound>> {
     let Some(cases) = results.manifest.axes.iter().find(|axis| axis.key == CASE) else { return Some(Vec::new()) };
     let mut bounds = match &results.comparisons {
         Some(stored) => stored.bounds(point).to_vec(),
-        None => relative_bounds(&results.plan(point)?).to_vec(),
+        None => results.plan(point)?.relative_bounds,
     };
     bounds.retain(|bound| bound.reference_case.as_ref().is_some_and(|case| cases.values.contains(case)));
     Some(bounds)

@@ -12,7 +12,6 @@ use crate::loading::programs::code_of;
 use crate::terminal::{CliError, PathText, print_to_stderr, program, shell_quoted};
 use quorate_engine::collections::ChunkSet;
 use quorate_lab_core::corrections::{Change, Correction};
-use quorate_lab_core::internal::entry_of;
 use quorate_lab_core::sweep::{Manifest, Rows, Sweep};
 use quorate_scenario::plan::Plan;
 use rayon::prelude::*;
@@ -39,7 +38,7 @@ impl<'f> Earlier<'f> {
     /// # Errors
     /// If another build began a different sweep in the folder.
     pub(crate) fn find(loader: &Loader, folder: &'f Folder, sweep: &Sweep) -> Result<Option<Earlier<'f>>, CliError> {
-        let outside_code = sweep.plans().iter().find(|plan| entry_of(plan).capabilities.has_outside_code).map(code_of);
+        let outside_code = sweep.plans().iter().find(|plan| plan.protocol.has_outside_code).map(code_of);
         let build = folder.other_build().or_else(|| outside_code.map(|_| crate::built_in::version::version_text().to_string()));
         let Some((manifest, build)) = folder.manifest()?.zip(build) else { return Ok(None) };
         let mut plans = None;
@@ -211,7 +210,7 @@ fn are_equal(copies: &[Plan], plans: &[Plan], ignored: &[&str]) -> bool {
     let content = |plan: &Plan| {
         let mut scenario = plan.to_json();
         ["seed", "summary"].iter().chain(ignored).for_each(|key| scenario[*key] = serde_json::Value::Null);
-        (scenario, quorate_lab_core::internal::relative_bounds(plan).to_vec())
+        (scenario, plan.relative_bounds.clone())
     };
     copies.iter().map(content).eq(plans.iter().map(content))
 }

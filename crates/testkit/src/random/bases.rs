@@ -54,7 +54,7 @@ impl Base {
         let plan = document::validate(registry, &document.to_string()).ok()?;
 
         // `draw = true` leaves out the choices that a scenario writes, and this one writes all.
-        let rules = plan.protocol.extension().options;
+        let rules = plan.protocol.rules();
         let options = rules.effective_options(plan.protocol.options, &plan.options);
         let choices = options.iter().filter(|(_, field, _)| {
             matches!(field.option_type(), OptionType::Choice(_) | OptionType::Flag) && rules.is_drawn(field.name)

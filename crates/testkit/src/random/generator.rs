@@ -127,7 +127,7 @@ impl<'a> Generator<'a> {
 
 /// Sets a few options without regard to the protocol's promises and cautions, which `draw` keeps.
 fn change_options(document: &mut Value, plan: &Plan, duration: Nanos, dice: &mut Dice) {
-    let rules = plan.protocol.extension().options;
+    let rules = plan.protocol.build_rules();
     let mut options = rules.effective_options(plan.protocol.options, &plan.options);
     options.retain(|(_, field, _)| rules.is_drawn(field.name));
     for _ in 0..options.len().min(1 + dice.below(3) as usize) {

@@ -86,11 +86,13 @@ impl Trial<'_> {
     /// Invariants hold in any run. The protocol's other checks hold within its fault model and its promises.
     fn test_checks(&mut self, report: &RunReport<'_>) {
         let Scenario { plan, text, is_within_fault_model, .. } = self.scenario;
-        let extension = plan.protocol.extension();
-        let is_invariant =
-            |check| extension.action_checks.contains(&check) && ![DURABLE_PROMISES, LEADER_ACTIONS].contains(&check);
+        let is_invariant = |check| {
+            plan.protocol.action_checks.iter().any(|action| action.name == check)
+                && ![DURABLE_PROMISES, LEADER_ACTIONS].contains(&check)
+        };
         let setup = plan.setup(plan.seed);
-        let has_caution = extension.options.cautions().iter().any(|caution| caution(&plan.job(&setup, &plan.options)).is_some());
+        let has_caution =
+            plan.protocol.rules().cautions().iter().any(|caution| caution(&plan.job(&setup, &plan.options)).is_some());
         let broken = broken_promises(plan, plan.seed);
         let is_promised = |check: &str| {
             let is_own = plan.protocol.checks.iter().any(|own| own.name == check);

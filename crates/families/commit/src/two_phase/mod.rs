@@ -39,12 +39,11 @@ use super::{BuiltIn, CommitDeclaration, CommitProtocol, promises};
 use crate::no_votes::NoVotes;
 use node::Node;
 use options::{Options, Presumption, Topology};
-use quorate::internal::fast_protocol;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use serde_json::{Value, json};
 
-pub const PROTOCOL: Protocol = fast_protocol::<CommitDeclaration<Node>>();
+pub const PROTOCOL: Protocol = Protocol::fast::<CommitDeclaration<Node>>();
 
 impl BuiltIn for Node {
     fn no_votes(options: &Options) -> &NoVotes {

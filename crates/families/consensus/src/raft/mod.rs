@@ -51,7 +51,6 @@ use crate::tuning::{self, NETWORK_AND_DISKS};
 use options::Options;
 use quorate::candidate_backoff::CANDIDATE_BACKOFF;
 use quorate::history::HistoryAdapter;
-use quorate::internal::fast_protocol;
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
@@ -68,14 +67,18 @@ use server::Raft;
 
 /// Raft's entry in the protocol registry. Each run first validates the scenario's scheduled membership changes.
 pub const PROTOCOL: Protocol = Protocol {
-    run: |job| {
+    validate: Some(|job| {
+        schedule::validate(job)?;
+        quorate::run::validate::<RaftDeclaration>(job)
+    }),
+    run: &|job| {
         schedule::validate(job)?;
         (UNVALIDATED_PROTOCOL.run)(job)
     },
     ..UNVALIDATED_PROTOCOL
 };
 
-const UNVALIDATED_PROTOCOL: Protocol = fast_protocol::<RaftDeclaration>();
+const UNVALIDATED_PROTOCOL: Protocol = Protocol::fast::<RaftDeclaration>();
 
 /// Carries Raft's declaration: its name, checks, metrics and scenarios.
 struct RaftDeclaration;

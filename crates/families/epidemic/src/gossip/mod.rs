@@ -17,13 +17,12 @@ use monitor::NO_LOST_UPDATE;
 use options::Rounds;
 use quorate::costs::Cost;
 use quorate::group_commit::{GROUP_COMMIT, declare_group_commit};
-use quorate::internal::fast_protocol;
 use quorate::objects::register::Register;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::CONVERGES;
 
-pub const PROTOCOL: Protocol = fast_protocol::<Gossip>();
+pub const PROTOCOL: Protocol = Protocol::fast::<Gossip>();
 
 const REGISTER_CHECK: &str = "register";
 pub const ROUNDS_METRIC: &str = "gossip.rounds";

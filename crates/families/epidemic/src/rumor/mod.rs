@@ -35,15 +35,14 @@ mod report;
 use super::newest::{NEWEST_WINS, NO_FORGETTING};
 use node::Node;
 use quorate::group_commit::declare_group_commit;
-use quorate::internal::fast_protocol;
 use quorate::objects::register::Register;
 use quorate::options::OptionRules;
 use quorate::prelude::*;
 use quorate::run::DIGESTS_MATCH_STATES;
 
 pub const PROTOCOL: Protocol = Protocol {
-    run: |job| quorate::fingerprint::run_with_fingerprints(job, quorate::run::run::<RumorMongering>),
-    ..fast_protocol::<RumorMongering>()
+    run: &|job| quorate::fingerprint::run_with_fingerprints(job, quorate::run::run::<RumorMongering>),
+    ..Protocol::fast::<RumorMongering>()
 };
 
 const NO_FABRICATION: &str = "no-invention";

@@ -109,7 +109,7 @@ impl Declaration for Replica {
     fn nemesis_events(settings: &options::Settings) -> (&'static [FactKind], &'static [MessageKind]) {
         let has_shutdowns = settings.services.iter().any(|service| service.options.connections || service.options.drains());
         let left_out = if has_shutdowns { &["retry-denied"] } else { Self::UNTARGETED_EVENTS };
-        quorate_harness::extension::targeted_events(Event::KINDS, Msg::KINDS, left_out)
+        quorate_harness::declaration::targeted_events(Event::KINDS, Msg::KINDS, left_out)
     }
 
     fn report(run: &RunView<'_, Replica>, report: &mut Report) {

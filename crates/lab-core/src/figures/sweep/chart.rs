@@ -274,7 +274,6 @@ impl SweepChart {
 /// The cost of an operation if the scenario has any, and if the sweep has measured it.
 fn default_y(source: SweepSource<'_>) -> &'static str {
     let is_measured = source.manifest.columns.iter().any(|column| column.name == COST_MESSAGES);
-    let has_cost =
-        |plan: &Plan| !plan.entry().capabilities.is_opaque && (!plan.workload.is_empty() || !plan.populations.is_empty());
+    let has_cost = |plan: &Plan| !plan.protocol.is_opaque && (!plan.workload.is_empty() || !plan.populations.is_empty());
     if is_measured && (source.plan_at)(0).is_some_and(|plan| has_cost(&plan)) { COST_MESSAGES } else { MEASURE_DEFAULT }
 }

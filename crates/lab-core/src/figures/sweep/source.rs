@@ -30,7 +30,7 @@ impl<'a> SweepSource<'a> {
 
     fn relative_bounds(&self) -> Vec<RelativeBound> {
         let case_count = self.manifest.axes.last().filter(|axis| axis.key == CASE).map_or(0, |axis| axis.values.len());
-        (0..case_count as u64).filter_map(self.plan_at).flat_map(|plan| plan.additions().relative_bounds.clone()).collect()
+        (0..case_count as u64).filter_map(self.plan_at).flat_map(|plan| plan.relative_bounds.clone()).collect()
     }
 
     /// The measures by which the cases are compared.

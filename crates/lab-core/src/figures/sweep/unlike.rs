@@ -37,7 +37,7 @@ fn peculiarity(plan: &Plan) -> Option<String> {
     if only_reads(plan) {
         return Some("there are only reads, so a cost is that of a read and not of an update".to_string());
     }
-    narrower_updates(plan.entry().rules(), &plan.job(&plan.setup(plan.seed), &plan.options_of(plan.seed)))
+    narrower_updates(plan.protocol.rules(), &plan.job(&plan.setup(plan.seed), &plan.options_of(plan.seed)))
 }
 
 /// Whether the plan's bytes include the real headers of TCP and UDP.

@@ -112,7 +112,7 @@ impl BillSubject {
         let headline = |name, part| BillSubject::new(Source::Headline(name), part);
         Some(match &*metric.name {
             // Probes see a program's state, but not the step that changed it.
-            PROPAGATION_P50 | PROPAGATION_MAX | CATCHUP_TIME if plan.entry().capabilities.is_opaque => return None,
+            PROPAGATION_P50 | PROPAGATION_MAX | CATCHUP_TIME if plan.protocol.is_opaque => return None,
             PROPAGATION_P50 => headline(PROPAGATION_P50, Part::At(Quantile::P50)),
             PROPAGATION_MAX => headline(PROPAGATION_MAX, Part::Slowest),
             CATCHUP_TIME => headline(CATCHUP_TIME, Part::Slowest),

@@ -94,7 +94,7 @@ impl MultiRunReport<'_> {
         });
         NotApplied::add_to_json(&plan.not_applied(), &mut report);
         // The resolved scenario omits these, and a later check against this result must see if one is gone.
-        if let bounds @ [_, ..] = &plan.additions().relative_bounds[..] {
+        if let bounds @ [_, ..] = &plan.relative_bounds[..] {
             report["not_compared"] = bounds.iter().map(|bound| json!({ "name": bound.name, "text": bound.text })).collect();
         }
         self.part_tables().add_to_json(&mut report);

@@ -66,9 +66,9 @@ impl RunReport<'_> {
             "ended": { "at": self.ending().at.seconds(), "because": self.ending().cause(), "events": outcome.events },
             "verified": { "digests": outcome.verified, "wrong": outcome.mismatches.len() },
         });
-        if !plan.drawn_values().is_empty() {
+        if !plan.drawn_values.is_empty() {
             let to_json = |drawn: &DrawnValue| json!({ "key": drawn.key, "value": drawn.value, "instead_of": drawn.instead_of });
-            report["drawn"] = plan.drawn_values().iter().map(to_json).collect();
+            report["drawn"] = plan.drawn_values.iter().map(to_json).collect();
         }
         if let Some(monitoring) = monitoring_json(self.sampled()) {
             report["monitoring"] = monitoring;

@@ -38,9 +38,8 @@ pub(super) fn describe(run: &RunReport<'_>, findings: &[Finding]) -> (Statement,
     }
     let stalls = findings.iter().filter(|finding| is_about_progress(finding) && !finding.evidence.is_empty());
     let mut stall = stalls.min_by_key(|finding| grade_of(finding));
-    let mut replicas = describe_replicas(outcome).filter(|_| {
-        !run.plan.entry().capabilities.is_opaque || run.plan.has_repeated_reads() && outcome.convergence.since.is_some()
-    });
+    let mut replicas = describe_replicas(outcome)
+        .filter(|_| !run.plan.protocol.is_opaque || run.plan.has_repeated_reads() && outcome.convergence.since.is_some());
     // The clause on the replicas has plainer words than the checks that they fail.
     if let Some(replicas) = replicas.as_mut().filter(|_| outcome.convergence.since.is_none()) {
         let covered = stall.take_if(|finding| finding.check == CONVERGES.name || grade_of(finding) == Grade::Limited);

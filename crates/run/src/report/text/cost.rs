@@ -46,7 +46,7 @@ pub(super) fn section(run: &RunReport<'_>) -> Section {
     }
     HeadlineText::of(run).iter().flat_map(HeadlineText::splits).for_each(|split| section.add_text(split));
     // Nobody marks the repeats of a program.
-    if !run.plan.entry().capabilities.is_opaque {
+    if !run.plan.protocol.is_opaque {
         describe_split(|name| run.metric(name)).into_iter().for_each(|split| section.add_text(split));
     }
     let duplicates = ledger.between_replicas().duplicated;

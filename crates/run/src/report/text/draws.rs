@@ -18,7 +18,7 @@ const LISTED_VALUES_MAX: usize = 6;
 
 /// The line of a short report, as (label, sentence).
 pub(super) fn fact(plan: &Plan) -> Option<(&'static str, String)> {
-    (!plan.drawn_values().is_empty()).then(|| ("Drawn", abbreviate(plan.drawn_values())))
+    (!plan.drawn_values.is_empty()).then(|| ("Drawn", abbreviate(&plan.drawn_values)))
 }
 
 fn abbreviate(values: &[DrawnValue]) -> String {
@@ -33,17 +33,16 @@ fn abbreviate(values: &[DrawnValue]) -> String {
 }
 
 pub(super) fn section(plan: &Plan) -> Option<Section> {
-    let parts: Vec<Part> =
-        plan.drawn_values().iter().map(|drawn| Part::Paragraph("  - ".to_string(), comparison(drawn))).collect();
+    let parts: Vec<Part> = plan.drawn_values.iter().map(|drawn| Part::Paragraph("  - ".to_string(), comparison(drawn))).collect();
     (!parts.is_empty()).then_some(Section { heading: "Drawn by this seed", parts })
 }
 
 impl RunSummary<'_> {
     pub(super) fn draws_fact(&self) -> Option<(&'static str, String)> {
-        self.plan.draws()?;
+        self.plan.draws.as_ref()?;
         let sentence = match self.first_failed_seed.map(|seed| (seed, self.plan.for_seed(seed))) {
-            Some((seed, plan)) if plan.drawn_values().is_empty() => format!("the failing seed {seed} changed no key"),
-            Some((seed, plan)) => format!("by seed {seed}: {}", abbreviate(plan.drawn_values())),
+            Some((seed, plan)) if plan.drawn_values.is_empty() => format!("the failing seed {seed} changed no key"),
+            Some((seed, plan)) => format!("by seed {seed}: {}", abbreviate(&plan.drawn_values)),
             None => self.describe_undrawn_keys()?,
         };
         Some(("Drawn", sentence))
@@ -67,13 +66,14 @@ impl RunSummary<'_> {
     fn values_drawn_by(&self, seed_index: u64) -> Cow<'_, [DrawnValue]> {
         match self.drawn.get(seed_index as usize) {
             Some(kept) => Cow::Borrowed(kept),
-            None => Cow::Owned(self.plan.for_seed(self.first_seed + seed_index).drawn_values().to_vec()),
+            None => Cow::Owned(self.plan.for_seed(self.first_seed + seed_index).drawn_values.clone()),
         }
     }
 
     /// For each key, how many of the first seeds gave it another value, and those values.
     fn count_draws(&self, seed_count: u64) -> Option<Vec<(&str, u64, Vec<String>)>> {
-        let mut keys: Vec<(&str, u64, Vec<String>)> = self.plan.draws()?.names().map(|key| (key, 0, Vec::new())).collect();
+        let mut keys: Vec<(&str, u64, Vec<String>)> =
+            self.plan.draws.as_deref()?.names().map(|key| (key, 0, Vec::new())).collect();
         for index in 0..seed_count {
             for drawn in self.values_drawn_by(index).iter() {
                 let Some((_, count, values)) = keys.iter_mut().find(|(key, ..)| *key == drawn.key) else { continue };

@@ -31,8 +31,7 @@ pub(super) fn sections(plan: &Plan, outcome: &Outcome) -> Vec<Section> {
         rows.extend(totals_by_kind(effective, outcome.ended).iter().map(|(kind, totals)| describe_faults(kind, totals)));
     }
     if rows.is_empty() {
-        let has_commands =
-            plan.entry().capabilities.starts_programs && plan.options.iter_all().any(|(path, _)| path.starts_with("fault."));
+        let has_commands = plan.protocol.starts_programs && plan.options.iter_all().any(|(path, _)| path.starts_with("fault."));
         section.add_text(if has_commands { "only commands, which trace --to logs lists" } else { "none" });
     }
     section.parts.extend(timestamped_paragraphs(rows));
@@ -137,7 +136,7 @@ fn message_and_record_effects(totals: &FaultTotals) -> impl Iterator<Item = Stri
 
 /// Names the faults that were injected, but did less than a reader would assume.
 fn cautions(plan: &Plan, outcome: &Outcome) -> Vec<String> {
-    let (changes, capabilities) = (outcome.faults().changes(), plan.entry().capabilities);
+    let (changes, protocol) = (outcome.faults().changes(), plan.protocol.0);
     let lies = || {
         let may_lie =
             |record: &&FaultRecord| matches!(&record.planned.fault, Fault::Byzantine(_, how) if how.as_twins().is_none());
@@ -149,8 +148,8 @@ fn cautions(plan: &Plan, outcome: &Outcome) -> Vec<String> {
     };
     let is_unseen_wipe = |(at, fault): &(Time, Fault)| matches!(fault, Fault::Wipe(nodes) if nodes.iter().all(|node| outcome.faults().is_up(node, *at) && !starts_later(*at, node)));
     let is_early = |(at, fault): &(Time, Fault)| *at == Time::ZERO && matches!(fault, Fault::Byzantine(..) | Fault::Crash(..));
-    let is_own_protocol = capabilities.has_outside_code && !capabilities.starts_programs;
-    let has_full_disk = capabilities.starts_programs && changes.iter().any(|(_, fault)| matches!(fault, Fault::FullDisk(_)));
+    let is_own_protocol = protocol.has_outside_code && !protocol.starts_programs;
+    let has_full_disk = protocol.starts_programs && changes.iter().any(|(_, fault)| matches!(fault, Fault::FullDisk(_)));
     let cautions = [
         (is_harmless, "the byzantine nodes changed no message"),
         (changes.iter().any(is_unseen_wipe), "a wipe shows only at a node's next start, and none followed"),

@@ -37,7 +37,7 @@ fn servers(plan: &Plan) -> Vec<String> {
 
 /// Returns `(label, sentence)` pairs, or nothing for other protocols. `value_of` looks up a metric.
 pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<(&'static str, String)> {
-    if !plan.entry().capabilities.starts_programs {
+    if !plan.protocol.starts_programs {
         return Vec::new();
     }
     let messages = value_of("per_op.server_messages").zip(value_of("per_op.all_messages")).map(|(servers, all)| {
@@ -89,7 +89,7 @@ pub(super) fn facts(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> Vec<
 
 /// Says if a program has ended the run early, and how often the leader of servers has changed.
 pub(super) fn course_facts(plan: &Plan, outcome: &Outcome) -> Vec<(&'static str, String)> {
-    if !plan.entry().capabilities.starts_programs {
+    if !plan.protocol.starts_programs {
         return Vec::new();
     }
     let end =

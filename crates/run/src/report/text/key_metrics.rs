@@ -63,15 +63,14 @@ pub(super) fn key_metrics(
         Some(KeyMetric { name: name.to_string(), unit, value })
     };
     // The report of a program has its messages per operation, by another definition, and its own metrics in sentences.
-    let informative_metric = |name: &str, unit| {
-        informative_metric(name, unit).filter(|_| !plan.entry().capabilities.starts_programs || name != "messages.per_op")
-    };
+    let informative_metric =
+        |name: &str, unit| informative_metric(name, unit).filter(|_| !plan.protocol.starts_programs || name != "messages.per_op");
     let expectations = plan.measured_expectations();
     let referenced: Vec<&MetricRef> =
         expectations.iter().filter_map(|expectation| expectation.claim.metric()).filter(|metric| !metric.is_derived()).collect();
     let is_referenced = |name: &str| referenced.iter().any(|metric| *metric.name == *name);
 
-    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.entry().capabilities.starts_programs);
+    let declared_metrics = plan.protocol.metrics.iter().filter(|_| !plan.protocol.starts_programs);
     let declared_metrics = declared_metrics
         .filter(|metric| is_referenced(metric.name) || !parts.has(metric.name) && !is_minor_statistic(plan, parts, metric.name));
     let mut protocol_metrics: Vec<KeyMetric> =
@@ -127,7 +126,7 @@ pub(super) fn key_metrics(
 
 /// The headline measures say most of what there is to say about built-in replication.
 pub(super) fn is_covered(plan: &Plan, value_of: impl Fn(&str) -> Option<f64>) -> bool {
-    value_of(PROPAGATION_P50).is_some() && !plan.entry().capabilities.has_outside_code
+    value_of(PROPAGATION_P50).is_some() && !plan.protocol.has_outside_code
 }
 
 /// Whether a metric is a statistic of an observed quantity that the short report can do without. The mean and the 99th percentile
@@ -162,9 +161,8 @@ pub(super) fn harm_fact(
     describe: impl Fn(&str, Unit) -> Option<String>,
 ) -> Option<(&'static str, String)> {
     // Replicas that send no messages do not try to share their updates.
-    let applies = |name: &str| {
-        name != "updates.lost" || plan.entry().capabilities.is_opaque || describe("messages.total", Unit::Count).is_some()
-    };
+    let applies =
+        |name: &str| name != "updates.lost" || plan.protocol.is_opaque || describe("messages.total", Unit::Count).is_some();
     let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm() && applies(metric.name));
     let harms = harms.filter_map(|metric| {
         let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());
@@ -201,7 +199,7 @@ const MEASURES_MAX: usize = 8;
 
 /// The named measures, and the expressions that are expected.
 fn all_measures(plan: &Plan) -> impl Iterator<Item = &MetricRef> {
-    let is_named = |metric: &MetricRef| plan.additions().measures.iter().any(|measure| *measure.name == *metric.name);
+    let is_named = |metric: &MetricRef| plan.measures.iter().any(|measure| *measure.name == *metric.name);
     plan.slices.iter().filter(move |metric| metric.is_derived() && (is_named(metric) || !metric.is_condition()))
 }
 

@@ -59,7 +59,7 @@ fn scenario_lines(plan: &Plan, seed: Option<u64>) -> String {
 /// Lists the options that presets set, one paragraph for each table.
 fn preset_lines(plan: &Plan, seed: Option<u64>) -> String {
     let options = seed.map_or_else(|| plan.options.clone(), |seed| plan.options_of(seed));
-    let values = plan.entry().rules().preset_values(plan.protocol.options, &options);
+    let values = plan.protocol.rules().preset_values(plan.protocol.options, &options);
     let split = |path: &'static str| path.rsplit_once('.').unwrap_or(("", path));
     let line = |values: &[(&'static str, OptionValue)]| {
         let settings: Vec<String> =

@@ -61,7 +61,7 @@ impl RunSummary<'_> {
 
     fn cost(&self) -> Option<Section> {
         let mut section = Section::new("Cost");
-        if !self.plan.entry().capabilities.is_opaque {
+        if !self.plan.protocol.is_opaque {
             describe_split(|name| Some(self.summary_of(name)?.mean)).into_iter().for_each(|split| section.add_text(split));
         }
         self.diagnoses.0.iter().for_each(|runs| section.add_fact(runs.fact(self.seeds)));

@@ -85,7 +85,7 @@ impl RunReport<'_> {
         let mut summary = describe_held_counts(&self.expectations, &checks);
         let convergence = &self.outcome.convergence;
         if let Some(time) = convergence.time.filter(|_| convergence.last_update.is_some()) {
-            let bound = if self.plan.entry().capabilities.is_opaque { "at most " } else { "" };
+            let bound = if self.plan.protocol.is_opaque { "at most " } else { "" };
             summary = format!("converged {bound}{} after the last update; {summary}", format_nanos(time));
         }
         describe_held(self.plan, 1, &summary)
@@ -169,7 +169,7 @@ impl RunReport<'_> {
     /// Answers "when did the replicas converge?" for a run in which they did not.
     pub(super) fn describe_non_convergence(&self) -> &'static str {
         match self.check("converges") {
-            None if self.plan.entry().capabilities.is_opaque => "never",
+            None if self.plan.protocol.is_opaque => "never",
             None | Some(Verdict::NotJudged(_)) => "never, which the protocol does not promise",
             Some(_) if has_status(self, "converges", Status::TooShort) => "not yet, because the run is too short",
             Some(_) => "never",

@@ -31,7 +31,7 @@ pub fn describe_workload(plan: &Plan) -> Option<String> {
         (None, true) => ", closed loop".to_string(),
         (None, false) => String::new(),
     };
-    let noun = if plan.entry().is_set() { "element" } else { "key" };
+    let noun = if plan.protocol.is_set { "element" } else { "key" };
     text += &match (summary.keys, summary.has_fresh_keys) {
         (0, false) => String::new(),
         (0, true) => format!("; fresh {noun}s"),

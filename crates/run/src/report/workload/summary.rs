@@ -74,7 +74,7 @@ impl Summary {
         let periods = listed.iter().map(|(at, _)| (*at, *at)).chain(loads.iter().map(|load| load.period));
         summary.period = periods.reduce(|all, next| (all.0.min(next.0), all.1.max(next.1)))?;
         // A program's workload may ignore keys, or spell out its requests.
-        summary.keys = if plan.entry().capabilities.has_own_operations { 0 } else { keys.count() };
+        summary.keys = if plan.protocol.has_own_operations { 0 } else { keys.count() };
         summary.add_loads(&loads, listed.iter().filter(|(at, _)| *at < summary.period.1).count());
         Some(summary)
     }

@@ -175,7 +175,7 @@ impl RunReport<'_> {
 }
 
 fn is_of_swarm(run: &RunReport<'_>) -> bool {
-    run.plan.draws().is_some() || run.plan.additions().is_drawn || run.plan.nemesis.is_some()
+    run.plan.draws.is_some() || run.plan.is_drawn || run.plan.nemesis.is_some()
 }
 
 fn has_faults(outcome: &Outcome) -> bool {

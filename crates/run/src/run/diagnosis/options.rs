@@ -29,7 +29,7 @@ impl<'p> TunedOptions<'p> {
 
     fn find_values(&self) -> Vec<(&'static str, Tuning, OptionValue)> {
         let TunedOptions { plan, seed, .. } = *self;
-        let (rules, mut values) = (plan.entry().rules(), Vec::new());
+        let (rules, mut values) = (plan.protocol.rules(), Vec::new());
         for (path, field, value) in rules.effective_options(plan.protocol.options, &plan.options_of(seed)) {
             let declared = tunings(rules).iter().filter(|(name, _)| *name == field.name);
             values.extend(declared.map(|(_, tuning)| (path, *tuning, value.clone())));
@@ -42,7 +42,7 @@ impl<'p> TunedOptions<'p> {
     }
 
     fn with(&self, tuning: Tuning) -> impl Iterator<Item = (&'static str, &OptionValue)> {
-        let is_declared = tunings(self.plan.entry().rules()).iter().any(|(_, declared)| *declared == tuning);
+        let is_declared = tunings(self.plan.protocol.rules()).iter().any(|(_, declared)| *declared == tuning);
         let values: &[_] = if is_declared { self.values.get_or_init(|| self.find_values()) } else { &[] };
         values.iter().filter(move |(_, declared, _)| *declared == tuning).map(|(path, _, value)| (*path, value))
     }
@@ -50,7 +50,7 @@ impl<'p> TunedOptions<'p> {
     fn applies(&self, path: &str) -> bool {
         let TunedOptions { plan, seed, .. } = *self;
         let find =
-            || plan.entry().rules().idle_options(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)));
+            || plan.protocol.rules().idle_options(plan.protocol.options, &plan.job(&plan.setup(seed), &plan.options_of(seed)));
         self.idle.get_or_init(find).iter().all(|idle| idle.path != path)
     }
 
@@ -96,7 +96,7 @@ impl<'p> TunedOptions<'p> {
         let on = OptionValue::Basic(Value::Flag(true));
         let lacking = self.with(cure).filter_map(|(path, value)| {
             let is_flag = matches!(value, OptionValue::Basic(Value::Flag(_)));
-            let better = Schema::LATEST.improved_default(self.plan.entry().rules(), path).or(is_flag.then_some(&on))?;
+            let better = Schema::LATEST.improved_default(self.plan.protocol.rules(), path).or(is_flag.then_some(&on))?;
             (better != value && self.applies(path)).then(|| (self.key(path), option_text(better)))
         });
         lacking.collect()

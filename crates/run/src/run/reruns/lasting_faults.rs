@@ -55,7 +55,7 @@ fn excuse_if_cured(plan: &Plan, job: &Job<'_>, report: &mut Report) {
 
 /// Makes each violation of liveness undecided that may be due to delay, slowness, partial loss, or a cut that separates no nodes.
 pub(super) fn withdraw_hindered_violations(plan: &Plan, job: &Job<'_>, report: &mut Report) {
-    let may_wait = |finding: &Finding| match plan.entry().capabilities.is_opaque {
+    let may_wait = |finding: &Finding| match plan.protocol.is_opaque {
         true => finding.is_liveness,
         false => finding.is_liveness || !finding.is_stated || finding.check == ANSWERED.name,
     };

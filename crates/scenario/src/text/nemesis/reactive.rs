@@ -10,7 +10,7 @@ use quorate_engine::latency::RandomDuration;
 use quorate_engine::nemesis::{FaultClass, Nemesis, Preset, Reaction, ReactiveNemesis, TriggeredKind};
 use quorate_engine::nemesis::{all_disks_have_latency, protocol_events};
 use quorate_engine::time::format_duration;
-use quorate_harness::extension::targeted_events;
+use quorate_harness::declaration::targeted_events;
 
 /// Takes the place of an index into the timed patterns, in the IDs of entries.
 const TRIGGERED_INDEX: usize = 20;
@@ -83,8 +83,8 @@ fn parse_events(value: &SpannedValue<'_>, context: &NemesisContext<'_>) -> Parse
         events.push(event);
     }
     if let Some(protocol) = cluster.protocol.filter(|_| events.is_empty()) {
-        let (facts, messages) = targeted_events(protocol.facts, protocol.kinds, protocol.declared.untargeted_events);
-        events = protocol_events(facts, messages, protocol.records && !protocol.capabilities.is_opaque);
+        let (facts, messages) = targeted_events(protocol.facts, protocol.kinds, protocol.untargeted_events);
+        events = protocol_events(facts, messages, protocol.records && !protocol.is_opaque);
         if events.is_empty() {
             return Err(value.problem(format!("{} has no facts, messages or forced writes; remove this key", protocol.name)));
         }

@@ -54,5 +54,5 @@ fn uses_service_times(plan: &Plan) -> bool {
     let bypasses = |exception: &&KindService| exception.kind == KindService::CLIENT_REQUEST && exception.service.is_none();
     let mut queueing_hosts = plan.hosts.iter().filter(|hosts| hosts.service.is_some());
     queueing_hosts.any(|hosts| exceptions.iter().filter(bypasses).all(|exception| exception.nodes != hosts.nodes))
-        || plan.entry().declared.uses_recorded_service_times
+        || plan.protocol.uses_recorded_service_times
 }

@@ -11,7 +11,6 @@ use crate::resources::processor::ProcessorTime;
 use crate::terminal::{CliError, Format, PathText, Status, append_lines, print, print_json};
 use quorate_engine::time::SECOND;
 use quorate_harness::options::OptionValue;
-use quorate_lab_core::internal::entry_of;
 use quorate_program::{INSTALL, check_supervisor, stop_count};
 use quorate_run::run::simulate;
 use quorate_scenario::escape::one_line;
@@ -142,7 +141,7 @@ fn fixed_settings(server: &str) -> Vec<String> {
 
 fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
     let plan = scenario.load()?;
-    if !entry_of(&plan).capabilities.starts_programs {
+    if !plan.protocol.starts_programs {
         return Err(CliError::Input(format!("{} starts no program; time it with run --seeds", scenario.path.to_text())));
     }
     programs::require_repetition(&plan, "this benchmark")?;

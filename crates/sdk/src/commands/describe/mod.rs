@@ -11,9 +11,8 @@ use crate::flags::DescribeFlags;
 use crate::loading::{Loader, tables};
 use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
 use quorate_check::checks::CHECKS;
-use quorate_harness::entry::{Entry, registered_entry};
 use quorate_harness::options::{Field, FieldKind, Promise, fields_of_table, table_keys};
-use quorate_harness::registry::{MetricInfo, Registry, Variant};
+use quorate_harness::registry::{MetricInfo, Protocol, Registry, Variant};
 use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
 use quorate_run::describe::{
     CheckMeaning, Topic, TopicKind, child_keys, explain_types, fault_example, latency_example, meaning_and_default,
@@ -94,7 +93,7 @@ fn overview_json(registry: &Registry) -> Value {
 fn topic_page(registry: &Registry, topic: &Topic) -> String {
     let mut text = String::new();
     match topic {
-        Topic::Protocol(protocol) => append_protocol_page(&mut text, registered_entry(registry, protocol)),
+        Topic::Protocol(protocol) => append_protocol_page(&mut text, protocol),
         Topic::Variant(variant, protocols) => append_variant_page(&mut text, variant, protocols),
         Topic::Fault(name, summary, key) => append_fault_page(registry, &mut text, name, summary, key),
         Topic::Nemesis(_, summary, key) => {
@@ -171,8 +170,8 @@ fn append_title(text: &mut String, topic: &Topic, summary: &str) {
 }
 
 /// Appends the description of a protocol with its options, variants, checks, facts and metrics.
-fn append_protocol_page(text: &mut String, protocol: &Entry) {
-    append_title(text, &Topic::Protocol(protocol.protocol), protocol.summary);
+fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
+    append_title(text, &Topic::Protocol(protocol), protocol.summary);
     let rows = [
         ("family", protocol.family.to_string()),
         ("source", protocol.source.to_string()),
@@ -188,13 +187,13 @@ fn append_protocol_page(text: &mut String, protocol: &Entry) {
     });
     append_section(text, "Planted mistakes: --set variant=NAME", variants);
     append_section(text, "Checks", protocol.checks.iter().map(|check| (check.name, sentence(check.summary))));
-    let cost_checks = protocol.declared.cost_checks.iter().map(|check| (check.name, sentence(check.summary)));
+    let cost_checks = protocol.cost_checks.iter().map(|check| (check.name, sentence(check.summary)));
     append_section(text, "Checks of cost: judged only if [expect] names them", cost_checks);
-    let order_checks = protocol.order_checks().iter().map(|check| (check.name, sentence(check.summary)));
+    let order_checks = protocol.order_checks.iter().map(|check| (check.name, sentence(check.summary)));
     append_section(text, "Orders of delivery: judged only if [expect] names them", order_checks);
-    let read_checks = protocol.read_checks().iter().map(|check| (check.name, sentence(check.summary)));
+    let read_checks = protocol.read_checks.iter().map(|check| (check.name, sentence(check.summary)));
     append_section(text, "Checks of reads: judged only if [expect] names them", read_checks);
-    let rules = protocol.rules();
+    let rules = &protocol.build_rules();
     let subjects =
         |promise: &Promise| if promise.subjects.is_empty() { "every check".to_string() } else { promise.subjects.join(", ") };
     text.extend(
@@ -205,7 +204,6 @@ fn append_protocol_page(text: &mut String, protocol: &Entry) {
         append_wrapped(text, "  - ", &format!("For {}: {}.", subjects(promise), promise.needs));
     }
     let state = protocol
-        .declared
         .state
         .iter()
         .map(|variable| (variable.name, format!("{}{}", if variable.is_initial { "* " } else { "" }, variable.doc)));
@@ -225,15 +223,14 @@ fn append_protocol_page(text: &mut String, protocol: &Entry) {
     if protocol.laws.is_some() {
         text.push_str(&format!("\nTo test its laws: {} describe {} --laws\n", program(), protocol.name));
     }
-    let capabilities = protocol.capabilities;
-    if capabilities.starts_programs || !capabilities.has_outside_code {
+    if protocol.starts_programs || !protocol.has_outside_code {
         text.push_str(&format!("\nTo start: {} new my-{1} --protocol {1}\n", program(), protocol.name));
     }
 }
 
 /// Lists the options of the table at `path`, then those of the named tables in it.
-fn append_options(text: &mut String, protocol: &Entry, prefix: &str, fields: &[Field]) {
-    let (path, rules) = (format!("protocol.{}.{prefix}", protocol.name), protocol.rules());
+fn append_options(text: &mut String, protocol: &Protocol, prefix: &str, fields: &[Field]) {
+    let (path, rules) = (format!("protocol.{}.{prefix}", protocol.name), &protocol.build_rules());
     let path = path.trim_end_matches('.');
     let own_fields: Vec<&Field> = fields.iter().filter(|field| field.table_key().is_none()).collect();
     text.push_str(&format!("\nOptions, under [{path}]\n"));

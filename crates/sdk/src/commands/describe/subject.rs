@@ -8,7 +8,6 @@ use crate::sweeps::request::SweepRequest;
 use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_engine::collections::ChunkMap;
-use quorate_harness::entry::registered_entry;
 use quorate_harness::hosted::WORKLOAD;
 use quorate_harness::options::FieldKind;
 use quorate_harness::registry::{Protocol, Registry};
@@ -82,7 +81,7 @@ pub(super) fn unknown_name(registry: &Registry, name: &str) -> CliError {
 
 /// Whether programs have a workload with this name.
 fn is_workload(registry: &Registry, name: &str) -> bool {
-    let programs = registry.iter().filter(|protocol| registered_entry(registry, protocol).capabilities.options_define_test);
+    let programs = registry.iter().filter(|protocol| protocol.options_define_test);
     programs
         .flat_map(|protocol| protocol.options)
         .filter(|option| option.name == WORKLOAD)

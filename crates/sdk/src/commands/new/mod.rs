@@ -15,7 +15,6 @@ use new_crate::new_crate;
 use new_program::new_program;
 use new_python::{new_exercise, new_python};
 use new_server::{new_library, new_server};
-use quorate_harness::entry::registered_entry;
 use quorate_harness::registry::Registry;
 use quorate_run::describe::starter::starter;
 use quorate_run::describe::{Template, template_from};
@@ -46,7 +45,7 @@ pub(crate) fn write_template(registry: &Registry, flags: &NewFlags) -> Result<St
         return new_server(&flags.name, server).map(|()| Status::Held);
     }
     let protocol = flags.protocol.as_ref().and_then(|name| registry.find(name)).expect("clap accepts only registered protocols");
-    if registered_entry(registry, protocol).capabilities.starts_programs {
+    if protocol.starts_programs {
         let command = format!("{} new {} --language python", program(), shell_quoted(&flags.name));
         return Err(CliError::Input(format!(
             "that scenario needs a program; write one with {command}, or see {} test --help",

@@ -8,7 +8,6 @@ use crate::loading::{Loader, Parser, Permission, scenario_file};
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_harness::hosted::FOLDER;
 use quorate_harness::options::OptionValue;
-use quorate_lab_core::internal::entry_of;
 use quorate_playground::request::Request;
 use quorate_playground::scenario::{Host, Refusal};
 use quorate_scenario::plan::Plan;
@@ -56,12 +55,12 @@ impl<'a> Confinement<'a> {
             // This loader does not look for programs.
             let inert = &Loader { permission: Permission::Unneeded, ..self.loader.clone() };
             let plan = parse(inert, &texts, overrides)?;
-            let capabilities = entry_of(&plan).capabilities;
-            if capabilities.starts_programs {
+            let protocol = plan.protocol.0;
+            if protocol.starts_programs {
                 return Err(refusal("a scenario that starts programs"));
             }
             // An option of the user's own protocol may be a path or a command.
-            if capabilities.has_outside_code || crate::built_in::bundle::registry().find(plan.protocol.name).is_none() {
+            if protocol.has_outside_code || crate::built_in::bundle::registry().find(plan.protocol.name).is_none() {
                 let mut choice = Vec::from_iter(named_overrides.iter().filter(|set| set.key.trim() != "protocol").cloned());
                 choice.push(Override { key: "protocol".to_string(), value: plan.protocol.name.to_string() });
                 let named = parse(inert, named_texts, &choice).ok();
@@ -69,12 +68,12 @@ impl<'a> Confinement<'a> {
                     return Err(refusal("an option of your protocol that takes text"));
                 }
             }
-            if !capabilities.has_outside_code {
+            if !protocol.has_outside_code {
                 return Ok(plan);
             }
         }
         let mut plan = parse(self.loader, &texts, overrides)?;
-        if entry_of(&plan).capabilities.has_outside_code {
+        if plan.protocol.has_outside_code {
             // A downloaded copy must find the code from any folder.
             let folder = library::portable_path(Path::new(&plan.options.text(FOLDER)));
             plan.options.set_value(FOLDER, OptionValue::Text(folder));

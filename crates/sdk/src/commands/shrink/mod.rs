@@ -21,7 +21,7 @@ use crate::terminal::{
 use checkpoint::Checkpoint;
 use progress::Progress;
 use quorate_engine::trace::TraceSelection;
-use quorate_lab_core::internal::{applying_named, entry_of};
+use quorate_lab_core::internal::applying_named;
 use quorate_lab_core::shrink::{HOSTED_RUNS_MAX, RUNS_MAX, Reduction, Request, first_failure, reduce_with_progress};
 use quorate_run::run::{RunFailure, RunReport, trace_seed};
 use quorate_scenario::escape::{self, one_line};
@@ -48,7 +48,7 @@ pub(crate) fn shrink_run(loader: &Loader, flags: &ShrinkFlags) -> Result<Status,
     let mut plan = applying_named(plan, flags.property.as_deref());
     plan.relocate_traces(|file| crate::built_in::library::portable_path(Path::new(file)));
     programs::require_repetition(&plan, "shrink")?;
-    let runs_max = flags.runs.unwrap_or(if entry_of(&plan).capabilities.is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });
+    let runs_max = flags.runs.unwrap_or(if plan.protocol.is_slow { HOSTED_RUNS_MAX } else { RUNS_MAX });
     let program_folder = flags.out.as_deref().and_then(|out| programs::folder_seen_from(&plan, out));
     let overrides = scenario_file::overrides(&flags.set)?;
     let holds_with = flags.holds_with.iter().map(|set| parse_holds_with(set)).collect::<Result<Vec<_>, _>>()?;

@@ -1,7 +1,6 @@
 //! Explains a missed bound, so that the log of a CI job has the cause beside the seed.
 
 use super::{CheckedCase, CheckedFile};
-use quorate_lab_core::internal::entry_of;
 use quorate_lab_core::why::bill::{BillSubject, BilledRun};
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
@@ -16,7 +15,7 @@ pub(super) fn add_to(checked: &mut CheckedFile, plan: &Plan) {
         BillSubject::of_expectation(plan, bound)?;
         failure.as_mut().zip(case.expectation.as_ref())
     });
-    if let Some((failure, name)) = first.filter(|_| !entry_of(plan).capabilities.is_slow) {
+    if let Some((failure, name)) = first.filter(|_| !plan.protocol.is_slow) {
         failure.cause = explain(&plan.for_seed(failure.seed), failure.seed, name).unwrap_or_default();
     }
 }

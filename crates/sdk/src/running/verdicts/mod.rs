@@ -19,7 +19,7 @@ use crate::terminal::{CliError, PathText, Status};
 use overview::Overview;
 use quorate_engine::outcome::Digest;
 use quorate_harness::judge::Finding;
-use quorate_lab_core::internal::{not_applied, relative_bounds};
+use quorate_lab_core::internal::not_applied;
 use quorate_lab_core::shrink::expectation_of_one_run;
 use quorate_run::measure::caveats::{Caveats, MARK};
 use quorate_run::measure::estimate::Estimate;
@@ -122,7 +122,7 @@ pub(crate) fn check_file<'p>(
 
 /// The name of each comparison, and what to say if its reference has not run.
 pub(crate) fn unjudged_comparisons(plan: &Plan) -> impl Iterator<Item = (&String, String)> {
-    relative_bounds(plan).iter().map(|RelativeBound { name, text, reference_case, .. }| {
+    plan.relative_bounds.iter().map(|RelativeBound { name, text, reference_case, .. }| {
         let need = reference_case.as_ref().map_or("check --against BASE".to_string(), |case| format!("the case {case}"));
         (name, format!("not compared: {text} (it needs {need})"))
     })

@@ -37,7 +37,6 @@ use crate::{PROGRESS, reads};
 use monitor::{BALLOT_MONOTONE, STATE_MACHINE_SAFETY};
 use options::Options;
 use quorate::history::HistoryAdapter;
-use quorate::internal::fast_protocol;
 use quorate::judge::{self, history_adapter};
 use quorate::judge::{Cases, CasesOfChecks};
 use quorate::machine::Request;
@@ -51,7 +50,7 @@ use quorate_harness::declaration::Declaration;
 use quorate_harness::objects::KeyValue;
 use server::MultiPaxos;
 
-pub const PROTOCOL: Protocol = fast_protocol::<MultiPaxos>();
+pub const PROTOCOL: Protocol = Protocol::fast::<MultiPaxos>();
 
 impl Declaration for MultiPaxos {
     type Actor = MultiPaxos;

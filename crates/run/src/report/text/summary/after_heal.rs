@@ -27,7 +27,7 @@ impl RunReport<'_> {
         } else if !has_earlier_repair {
             return None;
         }
-        if !self.plan.entry().capabilities.is_opaque {
+        if !self.plan.protocol.is_opaque {
             text += "; catchup.time measures each repair, and ignores later updates";
         }
         Some(text)

@@ -216,9 +216,8 @@ impl RunSummary<'_> {
         facts.extend(twin_fact(self.plan, |name| self.summary_of(name).map(|summary| summary.mean)));
         facts.extend(self.diagnoses.notable_facts(self.seeds, &self.caveats));
         // The author of a protocol wants to see its metrics, even one that is 0 in most runs.
-        let is_own = |name: &str| {
-            self.plan.entry().capabilities.has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name)
-        };
+        let is_own =
+            |name: &str| self.plan.protocol.has_outside_code && self.plan.protocol.metrics.iter().any(|own| own.name == name);
         let typical = |name: &str| {
             self.summary_of(name).map(|summary| if is_own(name) && summary.p50 == 0.0 { summary.mean } else { summary.p50 })
         };
@@ -277,7 +276,7 @@ impl RunSummary<'_> {
 
     /// Lists the expectations that did not hold, unless the evidence has told of them, and then the statistics that did.
     fn expectation_lines(&self, style: Style) -> String {
-        let shown_max = if self.plan.draws().is_some() { EXPECTATIONS_BESIDE_DRAWS_MAX } else { EXPECTATIONS_MAX };
+        let shown_max = if self.plan.draws.is_some() { EXPECTATIONS_BESIDE_DRAWS_MAX } else { EXPECTATIONS_MAX };
         let mut ordered: Vec<_> = self.plan.expectations.iter().zip(&self.expectations).collect();
         ordered.retain(|(expectation, result)| result.standing != VerdictStatus::Held || !expectation.claim.binds_each_run());
         let told = Vec::from_iter(self.causes().iter().take(1 + FURTHER_FAILURES_MAX).filter_map(|cause| cause.check));

@@ -54,8 +54,8 @@ impl Cause {
     fn of_check(plan: &Plan, name: &'static str, verdict: VerdictStatus, problem: String, evidence: String) -> Cause {
         let problem = if name == TESTED { "the scenario was not tested as written".to_string() } else { problem };
         // The checks of a user's own code have one summary for all, and their evidence quotes that code.
-        let has_rule = verdict == VerdictStatus::Failed && !plan.entry().capabilities.has_outside_code;
-        let info = plan.entry().all_checks().find(|check| check.name == name);
+        let has_rule = verdict == VerdictStatus::Failed && !plan.protocol.has_outside_code;
+        let info = plan.protocol.all_checks().find(|check| check.name == name);
         Cause { rule: info.filter(|_| has_rule).map(|check| check.summary), ..Cause::new(Some(name), problem, evidence) }
     }
 }
@@ -63,7 +63,7 @@ impl Cause {
 /// Names the orders of delivery that held: the one that the protocol promises, and those that the scenario expects.
 fn order_fact(plan: &Plan, checks: &[CheckResult<'_>]) -> Option<(&'static str, String)> {
     let has_held = |name| checks.iter().any(|check| check.name == name && check.is_judged && check.status == VerdictStatus::Held);
-    let promised = promised_order(plan.entry().rules()).filter(|_| has_held("ordered"));
+    let promised = promised_order(plan.protocol.rules()).filter(|_| has_held("ordered"));
     let held = DeliveryOrder::ALL.into_iter().filter(|order| promised == Some(*order) || has_held(order.check()));
     let names = Vec::from_iter(held.map(DeliveryOrder::adjective));
     let (last, others) = names.split_last()?;
@@ -241,8 +241,7 @@ fn format_drawing_line(line: &str) -> String {
 /// The protocol or program, with any planted (deliberate) mistake. The correct variant is "right".
 pub(crate) fn describe_tested(plan: &Plan) -> String {
     let variant = if plan.variant == "right" { String::new() } else { format!(" (planted mistake: {})", plan.variant) };
-    let name =
-        if plan.entry().capabilities.starts_programs { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
+    let name = if plan.protocol.starts_programs { hosted::describe_program(plan) } else { plan.protocol.name.to_string() };
     name + &variant
 }
 

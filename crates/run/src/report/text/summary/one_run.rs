@@ -160,7 +160,7 @@ impl RunReport<'_> {
         let unjudged_count = self.expectations.iter().filter(|verdict| verdict.is_unjudged).count() as u64;
         let unjudged = numbers::count_with_noun(unjudged_count, "statistic");
         facts.extend((unjudged_count > 0).then(|| ("Not judged", format!("{unjudged} over seeds; use quorate check"))));
-        let is_opaque = self.plan.entry().capabilities.is_opaque;
+        let is_opaque = self.plan.protocol.is_opaque;
         // The ending says who lacks what.
         let unpromised = self.findings().filter(|finding| finding.status == Status::Unpromised);
         facts.extend(unpromised_fact(
@@ -172,7 +172,7 @@ impl RunReport<'_> {
         if is_violated(UNIQUE_UPDATES) {
             facts.push(("Note", "convergence and propagation ignore the updates whose ids were already in use".to_string()));
         }
-        if self.plan.entry().capabilities.hides_updates
+        if self.plan.protocol.hides_updates
             && self.outcome.convergence.since.is_some()
             && self.outcome.convergence.last_update.is_some()
             && self.metric("updates.lost").is_none()
@@ -185,7 +185,7 @@ impl RunReport<'_> {
         let idle: Vec<&str> = idle.filter(|check| !is_assertion(check)).collect();
         let has_ended_early = PYTHON_CONDUCT.iter().any(|conduct| is_violated(conduct.name)) || self.ending().cut_short.is_some();
         let lacks_success = OperationCounts::of(&self.outcome.operations).ok == 0;
-        if (lacks_success || self.plan.entry().capabilities.options_define_test) && !idle.is_empty() && !has_ended_early {
+        if (lacks_success || self.plan.protocol.options_define_test) && !idle.is_empty() && !has_ended_early {
             facts.push(("Not judged", format!("for lack of cases: {}", idle.join(", "))));
         }
         facts.extend(assertions::fact(

@@ -1,6 +1,6 @@
 //! The key `draw` of a scenario.
 
-use crate::registry::Registry;
+use quorate_harness::registry::Registry;
 use serde_json::Value;
 
 /// The keys that the seeds of a scenario draw.
@@ -30,7 +30,6 @@ impl Eq for Draws {}
 
 /// A value that a seed has drawn.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DrawnValue {
     /// The key in the scenario, such as `protocol.raft.heartbeat`.
     pub key: String,
