@@ -29,13 +29,13 @@ fn path(option: &str, beside: &Field) -> String {
 
 /// Values at the ends of an option's range.
 fn extremes(field: &Field) -> Vec<String> {
-    match field.option_type() {
-        OptionType::Choice(choices) => choices.iter().map(|choice| choice.name.to_string()).collect(),
-        OptionType::Flag => vec!["false".into(), "true".into()],
-        OptionType::Integer(low, high) => vec![low.to_string(), (low + 1).to_string(), high.min(1_000).to_string()],
-        OptionType::Duration(low, high) => vec![format!("{low}ns"), format!("{}ns", high.min(1 << 40))],
-        OptionType::Float(low, high) => vec![format!("{:?}", low.max(0.0)), format!("{:?}", high.min(1e6))],
-        OptionType::Distribution => vec!["0s".into(), "1s".into()],
+    match field.kind {
+        OptionType::Choice { choices, .. } => choices.iter().map(|choice| choice.name.to_string()).collect(),
+        OptionType::Flag { .. } => vec!["false".into(), "true".into()],
+        OptionType::Integer { low, high, .. } => vec![low.to_string(), (low + 1).to_string(), high.min(1_000).to_string()],
+        OptionType::Duration { low, high, .. } => vec![format!("{low}ns"), format!("{}ns", high.min(1 << 40))],
+        OptionType::Float { low, high, .. } => vec![format!("{:?}", low.max(0.0)), format!("{:?}", high.min(1e6))],
+        OptionType::Distribution { .. } => vec!["0s".into(), "1s".into()],
         _ => Vec::new(),
     }
 }

@@ -82,7 +82,7 @@ fn no_protocol_is_accused_in_a_run_that_is_shorter_than_its_timers() {
     let (mut run_count, sampled) = (0, sample(4, protocols()));
     for protocol in &sampled {
         let own = protocol.options.iter().filter(|field| field.table_key().is_none());
-        for field in own.filter(|field| matches!(field.option_type(), OptionType::Duration(..) | OptionType::Distribution)) {
+        for field in own.filter(|field| matches!(field.kind, OptionType::Duration { .. } | OptionType::Distribution { .. })) {
             let keys = format!("duration = \"10s\"\nnodes = 5\n{UPDATES}\nprotocol.{}.{} = \"5m\"", protocol.name, field.name);
             let Some(failures) = run(protocol, &keys, |report| report.failures()) else { continue };
             assert_eq!(failures, [], "{keys}");
@@ -120,8 +120,8 @@ fn an_expected_check_that_saw_nothing_is_undecided_for_every_protocol() {
 #[test]
 fn every_metric_that_is_named_like_a_latency_is_declared_as_one() {
     for metric in protocols().iter().flat_map(quorate_scenario::metrics::for_protocol) {
-        let is_named_so = metric.unit == "s" && Unanswered::affects(metric.name) && !metric.name.ends_with("_sum");
-        assert!(!is_named_so || metric.nature() == Nature::Latency, "{}", metric.name);
+        let is_named_so = metric.unit() == "s" && Unanswered::affects(metric.name) && !metric.name.ends_with("_sum");
+        assert!(!is_named_so || metric.nature == Nature::Latency, "{}", metric.name);
     }
 }
 

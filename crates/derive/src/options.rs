@@ -215,19 +215,15 @@ impl ScenarioOption {
             _ => ValueType::Choice,
         };
         let range = attribute.range.as_ref().map(|range| parse_range(range, value_type)).transpose()?;
-        let field_of = |kind: TokenStream, default: TokenStream| {
-            let (kind, default) =
-                (quote! { ::quorate::derived::FieldKind::#kind }, quote! { ::quorate::derived::Default::#default });
-            quote! { ::quorate::derived::Field { name: #name, kind: #kind, default: #default, doc: #doc } }
-        };
+        let field_of = |kind: TokenStream| quote! { ::quorate::derived::Field { name: #name, kind: ::quorate::derived::OptionType::#kind, doc: #doc } };
         let (field, read) = match value_type {
-            ValueType::Flag => (field_of(quote! { Flag }, quote! { Flag(#value) }), quote! { values.flag(#name) }),
+            ValueType::Flag => (field_of(quote! { Flag { default: #value } }), quote! { values.flag(#name) }),
             ValueType::Integer => {
                 let (low, high) =
                     range.ok_or_else(|| default.error("an integer option needs a range, such as `range = 1..=100`"))?;
                 require_in_range(default, value, &low, &high)?;
                 require_range_fits_type(default, &high, field_type)?;
-                let field = field_of(quote! { Integer(#low as u64, #high as u64) }, quote! { Integer(#value as u64) });
+                let field = field_of(quote! { Integer { low: #low as u64, high: #high as u64, default: #value as u64 } });
                 (field, quote! { values.integer(#name) as #field_type })
             }
             ValueType::Float => {
@@ -242,18 +238,21 @@ impl ScenarioOption {
                 let (low, high) = range.unwrap_or((quote! { 100_000 }, quote! { 3_600_000_000_000 }));
                 let nanos = parse_duration(default, &duration.unwrap_or_default())?;
                 require_in_range(default, &nanos.to_token_stream(), &low, &high)?;
-                (field_of(quote! { Duration(#low, #high) }, quote! { Duration(#nanos) }), quote! { values.duration(#name) })
+                (field_of(quote! { Duration { low: #low, high: #high, default: #nanos } }), quote! { values.duration(#name) })
             }
             ValueType::Distribution => {
                 if let Some(range) = &attribute.range {
                     return Err(range.error("a distribution has no range; check it in `#[options(finalize = path)]`"));
                 }
-                let encoded = encode_distribution(default)?;
-                (quote! { ::quorate::derived::Field::distribution(#name, #encoded, #doc) }, quote! { values.distribution(#name) })
+                let distribution = parse_distribution(default)?;
+                (
+                    field_of(quote! { Distribution { default: &::quorate::derived::Distribution::#distribution } }),
+                    quote! { values.distribution(#name) },
+                )
             }
             ValueType::Choice => {
-                let kind = quote! { Choice(<#field_type as ::quorate::derived::Choices>::CHOICES) };
-                let field = field_of(kind, quote! { Choice(<#field_type>::name(&#value)) });
+                let choices = quote! { <#field_type as ::quorate::derived::Choices>::CHOICES };
+                let field = field_of(quote! { Choice { choices: #choices, default: <#field_type>::name(&#value) } });
                 (field, quote! { ::quorate::derived::read_choice(values, #name) })
             }
         };
@@ -261,8 +260,8 @@ impl ScenarioOption {
     }
 }
 
-/// Validates a default such as `uniform("1ms", "5ms")`, and encodes it for `Field::distribution`: `uniform 1000000 5000000`.
-fn encode_distribution(default: &Argument) -> Result<String> {
+/// Validates a default such as `uniform("1ms", "5ms")`, and returns it as a variant of `Distribution`.
+fn parse_distribution(default: &Argument) -> Result<TokenStream> {
     let invalid = || {
         default.error(
             "expected a duration such as \"5ms\", `exponential(mean)`, `uniform(low, high)`, `lognormal(median, p99)`, \
@@ -276,22 +275,38 @@ fn encode_distribution(default: &Argument) -> Result<String> {
         _ => return Err(invalid()),
     };
     let ns = |text: &str| parse_duration(default, &literal_text(text).ok_or_else(invalid)?);
-    let (parameters, is_valid) = match (name.as_str(), &parameters.split(',').map(str::trim).collect::<Vec<_>>()[..]) {
-        ("constant", [value]) => (ns(value)?.to_string(), true),
-        ("exponential", [mean]) => (ns(mean)?.to_string(), ns(mean)? > 0),
-        ("uniform", [low, high]) => (format!("{} {}", ns(low)?, ns(high)?), ns(low)? <= ns(high)?),
-        ("lognormal", [median, p99]) => (format!("{} {}", ns(median)?, ns(p99)?), (1..=ns(p99)?).contains(&ns(median)?)),
-        ("normal", [mean, stddev]) => (format!("{} {}", ns(mean)?, ns(stddev)?), true),
+    let (distribution, is_valid) = match (name.as_str(), &parameters.split(',').map(str::trim).collect::<Vec<_>>()[..]) {
+        ("constant", [value]) => {
+            let value = ns(value)?;
+            (quote! { Constant { ns: #value } }, true)
+        }
+        ("exponential", [mean]) => {
+            let mean = ns(mean)?;
+            (quote! { Exponential { mean_ns: #mean } }, mean > 0)
+        }
+        ("uniform", [low, high]) => {
+            let (low, high) = (ns(low)?, ns(high)?);
+            (quote! { Uniform { low_ns: #low, high_ns: #high } }, low <= high)
+        }
+        ("lognormal", [median, p99]) => {
+            let (median, p99) = (ns(median)?, ns(p99)?);
+            (quote! { Lognormal { median_ns: #median, p99_ns: #p99 } }, (1..=p99).contains(&median))
+        }
+        ("normal", [mean, stddev]) => {
+            let (mean, stddev) = (ns(mean)?, ns(stddev)?);
+            (quote! { Normal { mean_ns: #mean, stddev_ns: #stddev } }, true)
+        }
         ("pareto", [scale, shape]) => {
-            let shape: f64 = shape.parse().map_err(|_| invalid())?;
-            (format!("{} {shape}", ns(scale)?), ns(scale)? > 0 && shape > 0.0)
+            let shape = shape.parse::<f64>().ok().filter(|shape| shape.is_finite()).ok_or_else(invalid)?;
+            let scale = ns(scale)?;
+            (quote! { Pareto { scale_ns: #scale, shape: #shape } }, scale > 0 && shape > 0.0)
         }
         _ => return Err(invalid()),
     };
     if !is_valid {
         return Err(default.error(format!("the parameters of `{name}` must be above 0, and two bounds in ascending order")));
     }
-    Ok(format!("{name} {parameters}"))
+    Ok(distribution)
 }
 
 /// Rejects a default outside the range. Only literals are checked, because a macro cannot evaluate constants.

@@ -3,7 +3,7 @@
 //! Silence is no reason to back off: a node that was cut off would then be slow to campaign when the partition heals.
 
 use crate::options::schemas::improve_default;
-use crate::options::{Field, OptionRules, OptionValue, Tuning, Value};
+use crate::options::{Field, OptionRules, OptionValue, Tuning};
 use quorate_engine::Nanos;
 
 pub const CANDIDATE_BACKOFF: Field = Field::flag(
@@ -13,7 +13,7 @@ pub const CANDIDATE_BACKOFF: Field = Field::flag(
 );
 
 pub fn declare_candidate_backoff(rules: &mut OptionRules) {
-    improve_default(rules, CANDIDATE_BACKOFF.name, OptionValue::Basic(Value::Flag(true)));
+    improve_default(rules, CANDIDATE_BACKOFF.name, OptionValue::Flag(true));
     rules.tunes(CANDIDATE_BACKOFF.name, Tuning::Backoff);
 }
 

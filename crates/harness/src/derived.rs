@@ -3,11 +3,12 @@
 pub use crate::measurements::measured::{TakesGroup, TakesValue, count_facts};
 pub use crate::measurements::{add_measurement, count_metrics, join_metrics};
 pub use crate::options::{
-    Choice, Choices, Default, Field, FieldKind, OptionError, OptionRules, OptionalMistake, Options, Tuning, Variants, conditions,
+    Choice, Choices, Field, OptionError, OptionRules, OptionType, OptionalMistake, Options, Tuning, Variants, conditions,
     count_fields, join_fields, planted_mistake, read_choice,
 };
 pub use crate::registry::{Exemption, Job, MetricInfo, Nature, ObservedMetrics, SharedTest, Variant};
 pub use quorate_engine::event_log::{Datum, FactField, ReadFactField};
+pub use quorate_engine::latency::Distribution;
 pub use quorate_engine::timers::count as timer_count;
 pub use quorate_engine::wire::{Copier, FieldVisitor, ValueField};
 pub use quorate_engine::{

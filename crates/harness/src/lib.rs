@@ -38,7 +38,7 @@ pub mod liveness;
 pub mod lost_disk;
 pub mod machine;
 pub mod measurements;
-mod nature;
+mod metric_info;
 pub mod objects;
 pub mod observed;
 pub mod options;

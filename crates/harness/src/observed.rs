@@ -28,7 +28,7 @@ pub fn add_metrics(report: &mut Report, declared: &[&[ObservedMetrics]]) {
         for (metric, value) in metrics.iter().zip(values) {
             note_omission(report, metric.name, omission);
             // Protocols observe durations in ns.
-            let scale = if metric.unit == "s" { SECOND as f64 } else { 1.0 };
+            let scale = if metric.unit() == "s" { SECOND as f64 } else { 1.0 };
             report.metrics.extend(value.map(|value| (metric.name, value / scale)));
         }
     }

@@ -1,122 +1,34 @@
 //! Describes a protocol's options as data. Validation, defaults, help and the schema are all generated from one table of fields.
 
 pub mod conditions;
+mod field;
 mod join;
 pub mod reach;
 mod rules;
 pub mod schemas;
 mod tables;
 pub mod tuning;
-mod types;
+mod value;
 
 use crate::registry::{Exemption, Job, Variant};
+pub use field::{Choice, Field, OptionType};
 #[doc(hidden)]
 pub use join::{count_fields, join_fields};
 pub(crate) use join::{count_items, join_items};
-use quorate_engine::collections::{ChunkMap, ChunkSet};
+use quorate_engine::collections::ChunkMap;
 use quorate_engine::latency::RandomDuration;
-use quorate_engine::time::{MICROSECOND, Nanos, SECOND, format_duration};
+use quorate_engine::time::Nanos;
 pub use rules::{Caution, IdleOption, OptionRules, Preset, Promise};
-use std::fmt;
 pub use tables::{Tables, fields_of_table, metric_of_table, table_keys};
 pub use tuning::Tuning;
-pub use types::{OptionType, OptionValue};
-
-/// One option of a protocol.
-#[derive(Clone, Copy, Debug)]
-pub struct Field {
-    /// The key in the scenario file.
-    pub name: &'static str,
-    /// The allowed values. For a float or a distribution, read [`Field::option_type`] instead.
-    pub kind: FieldKind,
-    /// The value used if the scenario does not set the option. For a float or a distribution, read [`Field::default_value`].
-    pub default: Default,
-    /// The help text.
-    pub doc: &'static str,
-}
-
-impl Field {
-    /// Declares a duration option that accepts 100 us to one hour.
-    pub const fn duration(name: &'static str, default: Nanos, doc: &'static str) -> Field {
-        Field { name, kind: FieldKind::Duration(100 * MICROSECOND, 3_600 * SECOND), default: Default::Duration(default), doc }
-    }
-
-    pub const fn integer(name: &'static str, low: u64, high: u64, default: u64, doc: &'static str) -> Field {
-        Field { name, kind: FieldKind::Integer(low, high), default: Default::Integer(default), doc }
-    }
-
-    pub const fn flag(name: &'static str, default: bool, doc: &'static str) -> Field {
-        Field { name, kind: FieldKind::Flag, default: Default::Flag(default), doc }
-    }
-}
-
-/// The type of an option, with its allowed values.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub enum FieldKind {
-    /// An integer within these inclusive bounds.
-    Integer(u64, u64),
-    /// A duration within these inclusive bounds, in ns.
-    Duration(Nanos, Nanos),
-    Choice(&'static [Choice]),
-    /// `true` or `false`.
-    Flag,
-}
-
-/// One allowed value of a choice option.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub struct Choice {
-    pub name: &'static str,
-    /// The help text.
-    pub doc: &'static str,
-}
-
-/// The default value of an option.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Default {
-    Integer(u64),
-    /// In ns.
-    Duration(Nanos),
-    Choice(&'static str),
-    Flag(bool),
-}
-
-/// The validated value of an option.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Value {
-    Integer(u64),
-    /// In ns.
-    Duration(Nanos),
-    Choice(&'static str),
-    Flag(bool),
-}
-
-impl fmt::Display for Value {
-    /// Formats the value in scenario syntax, but without quotes.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Value::Integer(value) => value.fmt(f),
-            Value::Duration(nanos) => f.write_str(&format_duration(*nanos)),
-            Value::Choice(name) => f.write_str(name),
-            Value::Flag(value) => value.fmt(f),
-        }
-    }
-}
+pub use value::OptionValue;
 
 /// Validated options of one protocol, defaults included.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Values {
-    by_name: ChunkMap<&'static str, Value>,
-    /// The floats and distributions, which [`Value`] cannot hold.
-    others: ChunkMap<&'static str, Candidates>,
+    by_name: ChunkMap<&'static str, OptionValue>,
     tables: Vec<&'static str>,
     omitted: Vec<&'static str>,
-}
-
-/// The values from which a seed chooses. An option that is not random has one.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct Candidates {
-    values: Vec<OptionValue>,
-    selected: usize,
 }
 
 impl Values {
@@ -128,80 +40,26 @@ impl Values {
     }
 
     /// Sets an option. The caller has validated the value.
-    ///
-    /// # Panics
-    /// If the option is a float or a distribution, and the value does not come from [`Values::set_candidates`].
-    pub fn set(&mut self, name: &'static str, value: Value) {
-        match (self.others.get_mut(name), value) {
-            (None, value) => drop(self.by_name.insert(name, value)),
-            (Some(candidates), Value::Integer(index)) if index < candidates.values.len() as u64 => {
-                candidates.selected = index as usize;
-            }
-            (Some(_), value) => panic!("option {name} is a float or a distribution, not {value:?}; use `set_value`"),
-        }
-    }
-
-    /// Sets an option of any type. The caller has validated the value.
     pub fn set_value(&mut self, name: &'static str, value: OptionValue) {
-        match value {
-            OptionValue::Basic(value) => drop(self.by_name.insert(name, value)),
-            value => drop(self.others.insert(name, Candidates { values: vec![value], selected: 0 })),
-        }
+        self.by_name.insert(name, value);
     }
 
-    /// Sets an option to the first of several values of one type. Returns a [`Value`] for each, with which [`Values::set`] selects
-    /// it. For a float or a distribution, that is its position.
-    ///
-    /// # Panics
-    /// If there is no value.
-    pub fn set_candidates(&mut self, name: &'static str, values: Vec<OptionValue>) -> Vec<Value> {
-        let selector = |(index, value): (u64, &OptionValue)| match value {
-            OptionValue::Basic(value) => value.clone(),
-            _ => Value::Integer(index),
-        };
-        let selectors: Vec<Value> = (0..).zip(&values).map(selector).collect();
-        match &values[0] {
-            OptionValue::Basic(first) => drop(self.by_name.insert(name, first.clone())),
-            _ => drop(self.others.insert(name, Candidates { values, selected: 0 })),
-        }
-        selectors
-    }
-
-    /// The value that `selector`, a result of [`Values::set_candidates`], stands for.
-    pub fn candidate(&self, name: &str, selector: &Value) -> OptionValue {
-        match (self.others.get(name), selector) {
-            (Some(candidates), Value::Integer(index)) => candidates.values[*index as usize].clone(),
-            _ => OptionValue::Basic(selector.clone()),
-        }
-    }
-
-    /// The value of an option of any type.
     pub fn get(&self, name: &str) -> Option<OptionValue> {
-        match self.others.get(name) {
-            Some(candidates) => Some(candidates.values[candidates.selected].clone()),
-            None => self.by_name.get(name).cloned().map(OptionValue::Basic),
-        }
+        self.by_name.get(name).cloned()
     }
 
     fn contains(&self, name: &str) -> bool {
-        self.by_name.contains_key(name) || self.others.contains_key(name)
+        self.by_name.contains_key(name)
     }
 
-    /// The options of all types, ordered by name.
-    pub fn iter_all(&self) -> impl Iterator<Item = (&'static str, OptionValue)> {
-        let names: ChunkSet<&'static str> = self.by_name.keys().chain(self.others.keys()).copied().collect();
-        names.into_iter().filter_map(|name| Some((name, self.get(name)?)))
+    /// The options, ordered by name.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, OptionValue)> {
+        self.by_name.iter().map(|(name, value)| (*name, value.clone()))
     }
 
     /// Removes an option, for example because its value differs from run to run and should not be reported.
     pub fn remove(&mut self, name: &str) {
         self.by_name.remove(name);
-        self.others.remove(name);
-    }
-
-    /// The options except floats and distributions, ordered by name.
-    pub fn iter(&self) -> impl Iterator<Item = (&'static str, &Value)> {
-        self.by_name.iter().map(|(name, value)| (*name, value))
     }
 
     /// Returns the value of an integer option.
@@ -210,7 +68,7 @@ impl Values {
     /// If the protocol declares no integer of that name. The other getters panic likewise.
     pub fn integer(&self, name: &str) -> u64 {
         match self.by_name.get(name) {
-            Some(Value::Integer(value)) => *value,
+            Some(OptionValue::Integer(value)) => *value,
             other => panic!("option {name} must be an integer, found {other:?}"),
         }
     }
@@ -218,7 +76,7 @@ impl Values {
     /// Returns the value of a duration option, in ns.
     pub fn duration(&self, name: &str) -> Nanos {
         match self.by_name.get(name) {
-            Some(Value::Duration(value)) => *value,
+            Some(OptionValue::Duration(value)) => *value,
             other => panic!("option {name} must be a duration, found {other:?}"),
         }
     }
@@ -271,7 +129,7 @@ impl Values {
     /// Returns the selected name of a choice option.
     pub fn choice(&self, name: &str) -> &'static str {
         match self.by_name.get(name) {
-            Some(Value::Choice(value)) => value,
+            Some(OptionValue::Choice(value)) => value,
             other => panic!("option {name} must be a choice, found {other:?}"),
         }
     }
@@ -279,19 +137,8 @@ impl Values {
     /// Returns the value of a boolean option.
     pub fn flag(&self, name: &str) -> bool {
         match self.by_name.get(name) {
-            Some(Value::Flag(value)) => *value,
+            Some(OptionValue::Flag(value)) => *value,
             other => panic!("option {name} must be a boolean, found {other:?}"),
-        }
-    }
-}
-
-impl self::Default {
-    pub fn value(self) -> Value {
-        match self {
-            Default::Integer(value) => Value::Integer(value),
-            Default::Duration(value) => Value::Duration(value),
-            Default::Choice(value) => Value::Choice(value),
-            Default::Flag(value) => Value::Flag(value),
         }
     }
 }

@@ -62,7 +62,7 @@ impl ProtocolRef {
             path.rsplit('.').next() == Some("leader") && value != OptionValue::Words(Vec::new())
         };
         match self.facts.split_last() {
-            Some((last, rest)) if last.leads && self.starts_programs && !options.iter_all().any(finds_leader) => rest,
+            Some((last, rest)) if last.leads && self.starts_programs && !options.iter().any(finds_leader) => rest,
             _ => self.facts,
         }
     }

@@ -3,7 +3,7 @@
 
 use crate::options::conditions::custom;
 use crate::options::schemas::improve_default;
-use crate::options::{Field, OptionRules, OptionValue, Tuning, Value};
+use crate::options::{Field, OptionRules, OptionValue, Tuning};
 use crate::registry::Job;
 
 pub const RECLAIM_SPACE: Field = Field::flag(
@@ -13,7 +13,7 @@ pub const RECLAIM_SPACE: Field = Field::flag(
 );
 
 pub fn declare_reclaim_space(rules: &mut OptionRules) {
-    improve_default(rules, RECLAIM_SPACE.name, OptionValue::Basic(Value::Flag(true)));
+    improve_default(rules, RECLAIM_SPACE.name, OptionValue::Flag(true));
     rules.tunes(RECLAIM_SPACE.name, Tuning::FreesDisk);
     rules.require(RECLAIM_SPACE.name, custom("disks with a capacity", |scope| can_fill(scope.job)));
 }

@@ -5,7 +5,7 @@
 
 pub use crate::family::{Exemption, Family, Layout, PlantedRun, SharedTest};
 pub use crate::footprint::Footprint;
-pub use crate::nature::Nature;
+pub use crate::metric_info::{MetricInfo, Nature};
 pub use crate::observed::ObservedMetrics;
 use crate::options::{OptionError, Values};
 pub use crate::protocol::{Explorer, Launcher, Protocol, Runner, Tracer};
@@ -187,39 +187,6 @@ impl CheckInfo {
     /// Declares a check. `summary` states the property, such as `no id is issued twice`.
     pub const fn new(name: &'static str, summary: &'static str) -> CheckInfo {
         CheckInfo { name, summary }
-    }
-}
-
-/// The name, unit and description of a protocol-specific metric.
-#[derive(Clone, Copy, Debug)]
-pub struct MetricInfo {
-    /// The name, such as `commit.messages`.
-    pub name: &'static str,
-    /// The unit: `s`, `bytes`, `ratio`, or empty for a count.
-    pub unit: &'static str,
-    /// What the metric measures.
-    pub summary: &'static str,
-}
-
-impl MetricInfo {
-    /// Declares a number of events or things.
-    pub const fn count(name: &'static str, summary: &'static str) -> MetricInfo {
-        MetricInfo { name, unit: "", summary }
-    }
-
-    /// Declares a duration in seconds.
-    pub const fn seconds(name: &'static str, summary: &'static str) -> MetricInfo {
-        MetricInfo { name, unit: "s", summary }
-    }
-
-    /// Declares an amount of data in bytes.
-    pub const fn bytes(name: &'static str, summary: &'static str) -> MetricInfo {
-        MetricInfo { name, unit: "bytes", summary }
-    }
-
-    /// Declares a fraction between 0 and 1.
-    pub const fn ratio(name: &'static str, summary: &'static str) -> MetricInfo {
-        MetricInfo { name, unit: "ratio", summary }
     }
 }
 

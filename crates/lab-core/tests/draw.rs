@@ -222,7 +222,7 @@ fn every_way_to_run_a_seed_gives_the_same_run() {
         let recorded = write_out(&plan, seed, ScheduleScope::Run).unwrap();
         for other in [&copies[0], &copies[1], &drawn, &stored, &recorded] {
             assert_eq!(simulate(other, seed).unwrap().digest, report.outcome.digest);
-            assert_eq!(Vec::from_iter(other.for_seed(seed).options.iter_all()), Vec::from_iter(drawn.options.iter_all()));
+            assert_eq!(Vec::from_iter(other.for_seed(seed).options.iter()), Vec::from_iter(drawn.options.iter()));
         }
         assert_eq!(run_seed_result(&plan, seed).unwrap(), report.brief());
         assert!(report.to_summary(Style::Plain).contains(&format!("batching ran on {} node", drawn.nodes)));

@@ -160,7 +160,7 @@ fn schema_1_draws_the_same_options_as_ever() {
         let mut names = vec![protocol.name.to_string()];
         for field in protocol.options.iter().filter(|field| draws_option(protocol.family, field.name)) {
             names.push(field.name.to_string());
-            if let OptionType::Choice(choices) = field.option_type() {
+            if let OptionType::Choice { choices, .. } = field.kind {
                 let drawn = choices.iter().filter(|choice| draws_choice(protocol.family, field.name, choice.name));
                 names.extend(drawn.map(|choice| format!("{}={}", field.name, choice.name)));
             }

@@ -7,7 +7,7 @@ use quorate_engine::state::initial::Initial;
 use quorate_engine::topology::Topology;
 use quorate_engine::workload::{LoadModel, Population, ReplicaChoice};
 use quorate_harness::options::tuning::tunings;
-use quorate_harness::options::{Field, OptionType, OptionValue, Tuning, Value};
+use quorate_harness::options::{Field, OptionType, OptionValue, Tuning};
 use quorate_harness::registry::{Job, ProtocolRef, ReportDetail};
 use quorate_scenario::plan::Plan;
 use std::collections::BTreeSet;
@@ -65,12 +65,13 @@ fn feature(name: impl Into<String>, is_active: impl Fn(&Run<'_>) -> bool + 'stat
 /// Each value of a flag or a choice. Any other option must differ from its default.
 fn features_of_option(field: &'static Field) -> Vec<Feature> {
     let name = field.name;
-    let having = |text: &str, value: Value| {
-        feature(format!("{name} = {text}"), move |run| run.option(name) == Some(&OptionValue::Basic(value.clone())))
-    };
-    match field.option_type() {
-        OptionType::Flag => vec![having("true", Value::Flag(true)), having("false", Value::Flag(false))],
-        OptionType::Choice(choices) => choices.iter().map(|choice| having(choice.name, Value::Choice(choice.name))).collect(),
+    let having =
+        |text: &str, value: OptionValue| feature(format!("{name} = {text}"), move |run| run.option(name) == Some(&value));
+    match field.kind {
+        OptionType::Flag { .. } => vec![having("true", OptionValue::Flag(true)), having("false", OptionValue::Flag(false))],
+        OptionType::Choice { choices, .. } => {
+            choices.iter().map(|choice| having(choice.name, OptionValue::Choice(choice.name))).collect()
+        }
         _ => {
             let differs = move |run: &Run<'_>| run.option(name).is_some_and(|value| *value != field.default_value());
             vec![feature(format!("another value of {name}"), differs)]
@@ -82,7 +83,7 @@ fn features_of_timeouts(entry: &ProtocolRef) -> impl Iterator<Item = Feature> {
     let is_timeout = |tuning| matches!(tuning, Tuning::ResendInterval | Tuning::Timeout | Tuning::ElectionTimeout);
     tunings(entry.rules()).iter().filter(move |(name, tuning)| is_timeout(*tuning) && *name != MUST_OUTLAST_ROUND_TRIP).map(|&(name, _)| {
         feature(format!("a round trip above {name}"), move |run| {
-            matches!(run.option(name), Some(OptionValue::Basic(Value::Duration(timeout))) if (*timeout as f64) < run.round_trip_ns())
+            matches!(run.option(name), Some(OptionValue::Duration(timeout)) if (*timeout as f64) < run.round_trip_ns())
         })
     })
 }

@@ -4,7 +4,7 @@
 use crate::ladder::ladder;
 use crate::scenario::Scenario;
 use quorate_engine::time::{MILLISECOND, format_duration};
-use quorate_harness::options::{Field, OptionType, OptionValue, Value as BasicValue};
+use quorate_harness::options::{Field, OptionType, OptionValue};
 use quorate_run::describe::option_text;
 use quorate_run::report::text::format_value;
 use quorate_scenario::arithmetic::{Dimension, Quantity};
@@ -206,18 +206,14 @@ fn scaled_latency(latency: &Value, percent: u64) -> String {
 
 fn option(scenario: &Scenario<'_>, plan: &Plan, field: &Field) -> Option<Control> {
     let value = plan.options.get(field.name)?;
-    let (is_slider, steps) = match (field.option_type(), &value) {
-        (OptionType::Integer(low, high), OptionValue::Basic(BasicValue::Integer(value))) => {
-            (true, count_steps(*value, low, high))
-        }
-        (OptionType::Duration(low, high), OptionValue::Basic(BasicValue::Duration(value))) => {
-            (true, duration_steps(*value, low, high))
-        }
-        (OptionType::Float(low, high), OptionValue::Float(value)) => (true, float_steps(*value, low, high)),
-        (OptionType::Choice(choices), _) => {
+    let (is_slider, steps) = match (field.kind, &value) {
+        (OptionType::Integer { low, high, .. }, OptionValue::Integer(value)) => (true, count_steps(*value, low, high)),
+        (OptionType::Duration { low, high, .. }, OptionValue::Duration(value)) => (true, duration_steps(*value, low, high)),
+        (OptionType::Float { low, high, .. }, OptionValue::Float(value)) => (true, float_steps(*value, low, high)),
+        (OptionType::Choice { choices, .. }, _) => {
             (false, choices.iter().map(|choice| Step { help: choice.doc, ..Step::plain(&choice.name) }).collect())
         }
-        (OptionType::Flag, _) => (false, vec![Step::plain(&false), Step::plain(&true)]),
+        (OptionType::Flag { .. }, _) => (false, vec![Step::plain(&false), Step::plain(&true)]),
         _ => return None,
     };
     let is_random = plan.drawn.iter().any(|(name, _)| *name == field.name);

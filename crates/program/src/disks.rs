@@ -14,7 +14,7 @@ use quorate_engine::outcome::Outcome;
 use quorate_harness::judge::Finding;
 use quorate_harness::options::conditions::{Condition, Scope, custom};
 use quorate_harness::options::schemas::improve_default;
-use quorate_harness::options::{Choice, OptionError, OptionRules, OptionValue, Value, Values};
+use quorate_harness::options::{Choice, OptionError, OptionRules, OptionValue, Values};
 use quorate_harness::registry::CheckInfo;
 use quorate_host::storage::{DiskSettings, FailedSync, Storage};
 use std::io::ErrorKind;
@@ -59,7 +59,7 @@ pub(crate) fn declare_rules(rules: &mut OptionRules, has_machines: &Condition) {
     for option in [PATHS, FILE_SYSTEM, CRASH] {
         rules.require(option, has_machines.clone());
     }
-    improve_default(rules, FILE_SYSTEM, OptionValue::Basic(Value::Choice("ext4")));
+    improve_default(rules, FILE_SYSTEM, OptionValue::Choice("ext4"));
     // Only machines accept these faults.
     rules.require(FAILED_SYNC, custom("the fault full-disk", |scope| has_fault(scope, "full-disk")));
     rules.require(CORRUPT_FILES, custom("the fault corrupt", |scope| has_fault(scope, "corrupt")));

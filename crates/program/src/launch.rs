@@ -118,7 +118,7 @@ impl Shared {
 /// The files in `folder` of which nodes get copies.
 pub fn files_of_nodes(options: &Values, folder: &Path) -> Vec<PathBuf> {
     let mut found = ChunkSet::new();
-    for (path, value) in options.iter_all() {
+    for (path, value) in options.iter() {
         if let OptionValue::Words(names) = value
             && (path == FILES || path.starts_with(ROLE) && path.ends_with(FILES))
         {

@@ -12,13 +12,14 @@ use crate::roles::{Duties, ENVIRONMENT, FILES, SERVER};
 use quorate_check::checks::{Check, describe_unchecked_model, find_check_or_alias};
 use quorate_check::history::Model;
 use quorate_engine::collections::ChunkSet;
+use quorate_engine::latency::Distribution;
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, Roles};
 use quorate_harness::body_template::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::hosted::{COMMAND, FOLDER, PROBE, PROBE_EVERY, REAL_TIME, WORKLOAD};
 use quorate_harness::options::conditions::{Scope, custom, is, is_any, is_off, is_on};
 use quorate_harness::options::schemas::improve_default;
-use quorate_harness::options::{Choice, Default, Field, FieldKind, OptionError, OptionRules, OptionValue, Value};
+use quorate_harness::options::{Choice, Field, OptionError, OptionRules, OptionType, OptionValue};
 use quorate_harness::registry::Job;
 use std::time::Duration;
 
@@ -68,11 +69,15 @@ pub const TOPOLOGIES: &[Choice] = &[
 ];
 
 const fn one_of(name: &'static str, choices: &'static [Choice], default: &'static str, doc: &'static str) -> Field {
-    Field { name, kind: FieldKind::Choice(choices), default: Default::Choice(default), doc }
+    Field { name, kind: OptionType::Choice { choices, default }, doc }
 }
 
 const fn duration(name: &'static str, low: Nanos, default: Nanos, doc: &'static str) -> Field {
-    Field { name, kind: FieldKind::Duration(low, 3_600 * SECOND), default: Default::Duration(default), doc }
+    Field { name, kind: OptionType::Duration { low, high: 3_600 * SECOND, default }, doc }
+}
+
+const fn distribution(name: &'static str, default: &'static Distribution, doc: &'static str) -> Field {
+    Field { name, kind: OptionType::Distribution { default }, doc }
 }
 
 const MACHINES: &str = "machines";
@@ -80,19 +85,19 @@ const START_SPREAD: &str = "start-spread";
 
 #[rustfmt::skip]
 pub(crate) const FIELDS: &[Field] = &[
-    Field::words(COMMAND, "", "The program and its arguments. Words that name a file in `folder`, or a folder with a slash, become absolute paths."),
+    Field::words(COMMAND, &[], "The program and its arguments. Words that name a file in `folder`, or a folder with a slash, become absolute paths."),
     Field::text(FOLDER, ".", "Where the files of `command` are, relative to the scenario. Each node runs in an empty folder of its own."),
-    Field::words(ENVIRONMENT, "", "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
+    Field::words(ENVIRONMENT, &[], "Further environment variables: \"NAME=value\", or \"NAME\" to pass on that of quorate."),
     one_of(WORKLOAD, ALL_WORKLOADS, "lin-kv", "What clients ask, and what is checked."),
     one_of("topology", TOPOLOGIES, "grid", "The neighbours that `broadcast` suggests to the nodes. The network has its own topology."),
-    Field::words("consistency-models", "strict-serializable", "The isolation levels that transactions must have."),
+    Field::words("consistency-models", &["strict-serializable"], "The isolation levels that transactions must have."),
     Field::integer("max-writes-per-key", 1, u32::MAX as u64, 16, "After this many writes, clients replace a register, list or log by a new one."),
     duration("settle", 0, 10 * SECOND,
         "A read is final, and must show all acknowledged updates, if it starts this long after the last update and the last fault. Nodes have as long to converge."),
     duration("lease-ttl", MILLISECOND, 2 * SECOND, "The time for which clients of `lease` ask to renew a lease."),
     Field::flag(PROBE, false, "Whether quorate reads each node's set or counter at fixed intervals, for the check `converges` and the times of propagation."),
     duration(PROBE_EVERY, MILLISECOND, 100 * MILLISECOND, "How often each node is asked for the state that `probe`, or an operation's `converges`, names."),
-    Field::words("node-names", "", "What the programs call the nodes, instead of n0, n1 and so on."),
+    Field::words("node-names", &[], "What the programs call the nodes, instead of n0, n1 and so on."),
     Field::integer("first-node-number", 0, 1, 0, "The number in the name of the first node. Without --node-count, Maelstrom begins with n1."),
     duration(START_SPREAD, 0, 0,
         "Nodes start at random times within this span, and time 0 is when the last one is ready, as in Maelstrom. With 0, they start within 1 ms after time 0."),
@@ -105,54 +110,54 @@ pub(crate) const FIELDS: &[Field] = &[
         "Whether programs see one fixed computer, so that a seed gives the same run with another user, folder or cache. Also brings inotify."),
     Field::flag(FIXED_PATHS, false,
         "Whether portable programs also see one fixed PATH, and what is installed on the real one in fixed folders."),
-    Field::words(SERVER, "", "A server that runs beside `command`, which is then its client. Nodes become `machines`."),
-    Field::words(FILES, "", "Files and folders in `folder` of which each node gets a copy before its first start."),
+    Field::words(SERVER, &[], "A server that runs beside `command`, which is then its client. Nodes become `machines`."),
+    Field::words(FILES, &[], "Files and folders in `folder` of which each node gets a copy before its first start."),
     Field::flag(MACHINES, false,
         "Whether nodes have TCP, UDP and a disk that loses unsynced writes even without a `server`. On machines, {node}, {name} and {address} are variables in arguments, environment and files."),
     duration("restart-after", 0, 0, "A server that ends starts again after this time. With 0, its end violates keeps-running."),
-    Field::words(disks::PATHS, "", "Folders, such as \"/tmp\" or \"/var/lib/NAME\", of which each machine has its own on its disk. They start empty."),
+    Field::words(disks::PATHS, &[], "Folders, such as \"/tmp\" or \"/var/lib/NAME\", of which each machine has its own on its disk. They start empty."),
     one_of(disks::FILE_SYSTEM, disks::FILE_SYSTEMS, "strict", "What a machine's disk makes durable without a sync."),
     one_of(disks::CRASH, disks::CRASHES, "power-failure", "What the fault `crash` does to a machine."),
     one_of(disks::FAILED_SYNC, disks::FAILED_SYNCS, "no-space", "What a machine's sync does while the fault `full-disk` lasts."),
-    Field::words(disks::CORRUPT_FILES, "", "The files and folders of a machine in which the fault `corrupt` flips bits, such as \"wal/*.log\". Default: all but `files`."),
-    Field::words(crate::INSTALL, "", "Lines that say what to install. If a server, a client, a step or a library of theirs is missing, the run ends with an error that shows them."),
+    Field::words(disks::CORRUPT_FILES, &[], "The files and folders of a machine in which the fault `corrupt` flips bits, such as \"wal/*.log\". Default: all but `files`."),
+    Field::words(crate::INSTALL, &[], "Lines that say what to install. If a server, a client, a step or a library of theirs is missing, the run ends with an error that shows them."),
     Field::text("user", "", "The user that the programs of a node with a server take themselves for. Their real permissions do not change."),
-    Field::words("setup", "", "A command that fills a server's folder before its first start, such as initdb. It runs alone, and its result is cached."),
-    Field::words("clone", "", "A command that fills a server's folder from other nodes before its first start. It is repeated until it succeeds."),
-    Field::words("bootstrap", "", "A command that runs beside the first server until it has succeeded once, such as one that forms the cluster."),
-    Field::words("ready", "", "A command that succeeds once the node's server is ready. Time 0, when clients and faults begin, is when all are."),
+    Field::words("setup", &[], "A command that fills a server's folder before its first start, such as initdb. It runs alone, and its result is cached."),
+    Field::words("clone", &[], "A command that fills a server's folder from other nodes before its first start. It is repeated until it succeeds."),
+    Field::words("bootstrap", &[], "A command that runs beside the first server until it has succeeded once, such as one that forms the cluster."),
+    Field::words("ready", &[], "A command that succeeds once the node's server is ready. Time 0, when clients and faults begin, is when all are."),
     duration("ready-within", MILLISECOND, 60 * SECOND, "The time that a node has for `clone`, `bootstrap` and `ready` before time 0."),
-    Field::words("leader", "", "A command that succeeds on a node whose server leads. Faults can then name \"leader\"."),
+    Field::words("leader", &[], "A command that succeeds on a node whose server leads. Faults can then name \"leader\"."),
     duration("leader-every", MILLISECOND, 500 * MILLISECOND, "The pause between two runs of `leader` on a node."),
     one_of(LEADER_QUORUM, LEADER_QUORUMS, "unknown", "The nodes that a leader must reach in order to serve. It decides when a run is without a leader."),
-    Field::words("fault.NAME.command", "", "A command that disturbs the servers, such as a failover. It runs on one node, in its folder."),
-    Field::distribution("fault.NAME.at", "constant 0", "When the command first runs. Required."),
+    Field::words("fault.NAME.command", &[], "A command that disturbs the servers, such as a failover. It runs on one node, in its folder."),
+    distribution("fault.NAME.at", &Distribution::Constant { ns: 0 }, "When the command first runs. Required."),
     Field::integer("fault.NAME.times", 1, 10_000, 1, "How often it runs."),
-    Field::distribution("fault.NAME.every", "constant 1000000000", "The time from one start to the next."),
+    distribution("fault.NAME.every", &Distribution::Constant { ns: SECOND }, "The time from one start to the next."),
     Field::text("fault.NAME.on", "", "\"leader\", or a role among whose running nodes the seed chooses. Default: those with a server."),
     OPERATION_BODY,
     OPERATION_WEIGHT,
     OPERATION_READ_ONLY,
     Field::text("operation.NAME.converges", "", "A field of the reply, or an expression of its fields, on which all nodes must come to agree. Makes the operation a read."),
     Field::text("check.NAME.expression", "", "A condition on the requests and replies of the run, such as sum(reserve.request.seats) <= 30."),
-    Field::words("check.NAME.command", "", "A program that reads the history as JSON lines. Exit status 0 means held, 3 undecided, and any other violated."),
-    Field::words("role.NAME.command", "", "Replaces `command` for the nodes of a role in [roles]. An empty list means no client."),
-    Field::words("role.NAME.server", "", "Replaces `server` for the nodes of the role. An empty list means no server."),
-    Field::words("role.NAME.environment", "", "Replaces `environment` for the nodes of the role."),
-    Field::words("role.NAME.files", "", "Replaces `files` for the nodes of the role."),
+    Field::words("check.NAME.command", &[], "A program that reads the history as JSON lines. Exit status 0 means held, 3 undecided, and any other violated."),
+    Field::words("role.NAME.command", &[], "Replaces `command` for the nodes of a role in [roles]. An empty list means no client."),
+    Field::words("role.NAME.server", &[], "Replaces `server` for the nodes of the role. An empty list means no server."),
+    Field::words("role.NAME.environment", &[], "Replaces `environment` for the nodes of the role."),
+    Field::words("role.NAME.files", &[], "Replaces `files` for the nodes of the role."),
     Field::text("role.NAME.user", "", "Replaces `user` for the nodes of the role."),
-    Field::words("role.NAME.setup", "", "Replaces `setup` for the nodes of the role."),
-    Field::words("role.NAME.clone", "", "Replaces `clone` for the nodes of the role."),
-    Field::words("role.NAME.bootstrap", "", "Like `bootstrap`, on the first node of the role."),
-    Field::words("role.NAME.ready", "", "Replaces `ready` for the nodes of the role."),
-    Field::words("role.NAME.leader", "", "Replaces `leader` for the nodes of the role."),
-    Field::words("check.NAME.client", "", "An integration test that runs once on a node, and must exit with status 0. Nodes become `machines`."),
+    Field::words("role.NAME.setup", &[], "Replaces `setup` for the nodes of the role."),
+    Field::words("role.NAME.clone", &[], "Replaces `clone` for the nodes of the role."),
+    Field::words("role.NAME.bootstrap", &[], "Like `bootstrap`, on the first node of the role."),
+    Field::words("role.NAME.ready", &[], "Replaces `ready` for the nodes of the role."),
+    Field::words("role.NAME.leader", &[], "Replaces `leader` for the nodes of the role."),
+    Field::words("check.NAME.client", &[], "An integration test that runs once on a node, and must exit with status 0. Nodes become `machines`."),
     duration("check.NAME.at", 0, 0, "When `client` starts, if it is not to wait for the last fault. With `after-faults` too, the later time counts."),
     duration("check.NAME.after-faults", 0, 2 * SECOND, "How long after the last fault or repair `client` starts. The default applies only without `at`."),
     Field::text("check.NAME.on", "", "The role of the node that runs `client`. Among several nodes, or all by default, it is the first that stays up longest."),
     duration("check.NAME.timeout", 0, 0, "The check is violated if `client` takes longer. With 0, it may take the rest of the run."),
-    Field::words("check.NAME.environment", "", "Like `environment`, for `client`."),
-    Field::words("check.NAME.files", "", "Files and folders in `folder` of which `client` gets copies, besides those that its arguments name."),
+    Field::words("check.NAME.environment", &[], "Like `environment`, for `client`."),
+    Field::words("check.NAME.files", &[], "Files and folders in `folder` of which `client` gets copies, besides those that its arguments name."),
 ];
 
 /// States when the options apply.
@@ -184,8 +189,8 @@ pub(crate) fn declare_rules(rules: &mut OptionRules) {
         "first-node-number",
         custom("nodes without node-names", |scope| scope.job.options.words("node-names").is_empty()),
     );
-    improve_default(rules, START_SPREAD, OptionValue::Basic(Value::Duration(SECOND)));
-    improve_default(rules, PORTABLE, OptionValue::Basic(Value::Flag(true)));
+    improve_default(rules, START_SPREAD, OptionValue::Duration(SECOND));
+    improve_default(rules, PORTABLE, OptionValue::Flag(true));
     rules.require(PORTABLE, is_off(REAL_TIME));
     rules.require(FIXED_PATHS, is_on(PORTABLE).and(is_off(REAL_TIME)));
     rules.require("compute-limit", is_off(REAL_TIME));

@@ -7,7 +7,7 @@ use quorate_engine::time::{Nanos, SECOND};
 use quorate_engine::{FactKind, MessageKind, MessagePurpose};
 use quorate_harness::body_template::{OPERATION_BODY, OPERATION_READ_ONLY, OPERATION_WEIGHT};
 use quorate_harness::hosted::{CHECK, FOLDER, INVARIANTS, PYTHON, PYTHON_CONDUCT, intern};
-use quorate_harness::options::{Choice, Default, Field, FieldKind};
+use quorate_harness::options::{Choice, Field, OptionType};
 use quorate_harness::problems::kind::ProblemKind;
 use quorate_harness::registry::{CheckInfo, MetricInfo, Nature, ObservedMetrics, Variant};
 use quorate_harness::run::{CONVERGES, DIGESTS_MATCH_STATES};
@@ -132,12 +132,14 @@ impl Description {
             OptionValues::Flag { default } => Field::flag(name, *default, help),
             OptionValues::Integer { default, low, high } => Field::integer(name, *low, *high, *default, help),
             OptionValues::Float { default, low, high } => Field::float(name, *low, *high, *default, help),
-            OptionValues::Duration { default, low, high } => {
-                Field { kind: FieldKind::Duration(nanos(low), nanos(high)), ..Field::duration(name, nanos(default), help) }
-            }
+            OptionValues::Duration { default, low, high } => Field {
+                name,
+                kind: OptionType::Duration { low: nanos(low), high: nanos(high), default: nanos(default) },
+                doc: help,
+            },
             OptionValues::Choice { default, choices } => {
                 let choices = choices.iter().map(|name| Choice { name, doc: "" }).collect::<Vec<_>>().leak();
-                Field { name, kind: FieldKind::Choice(choices), default: Default::Choice(default), doc: help }
+                Field { name, kind: OptionType::Choice { choices, default }, doc: help }
             }
             OptionValues::Text { default } => Field::text(name, default, help),
         };

@@ -200,7 +200,7 @@ impl Node {
             }
             Effect::Observe(index, value) => {
                 let metric = &class.observed[index][0];
-                ctx.observe(MetricName(metric.name), if metric.unit == "s" { value * SECOND as f64 } else { value });
+                ctx.observe(MetricName(metric.name), if metric.unit() == "s" { value * SECOND as f64 } else { value });
             }
             Effect::Wait(step, index, Payload { key, .. }) => {
                 let metric = MetricName(class.observed[index][0].name);

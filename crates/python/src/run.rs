@@ -25,7 +25,7 @@ use quorate_harness::hosted::{BODIES, FOLDER, PYTHON, PYTHON_CONDUCT, leader_quo
 use quorate_harness::judge::measuring::unless_measuring;
 use quorate_harness::judge::{Cases, Finding, Status, judge_history, monitored};
 use quorate_harness::observed;
-use quorate_harness::options::{OptionError, OptionValue, Value};
+use quorate_harness::options::{OptionError, OptionValue};
 use quorate_harness::registry::{Job, JobError, Report, Traced};
 use quorate_harness::run::{self, CONVERGES, Prepared, RunView};
 use quorate_harness::settings::VALUE_SIZE;
@@ -89,7 +89,7 @@ impl Declaration for Python {
 
     fn report(run: &RunView<'_, Node>, report: &mut Report) {
         // Without this option, the engine would count rounds of one second.
-        if !matches!(run.job.options.get("interval"), Some(OptionValue::Basic(Value::Duration(_)))) {
+        if !matches!(run.job.options.get("interval"), Some(OptionValue::Duration(_))) {
             report.outcome.convergence.rounds = None;
         }
         if run.job.setup.records && run.options.class.description.offers == Offer::Own {

@@ -16,7 +16,7 @@ pub(crate) const FIELDS: [Field; 3] = [
     ),
     Field::words(
         "check.NAME.command",
-        "",
+        &[],
         "A program that reads the history as JSON lines. Exit status 0 means held, 3 undecided, and any other violated.",
     ),
     Field::flag(

@@ -17,7 +17,7 @@ use quorate_engine::explore::SupervisorRef;
 use quorate_engine::time::{SECOND, format_duration};
 use quorate_engine::{NodeId, OpId, PropertyViolation, Time, UpdateId};
 use quorate_harness::hosted::PYTHON_CONDUCT;
-use quorate_harness::options::{self, Field, OptionError, OptionValue, Options};
+use quorate_harness::options::{Field, OptionError, OptionValue, Options};
 use quorate_harness::registry::Job;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::io::Write;
@@ -192,10 +192,10 @@ impl Options for Shared {
 impl Shared {
     pub(crate) fn new(class: &'static Class, job: &Job<'_>) -> Result<Shared, OptionError> {
         let option = |field: &Field| match job.options.get(field.name).unwrap_or_else(|| field.default_value()) {
-            OptionValue::Basic(options::Value::Integer(number)) => Value::number(number),
-            OptionValue::Basic(options::Value::Duration(nanos)) => Value::Float((nanos as f64 / SECOND as f64).to_bits()),
-            OptionValue::Basic(options::Value::Choice(name)) => Value::text(name),
-            OptionValue::Basic(options::Value::Flag(flag)) => Value::Bool(flag),
+            OptionValue::Integer(number) => Value::number(number),
+            OptionValue::Duration(nanos) => Value::Float((nanos as f64 / SECOND as f64).to_bits()),
+            OptionValue::Choice(name) => Value::text(name),
+            OptionValue::Flag(flag) => Value::Bool(flag),
             OptionValue::Float(number) => Value::Float(number.to_bits()),
             OptionValue::Text(text) => Value::text(&text),
             other => unreachable!("a class cannot declare {other:?}"),

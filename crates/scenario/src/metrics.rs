@@ -3,6 +3,7 @@
 
 mod common;
 pub mod headlines;
+pub mod naming;
 mod traits;
 
 pub use common::{COMMON, LEADERS};
@@ -25,17 +26,13 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// Parses the unit with which a metric was declared.
-    ///
-    /// # Panics
-    /// If the unit is unknown, which is a bug in the metric's declaration.
+    /// The unit that follows from the metric's nature.
     pub fn of_metric(metric: &MetricInfo) -> Unit {
-        match metric.unit {
-            "s" => Unit::Seconds,
-            "bytes" => Unit::Bytes,
-            "ratio" => Unit::Ratio,
-            "" => Unit::Count,
-            other => panic!("metric {} has the unknown unit {other}", metric.name),
+        match metric.nature {
+            Nature::Count | Nature::Number => Unit::Count,
+            Nature::Share => Unit::Ratio,
+            Nature::Size => Unit::Bytes,
+            Nature::Duration | Nature::Latency => Unit::Seconds,
         }
     }
 }
@@ -117,7 +114,7 @@ pub fn unit_of(protocols: impl IntoIterator<Item = &'static Protocol>, name: &st
 /// The declared nature of a common metric or of one of the protocol's, also for one of its named tables: `service.goodput(api)`.
 pub fn nature_of(protocol: &Protocol, name: &str) -> Option<Nature> {
     let unfiltered = name.split_once('(').map_or(name, |(metric, _)| metric);
-    for_protocol(protocol).find(|metric| metric.name == unfiltered).map(MetricInfo::nature)
+    for_protocol(protocol).find(|metric| metric.name == unfiltered).map(|metric| metric.nature)
 }
 
 /// Whether a missing value means that the measured event did not happen before the run ended, so that the true value is larger

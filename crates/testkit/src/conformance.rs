@@ -15,7 +15,7 @@ use quorate_engine::fault::{Behaviour, Fault};
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::random::Probability;
 use quorate_harness::judge::{Cases, Status, finding_of};
-use quorate_harness::options::{Value, Values};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::{ClientOperation, Job, JobError, Protocol, Report, SharedTest, Variant};
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::RunResults;
@@ -205,7 +205,7 @@ fn search(suite: &Suite, protocol: &Protocol, node_count: u32, variant: &str, bo
     if node_count < 3 {
         set_existing(&mut options, suite.options_for_two_nodes);
     }
-    set_existing(&mut options, &[("fanout", Value::Integer(1))]);
+    set_existing(&mut options, &[("fanout", OptionValue::Integer(1))]);
     let workload = [(0, 2), (1, 3)].map(|(to, amount)| operation_at(0, to, ClientOperation::Update { key: 1, amount }));
     (protocol.explore)(&Job { variant, ..job(&setup, &options, &workload) }, bounds).expect("the job must be valid")
 }

@@ -2,7 +2,7 @@
 //! scenario, which must be the same in all builds and on all platforms. Say in the commit message why digests changed.
 
 use crate::{Suite, is_thorough, scenarios};
-use quorate_harness::options::{Field, OptionType};
+use quorate_harness::options::Field;
 use quorate_harness::registry::Protocol;
 use quorate_run::run::{Verify, run_seed};
 use quorate_scenario::expect::VerdictStatus;
@@ -61,7 +61,7 @@ pub fn names_in_scenarios_and_reports_are_unchanged(suite: &Suite) {
 }
 
 fn option_with_choices(field: &Field) -> String {
-    let choices = if let OptionType::Choice(choices) = field.option_type() { choices } else { &[] };
+    let choices = field.choices();
     choices.iter().fold(field.name.to_string(), |text, choice| format!("{text} {}={}", field.name, choice.name))
 }
 

@@ -8,12 +8,12 @@ use quorate_engine::setup::{DiskGroup, Reordering, Setup};
 use quorate_engine::time::{MILLISECOND, Nanos, SECOND};
 use quorate_engine::{NodeId, NodeSet, Time};
 use quorate_harness::judge::{Status, finding_of};
-use quorate_harness::options::{Value, Values};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::{ClientOperation, Job, Report, ReportDetail, ScheduledOperation};
 use std::ops::Range;
 
 /// The options that differ from a protocol's defaults.
-pub type Overrides = [(&'static str, Value)];
+pub type Overrides = [(&'static str, OptionValue)];
 
 /// A job (the inputs of one run) for the correct variant of a protocol, which is named "right". The report includes JSON details.
 pub fn job<'a>(setup: &'a Setup, options: &'a Values, workload: &'a [ScheduledOperation]) -> Job<'a> {

@@ -3,7 +3,7 @@
 use crate::script::{Overrides, job};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::{OptionType, Value, Values};
+use quorate_harness::options::{OptionType, OptionValue, Values};
 use quorate_harness::registry::{Family, Protocol, Report, ScheduledOperation};
 use std::path::{Path, PathBuf};
 
@@ -49,7 +49,7 @@ impl Suite {
     /// The protocol's own defaults, and the overrides.
     pub fn options_with(&self, protocol: &str, overrides: &Overrides) -> Values {
         let mut options = Values::defaults(self.protocol_named(protocol).options);
-        overrides.iter().for_each(|(name, value)| options.set(name, value.clone()));
+        overrides.iter().for_each(|(name, value)| options.set_value(name, value.clone()));
         options
     }
 
@@ -66,7 +66,7 @@ impl Suite {
     /// The protocol's defaults, except for 200 ms intervals and [`Suite::options`].
     pub fn default_options(&self, protocol: &Protocol) -> Values {
         let mut values = Values::defaults(protocol.options);
-        set_existing(&mut values, &[("interval", Value::Duration(200 * MILLISECOND))]);
+        set_existing(&mut values, &[("interval", OptionValue::Duration(200 * MILLISECOND))]);
         set_existing(&mut values, self.options);
         values
     }
@@ -76,14 +76,14 @@ impl Suite {
         let defaults = self.default_options(protocol);
         let mut variations = vec![defaults.clone()];
         for field in protocol.options.iter().filter(|field| field.table_key().is_none()) {
-            let values: Vec<Value> = match field.option_type() {
-                OptionType::Choice(choices) => choices.iter().map(|choice| Value::Choice(choice.name)).collect(),
-                OptionType::Flag => vec![Value::Flag(true), Value::Flag(false)],
+            let values: Vec<OptionValue> = match field.kind {
+                OptionType::Choice { choices, .. } => choices.iter().map(|choice| OptionValue::Choice(choice.name)).collect(),
+                OptionType::Flag { .. } => vec![OptionValue::Flag(true), OptionValue::Flag(false)],
                 _ => continue,
             };
             for value in values {
                 let mut variation = defaults.clone();
-                variation.set(field.name, value);
+                variation.set_value(field.name, value);
                 if variation != defaults && (self.complete_variation)(&mut variation) {
                     variations.push(variation);
                 }
@@ -102,7 +102,7 @@ impl Suite {
 pub(crate) fn set_existing(values: &mut Values, overrides: &Overrides) {
     for (name, value) in overrides {
         if values.iter().any(|(existing, _)| existing == *name) {
-            values.set(name, value.clone());
+            values.set_value(name, value.clone());
         }
     }
 }

@@ -11,7 +11,7 @@ use quorate_engine::setup::{ClockGroup, Link, Network, Setup};
 use quorate_engine::time::{MICROSECOND, MILLISECOND, Nanos, SECOND};
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_harness::options::{Value, Values};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::{ClientOperation, Job, Protocol, Report, ScheduledOperation};
 
 /// The number of replicas in each world.
@@ -75,7 +75,7 @@ impl World {
 
     fn run_from(self, mut setup: Setup, protocol: &Protocol, values: &Values, variant: &str) -> Report {
         let (seed, mut workload) = (setup.seed, self.workload(setup.seed));
-        if values.iter().any(|(name, value)| name == "object" && *value == Value::Choice("lock")) {
+        if values.get("object") == Some(OptionValue::Choice("lock")) {
             setup.populations.push(locking_clients());
             workload.clear();
         }

@@ -146,7 +146,7 @@ impl Options {
     /// Reads the options of one protocol. Options that the protocol does not expose get their defaults.
     pub(super) fn for_algorithm(job: &Job<'_>, algorithm: Algorithm) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
-        job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
+        job.options.iter().for_each(|(name, value)| values.set_value(name, value));
         Ok(Options { algorithm, node_count: job.setup.nodes, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
     }
 

@@ -6,7 +6,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus::{Ok, Refused, Unknown};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value::Choice;
+use quorate_harness::options::OptionValue::Choice;
 use quorate_harness::registry::{Job, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 

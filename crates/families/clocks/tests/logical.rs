@@ -4,7 +4,7 @@ use crate::{MS, SUITE, assert_ms, with_offsets};
 use quorate_engine::clock::Spread;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::{ClockGroup, Setup};
-use quorate_harness::options::Value::{Choice, Integer};
+use quorate_harness::options::OptionValue::{Choice, Integer};
 use quorate_harness::registry::Report;
 use quorate_testkit::effort;
 use quorate_testkit::script::*;

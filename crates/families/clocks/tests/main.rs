@@ -7,7 +7,7 @@ mod sync;
 use quorate_engine::clock::Spread;
 use quorate_engine::setup::{ClockGroup, Setup};
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value::{self, Choice, Integer};
+use quorate_harness::options::OptionValue::{self, Choice, Integer};
 use quorate_harness::registry::Report;
 use quorate_testkit::script::{FaultFree, Overrides, metric, single_node};
 use quorate_testkit::{Suite, family_tests};
@@ -38,8 +38,8 @@ family_tests!(SUITE);
 
 const MS: i64 = MILLISECOND as i64;
 
-const fn ms(milliseconds: u64) -> Value {
-    Value::Duration(milliseconds * MILLISECOND)
+const fn ms(milliseconds: u64) -> OptionValue {
+    OptionValue::Duration(milliseconds * MILLISECOND)
 }
 
 /// One node for each offset. Every message takes 10 ms.

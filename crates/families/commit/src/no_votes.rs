@@ -1,17 +1,18 @@
 //! The option `vote-no`: participants that refuse a transaction for a reason of their own.
 
 use crate::{AbortReason, CommonOptions, TxId};
-use quorate::compat::option_types::number_table_field;
 use quorate::options::OptionError;
+use quorate::options::OptionType;
 use quorate::prelude::*;
 use quorate::registry::Job;
 
-const VOTE_NO: Field = number_table_field(
-    "vote-no",
-    "Makes participants vote no, as if an account would be overdrawn, so the client gets a refusal without a retry. Write \
+const VOTE_NO: Field = Field {
+    name: "vote-no",
+    kind: OptionType::Data { holds_numbers: true },
+    doc: "Makes participants vote no, as if an account would be overdrawn, so the client gets a refusal without a retry. Write \
      { nodes = 2 }, { probability = 0.1 } or { nodes = [1, 2], operations = 0 }. An omitted key means any node, any operation \
      (they count from 0), or a probability of 1 for each vote.",
-);
+};
 
 const KEYS: [&str; 3] = ["nodes", "operations", "probability"];
 

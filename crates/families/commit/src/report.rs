@@ -13,7 +13,7 @@ use quorate::measurements::limits::{after_last_fault, chain_length};
 use quorate::measurements::measured::omitting;
 use quorate::measurements::units::without_repairs;
 use quorate::measurements::{mean_of, metrics_as_json, ratio};
-use quorate::options::Value as OptionValue;
+use quorate::options::OptionValue;
 use quorate::prelude::*;
 use quorate::registry::Nature;
 use quorate_check::wording::join_with_and;
@@ -196,9 +196,7 @@ pub(super) fn report<A: BuiltIn>(run: &RunView<'_, A>, report: &mut Report) {
     report.set_closed_form(closed_form(run, &costs));
     let mut metrics = measure(run, report, &costs, undecided.len());
     // The JSON details list the counts first.
-    metrics
-        .values
-        .compact_sort_by_key(|(name, _)| METRICS.iter().any(|info| info.name == *name && info.nature() != Nature::Count));
+    metrics.values.compact_sort_by_key(|(name, _)| METRICS.iter().any(|info| info.name == *name && info.nature != Nature::Count));
     report.evidence = run.details_if_requested(|| {
         let (decided, committed) = run.monitor.count_decisions();
         let by_kind = report.outcome.ledger.by_kind().filter(|(_, tally)| tally.sent > 0);
@@ -341,7 +339,7 @@ fn find_disturbance<A: BuiltIn>(run: &RunView<'_, A>, outcome: &Outcome) -> Opti
         return Some("it applies only to runs without faults, message loss or forced aborts".to_string());
     }
     let values = run.job.options;
-    let has_lock_timeout = values.iter().any(|option| option == ("concurrency", &OptionValue::Choice("timeout")));
+    let has_lock_timeout = values.get("concurrency") == Some(OptionValue::Choice("timeout"));
     let names = ["prepare-timeout", "commit-timeout"].into_iter().chain(has_lock_timeout.then_some("lock-timeout"));
     let (timeout, name) = names.map(|name| (values.duration(name), name)).min()?;
     let delay_max = outcome.ledger.delays().quantile(1.0)? + outcome.host_waits.longest;

@@ -5,17 +5,17 @@ mod three_phase;
 mod two_phase;
 
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::{Value, Values};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
     options: &[
-        ("prepare-timeout", Value::Duration(400 * MILLISECOND)),
-        ("commit-timeout", Value::Duration(200 * MILLISECOND)),
-        ("lock-timeout", Value::Duration(100 * MILLISECOND)),
-        ("backoff", Value::Duration(50 * MILLISECOND)),
+        ("prepare-timeout", OptionValue::Duration(400 * MILLISECOND)),
+        ("commit-timeout", OptionValue::Duration(200 * MILLISECOND)),
+        ("lock-timeout", OptionValue::Duration(100 * MILLISECOND)),
+        ("backoff", OptionValue::Duration(50 * MILLISECOND)),
     ],
-    options_for_two_nodes: &[("faults", Value::Integer(0))],
+    options_for_two_nodes: &[("faults", OptionValue::Integer(0))],
     // The first needs registers instead of accounts, the second a run without faults.
     conditional_checks: &["linearizable", "commit-when-calm"],
     complete_variation,
@@ -25,12 +25,11 @@ const SUITE: Suite = Suite {
 family_tests!(SUITE);
 
 fn complete_variation(options: &mut Values) -> bool {
-    let chosen = |option: &str| options.iter().find(|(name, _)| *name == option).map(|(_, value)| value.to_string());
     // Skeen's three-phase commit has no quorums and tolerates only crashes, but the worlds have partitions.
-    let is_skeen = chosen("termination").is_some_and(|termination| termination == "skeen");
+    let is_skeen = options.get("termination") == Some(OptionValue::Choice("skeen"));
     // Only centralised two-phase commit supports presumed abort or commit, so other forms need "remember" (none).
-    if chosen("form").is_some_and(|form| form != "central") {
-        options.set("presumption", Value::Choice("remember"));
+    if options.get("form").is_some_and(|form| form != OptionValue::Choice("central")) {
+        options.set_value("presumption", OptionValue::Choice("remember"));
     }
     !is_skeen
 }

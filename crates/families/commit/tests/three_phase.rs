@@ -7,7 +7,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::random::Probability;
 use quorate_engine::setup::{Link, Network, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::effort;
 use quorate_testkit::script::{Key, ToNode, job, write_at};
 
@@ -22,7 +22,8 @@ fn explore_transaction(termination: &'static str, depth: u32) -> SearchResult {
     let latency = Distribution::Constant { ns: MILLISECOND };
     let network = Network::mesh(Link { loss, ..Link::faultless(latency.clone()) });
     let setup = Setup { clients: 1, network, ..Setup::plain(1, 2, 20 * SECOND, latency) };
-    let options = SUITE.options_with(PROTOCOL, &[("termination", Value::Choice(termination)), ("retries", Value::Integer(0))]);
+    let options =
+        SUITE.options_with(PROTOCOL, &[("termination", OptionValue::Choice(termination)), ("retries", OptionValue::Integer(0))]);
     // An update is a transfer between two accounts on neighbouring nodes, so both nodes participate.
     let workload = [write_at(0, ToNode(0), Key(0))];
     let bounds = SearchBounds { depth, states: 2_000_000, losses: 0, duplications: 0, crashes: 0 };

@@ -8,7 +8,7 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, RetryPolicy};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
@@ -16,14 +16,14 @@ use quorate_testkit::script::*;
 const PARTICIPANT_COUNT: u64 = 3;
 
 /// Makes the participants store lists instead of bank accounts.
-const LIST_APPEND: [(&str, Value); 1] = [("object", Value::Choice("list-append"))];
+const LIST_APPEND: [(&str, OptionValue); 1] = [("object", OptionValue::Choice("list-append"))];
 
 fn run_two_phase_commit(setup: &Setup, overrides: &Overrides, workload: &[ScheduledOperation]) -> Report {
     let common_options = [
-        ("participants", Value::Integer(PARTICIPANT_COUNT)),
-        ("prepare-timeout", Value::Duration(SECOND)),
-        ("commit-timeout", Value::Duration(100 * MILLISECOND)),
-        ("retries", Value::Integer(0)),
+        ("participants", OptionValue::Integer(PARTICIPANT_COUNT)),
+        ("prepare-timeout", OptionValue::Duration(SECOND)),
+        ("commit-timeout", OptionValue::Duration(100 * MILLISECOND)),
+        ("retries", OptionValue::Integer(0)),
     ];
     SUITE.run_protocol("two-phase-commit", &[&common_options[..], overrides].concat(), setup, workload)
 }
@@ -92,7 +92,7 @@ fn a_duplicate_abort_does_not_abort_the_retry() {
     // Delay the retry's vote request until the duplicate abort has arrived.
     faults.extend(LinkFault { id: 3, from: 3, to: 1, during_ms: 2_030..2_200 }.delay_messages(600 * MILLISECOND));
     let setup = Setup { populations: vec![client], ..setup_with_faults(4, faults) };
-    let report = run_two_phase_commit(&setup, &[("cooperative", Value::Flag(false))], &[]);
+    let report = run_two_phase_commit(&setup, &[("cooperative", OptionValue::Flag(false))], &[]);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (2.0, 1.0));
     assert_eq!(statuses(&report), [OperationStatus::Ok]);
     assert_no_violation(&report);
@@ -110,7 +110,7 @@ fn an_abort_learned_from_a_peer_is_durable_before_the_no_vote() {
     // After the restart, only the coordinator answers the inquiry.
     faults.extend(LinkFault { id: 4, from: 0, to: 1, during_ms: 1_250..2_000 }.drop_messages());
     faults.extend([crash_at(1_300, 1), restart_at(1_310, 1)]);
-    let options = [("object", Value::Choice("list-append")), ("presumption", Value::Choice("commit"))];
+    let options = [("object", OptionValue::Choice("list-append")), ("presumption", OptionValue::Choice("commit"))];
     let report = run_two_phase_commit(&setup_with_faults(4, faults), &options, &[transaction_at(1_000, ToNode(3), &[0, 1])]);
     assert_no_violation(&report);
     assert_eq!((metric(&report, "commit.transactions"), metric(&report, "commit.committed")), (1.0, 0.0));

@@ -7,7 +7,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::{NodeSet, Time};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Job, ReportDetail};
 use quorate_testkit::effort;
 use quorate_testkit::script::{job, metric};
@@ -24,9 +24,9 @@ fn run_count() -> u64 {
 /// Runs [`run_count`] Raft clusters, with election timeouts of 300 to 600 ms and `down_count` crashed servers. Returns the value
 /// of `metric_name` in each run.
 fn measure(metric_name: &str, down_count: u32, latency: &Distribution) -> Vec<f64> {
-    let mut options = SUITE.options_with("raft", &[("pre-vote", Value::Flag(false))]);
+    let mut options = SUITE.options_with("raft", &[("pre-vote", OptionValue::Flag(false))]);
     for (name, duration_ms) in [("election-min", 300), ("election-max", 600), ("heartbeat", 100)] {
-        options.set(name, Value::Duration(duration_ms * MILLISECOND));
+        options.set_value(name, OptionValue::Duration(duration_ms * MILLISECOND));
     }
     let run = |seed| {
         let mut setup = Setup::plain(seed, SERVER_COUNT, effort(3, 10) * SECOND, latency.clone());

@@ -5,7 +5,7 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::script::*;
 use std::ops::Range;
 
@@ -41,7 +41,7 @@ fn assert_write_succeeds(protocol: &str, overrides: &Overrides, mut faults: Vec<
 fn an_idle_raft_leader_commits_the_entries_of_its_predecessor() {
     let mut faults = vec![crash_at(WRITE_AT_MS + 100, 0)];
     cut_links(&mut faults, WRITE_AT_MS + 3..WRITE_AT_MS + 100, &[0], &[1, 2, 3, 4]);
-    assert_write_succeeds("raft", &[("noop", Value::Flag(false))], faults, WRITE_AT_MS + 100);
+    assert_write_succeeds("raft", &[("noop", OptionValue::Flag(false))], faults, WRITE_AT_MS + 100);
 }
 
 /// The leader is isolated when it appends the write, so its successor never sees the entry.
@@ -51,7 +51,7 @@ fn a_deposed_raft_leader_redirects_the_client_of_an_overwritten_entry() {
         let mut faults = Vec::new();
         cut_links(&mut faults, WRITE_AT_MS - 1..5_000, &[0], &[1, 2, 3, 4]);
         cut_links(&mut faults, WRITE_AT_MS - 1..5_000, &[1, 2, 3, 4], &[0]);
-        let options = [("noop", Value::Flag(noop)), ("snapshot-every", Value::Integer(snapshot_every))];
+        let options = [("noop", OptionValue::Flag(noop)), ("snapshot-every", OptionValue::Integer(snapshot_every))];
         assert_write_succeeds("raft", &options, faults, 6_000);
     }
 }
@@ -66,7 +66,7 @@ fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
         cut_links(&mut faults, WRITE_AT_MS + 10..5_000, &[0], &[1, 2, 3, 4]);
         cut_links(&mut faults, 4_000..10_000, &[unreachable], &[0]);
         cut_links(&mut faults, 4_000..10_000, &[0], &[unreachable]);
-        let options = [("check-quorum", Value::Flag(true)), ("snapshot-every", Value::Integer(snapshot_every))];
+        let options = [("check-quorum", OptionValue::Flag(true)), ("snapshot-every", OptionValue::Integer(snapshot_every))];
         assert_write_succeeds("multi-paxos", &options, faults, 6_000);
     }
 }
@@ -76,7 +76,7 @@ fn a_deposed_paxos_leader_learns_the_outcome_from_its_peers() {
 /// old leader. The follower in the minority must not apply the write.
 #[test]
 fn a_paxos_leader_does_not_commit_its_own_proposals_by_installing_a_snapshot() {
-    let overrides = [("snapshot-every", Value::Integer(1))];
+    let overrides = [("snapshot-every", OptionValue::Integer(1))];
     let warm_up = || write_at(WRITE_AT_MS - 200, ToNode(0), Key(1));
     let leader =
         SUITE.run_protocol("multi-paxos", &overrides, &setup_with_faults(7, Vec::new()), &[warm_up()]).outcome.operations[0].to.0;

@@ -7,7 +7,7 @@ use quorate_engine::fault::Fault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{ClientOperation, Report};
 use quorate_testkit::effort;
 use quorate_testkit::script::*;
@@ -57,7 +57,7 @@ fn raft_may_confirm_a_read_with_fewer_than_voters_min_while_it_replaces_a_disk()
     faults.extend([crash_at(1_000, 2), crash_at(1_000, 3), restart_at(1_001, 3), crash_at(1_050, 3)]);
     let setup = setup_with_faults(4, faults);
     let settings = setup.settings().clone().with_first_leader(Some(NodeId(0)));
-    let options = [("voters-min", Value::Integer(4)), ("membership", Value::Choice("single-server"))];
+    let options = [("voters-min", OptionValue::Integer(4)), ("membership", OptionValue::Choice("single-server"))];
     let replace = operation_at(1_010, 0, ClientOperation::Administer(AdminCommand::AddMembers(single_node(3))));
     let report =
         SUITE.run_protocol("raft", &options, &setup.with_settings(settings), &[replace, read_at(1_060, ToNode(0), Key(0))]);

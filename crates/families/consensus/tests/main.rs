@@ -9,12 +9,12 @@ mod lost_promises;
 mod quorums;
 mod rare_seeds;
 
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
     // This mistake needs logs of different lengths. Followers fall behind if they get one entry at a time.
-    options_for_mistakes: &[("vote-by-length", &[("batch", Value::Integer(1)), ("pipeline", Value::Integer(1))])],
+    options_for_mistakes: &[("vote-by-length", &[("batch", OptionValue::Integer(1)), ("pipeline", OptionValue::Integer(1))])],
     ..Suite::of(&quorate_consensus::FAMILY)
 };
 

@@ -6,13 +6,13 @@ use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value::{self, Choice, Integer};
+use quorate_harness::options::OptionValue::{self, Choice, Integer};
 use quorate_harness::registry::JobError;
 use quorate_testkit::script::*;
 
 const NODES: u32 = 4;
 
-fn sizes(phase_1: u32, phase_2: u32) -> Vec<(&'static str, Value)> {
+fn sizes(phase_1: u32, phase_2: u32) -> Vec<(&'static str, OptionValue)> {
     vec![("phase-1-quorum", Integer(phase_1.into())), ("phase-2-quorum", Integer(phase_2.into()))]
 }
 

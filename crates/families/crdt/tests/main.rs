@@ -5,11 +5,11 @@ mod laws;
 mod reports;
 
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
-    options: &[("sync-interval", Value::Duration(1_000 * MILLISECOND))],
+    options: &[("sync-interval", OptionValue::Duration(1_000 * MILLISECOND))],
     // The hybrid counter is linearizable only with linearizable reads.
     conditional_checks: &["linearizable"],
     slow_scenarios: &["crdt/million.toml", "crdt/ten-thousand.toml"],
@@ -26,7 +26,7 @@ fn byzantine_messages_do_not_make_other_nodes_panic() {
 
 #[test]
 fn a_skipped_delta_is_caught_at_its_acknowledgement() {
-    let options = &[("replication", Value::Choice("delta"))];
+    let options = &[("replication", OptionValue::Choice("delta"))];
     quorate_testkit::conformance::assert_mistakes_violate(
         &Suite { options, ..SUITE },
         "causal-history",

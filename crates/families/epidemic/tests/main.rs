@@ -6,11 +6,11 @@ mod reports;
 mod rounds;
 mod rumors;
 
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
-    options_for_mistakes: &[("newest-first", &[("max-deltas", Value::Integer(1))])],
+    options_for_mistakes: &[("newest-first", &[("max-deltas", OptionValue::Integer(1))])],
     slow_scenarios: &["gossip/million.toml"],
     ..Suite::of(&quorate_epidemic::FAMILY)
 };

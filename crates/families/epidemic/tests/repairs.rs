@@ -5,7 +5,7 @@ use quorate_engine::fault::Fault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;
 use quorate_harness::judge::Status;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::script::{Key, ToNode, assert_passed, crash_at, fault_at, restart_at, sent_count, setup_with_faults};
 use quorate_testkit::script::{assert_no_violation, single_node, statuses, write_at};
 
@@ -34,7 +34,7 @@ fn a_node_that_has_lost_its_disk_catches_up_and_refuses_writes() {
 
 #[test]
 fn scuttlebutt_needs_an_owner_only_until_its_overwrite_has_spread() {
-    let options = [("interval", Value::Duration(200 * MILLISECOND))];
+    let options = [("interval", OptionValue::Duration(200 * MILLISECOND))];
     let workload = [1_000, 3_000].map(|at_ms| write_at(at_ms, ToNode(0), Key(0)));
     for (crash_ms, is_held) in [(3_002, false), (5_000, true)] {
         let report = SUITE.run_protocol("scuttlebutt", &options, &setup_with_faults(3, vec![crash_at(crash_ms, 0)]), &workload);

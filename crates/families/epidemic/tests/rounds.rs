@@ -4,7 +4,7 @@
 
 use crate::SUITE;
 use quorate_engine::setup::{Setup, StopCondition};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, write_at};
 use quorate_testkit::{effort, sample};
@@ -30,8 +30,9 @@ pub(crate) fn spread_update(
 /// Runs gossip with one peer per round, until all nodes have the update. All nodes start their rounds at the same time.
 /// `reply` selects the state that a reply carries: that at the start of the round ("round-start") or the current one ("live").
 fn run_gossip(node_count: u32, seed: u64, mode: &'static str, reply: &'static str) -> Report {
-    let choices = [("mode", mode), ("reply", reply), ("start", "together")].map(|(name, choice)| (name, Value::Choice(choice)));
-    let options = [&choices[..], &[("fanout", Value::Integer(1))]].concat();
+    let choices =
+        [("mode", mode), ("reply", reply), ("start", "together")].map(|(name, choice)| (name, OptionValue::Choice(choice)));
+    let options = [&choices[..], &[("fanout", OptionValue::Integer(1))]].concat();
     spread_update("gossip", node_count, seed, 200, StopCondition::Converged, &options)
 }
 

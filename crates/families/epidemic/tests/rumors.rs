@@ -6,7 +6,7 @@
 use crate::rounds::spread_update;
 use quorate_engine::outcome::StopReason;
 use quorate_engine::setup::StopCondition;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::effort;
 use quorate_testkit::script::{Overrides, assert_passed, metric, sent_count};
@@ -25,18 +25,18 @@ fn informed_count(report: &Report) -> u64 {
 
 // Options that differ from the defaults. By default, a node pushes the rumor and learns whether the recipient already knew it at
 // the start of the cycle. If so, the contact was unnecessary. The node stops spreading after k unnecessary contacts in a row.
-const WITHOUT_FEEDBACK: (&str, Value) = ("feedback", Value::Flag(false));
-const REMOVAL_BY_COIN: (&str, Value) = ("removal", Value::Choice("coin"));
+const WITHOUT_FEEDBACK: (&str, OptionValue) = ("feedback", OptionValue::Flag(false));
+const REMOVAL_BY_COIN: (&str, OptionValue) = ("removal", OptionValue::Choice("coin"));
 /// The recipient's feedback reflects its state when the rumor arrives, not at the start of the cycle.
-const FEEDBACK_ON_ARRIVAL: (&str, Value) = ("judged", Value::Choice("live"));
+const FEEDBACK_ON_ARRIVAL: (&str, OptionValue) = ("judged", OptionValue::Choice("live"));
 /// The k unnecessary contacts need not be consecutive.
-const WITHOUT_COUNTER_RESET: (&str, Value) = ("reset", Value::Flag(false));
-const MODE_PULL: (&str, Value) = ("mode", Value::Choice("pull"));
+const WITHOUT_COUNTER_RESET: (&str, OptionValue) = ("reset", OptionValue::Flag(false));
+const MODE_PULL: (&str, OptionValue) = ("mode", OptionValue::Choice("pull"));
 
 /// The paper's `k`: a node stops spreading after `k` contacts or, with removal by coin, with probability `1/k` per contact. With
 /// feedback, only unnecessary contacts count.
-fn k(k: u64) -> (&'static str, Value) {
-    ("k", Value::Integer(k))
+fn k(k: u64) -> (&'static str, OptionValue) {
+    ("k", OptionValue::Integer(k))
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn two_nodes_exchange_the_expected_messages() {
     assert_eq!((sent_count(&pulled, "pull-reply"), sent_count(&pulled, "feedback")), (3, 3));
     assert_eq!(sent_count(&pulled, "pull"), 2 * 99, "nodes that pull never stop asking");
     assert_eq!(pulled.outcome.stopped, StopReason::Duration);
-    let push_pull = spread_rumor(2, 1, 100, &[("mode", Value::Choice("push-pull"))]);
+    let push_pull = spread_rumor(2, 1, 100, &[("mode", OptionValue::Choice("push-pull"))]);
     // In cycle 1 the origin both pushes the rumor and returns it in a pull reply. Later replies omit the rumor, because the
     // requesting node pushes it too.
     assert_eq!((sent_count(&push_pull, "rumor"), sent_count(&push_pull, "pull-reply")), (3, 1));

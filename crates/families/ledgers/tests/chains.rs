@@ -7,7 +7,7 @@ use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::hosted::intern;
 use quorate_harness::judge::Status;
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Job, JobError, Report, ReportDetail};
 use quorate_testkit::effort;
 use quorate_testkit::script::{
@@ -16,15 +16,15 @@ use quorate_testkit::script::{
 
 type Setting = (&'static str, OptionValue);
 
-const EVERY_SECOND: Setting = ("interval", OptionValue::Basic(Value::Duration(SECOND)));
+const EVERY_SECOND: Setting = ("interval", OptionValue::Duration(SECOND));
 const DIRECT: Setting = choice("relay", "direct");
 
 const fn choice(name: &'static str, value: &'static str) -> Setting {
-    (name, OptionValue::Basic(Value::Choice(value)))
+    (name, OptionValue::Choice(value))
 }
 
 fn integer(name: &'static str, value: u64) -> Setting {
-    (name, OptionValue::Basic(Value::Integer(value)))
+    (name, OptionValue::Integer(value))
 }
 
 fn float(name: &'static str, value: f64) -> Setting {

@@ -4,24 +4,24 @@ mod chains;
 mod tendermint;
 
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::conformance::assert_mistakes_violate;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
     options: &[
-        ("timeout-propose", Value::Duration(30 * MILLISECOND)),
-        ("timeout-propose-delta", Value::Duration(20 * MILLISECOND)),
-        ("timeout-prevote", Value::Duration(MILLISECOND)),
-        ("timeout-prevote-delta", Value::Duration(10 * MILLISECOND)),
-        ("timeout-precommit", Value::Duration(MILLISECOND)),
-        ("timeout-precommit-delta", Value::Duration(10 * MILLISECOND)),
-        ("timeout-commit", Value::Duration(600 * MILLISECOND)),
-        ("pull-interval", Value::Duration(80 * MILLISECOND)),
+        ("timeout-propose", OptionValue::Duration(30 * MILLISECOND)),
+        ("timeout-propose-delta", OptionValue::Duration(20 * MILLISECOND)),
+        ("timeout-prevote", OptionValue::Duration(MILLISECOND)),
+        ("timeout-prevote-delta", OptionValue::Duration(10 * MILLISECOND)),
+        ("timeout-precommit", OptionValue::Duration(MILLISECOND)),
+        ("timeout-precommit-delta", OptionValue::Duration(10 * MILLISECOND)),
+        ("timeout-commit", OptionValue::Duration(600 * MILLISECOND)),
+        ("pull-interval", OptionValue::Duration(80 * MILLISECOND)),
         // A partition of the worlds lasts for 30 blocks.
-        ("confirmations", Value::Integer(40)),
-        ("slot", Value::Duration(300 * MILLISECOND)),
-        ("slots-per-epoch", Value::Integer(4)),
+        ("confirmations", OptionValue::Integer(40)),
+        ("slot", OptionValue::Duration(300 * MILLISECOND)),
+        ("slots-per-epoch", OptionValue::Integer(4)),
     ],
     // These need more time after the last fault than the worlds have.
     conditional_checks: &["chain-growth", "finality-advances", "none-left-behind"],

@@ -3,7 +3,7 @@
 use crate::SUITE;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_harness::hosted::intern;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
@@ -12,7 +12,7 @@ fn run(stakes: &[u64], faults: Vec<ScheduledFault>) -> Report {
     let mut options = SUITE.options_with("tendermint", &[]);
     for (index, stake) in stakes.iter().enumerate() {
         options.add_table(&format!("validator.v{index}"));
-        options.set(intern(&format!("validator.v{index}.stake")), Value::Integer(*stake));
+        options.set_value(intern(&format!("validator.v{index}.stake")), OptionValue::Integer(*stake));
     }
     let (setup, workload) = (setup_with_faults(stakes.len() as u32, faults), [write_at(1, ToNode(2), Key(0))]);
     (SUITE.protocol_named("tendermint").run)(&job(&setup, &options, &workload)).expect("the job must be valid")

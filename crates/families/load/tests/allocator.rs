@@ -1,7 +1,7 @@
 //! The allocator's results and metrics against values that are worked out without it.
 
 use crate::SUITE;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::effort;
 use quorate_testkit::script::*;
 
@@ -15,13 +15,13 @@ fn round_count() -> u64 {
 fn check(choice: (&'static str, &'static str), node_count: u32, tables: &[(&'static str, u64)], expected: &[(&str, f64)]) {
     // The market needs more rounds to converge.
     let round_count = if choice.1 == "market" { 100 } else { round_count() };
-    let overrides = [(choice.0, Value::Choice(choice.1)), ("warm-up-rounds", Value::Integer(round_count))];
+    let overrides = [(choice.0, OptionValue::Choice(choice.1)), ("warm-up-rounds", OptionValue::Integer(round_count))];
     let mut options = SUITE.options_with("allocator", &overrides);
     for (path, value) in tables {
         if !options.is_in_table(path) {
             options.add_table(path.rsplit_once('.').expect("the option must be in a table").0);
         }
-        options.set(path, Value::Integer(*value));
+        options.set_value(path, OptionValue::Integer(*value));
     }
     let setup = FaultFree { seed: 1, node_count, duration_sec: 2 * round_count, latency_ms: 1 }.setup();
     let report = (SUITE.protocol_named("allocator").run)(&job(&setup, &options, &[])).expect("the job must be valid");

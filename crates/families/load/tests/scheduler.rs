@@ -4,22 +4,22 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
 /// Short enough for the last jobs of the shared worlds to survive several losses.
 pub(crate) const SHORT_LEASES: &Overrides = &[
-    ("lease", Value::Duration(150 * MILLISECOND)),
-    ("renew-every", Value::Duration(50 * MILLISECOND)),
-    ("probe-timeout", Value::Duration(50 * MILLISECOND)),
+    ("lease", OptionValue::Duration(150 * MILLISECOND)),
+    ("renew-every", OptionValue::Duration(50 * MILLISECOND)),
+    ("probe-timeout", OptionValue::Duration(50 * MILLISECOND)),
 ];
 
 const SCHEDULINGS: [&str; 5] = ["shared-queue", "work-stealing", "per-task-sampling", "batch-sampling", "random"];
 
 /// Four workers get one job of 16 tasks, which take a second each. A lease lasts 3 s, so waiting tasks need renewals.
 fn run(scheduling: &'static str, faults: Vec<ScheduledFault>) -> Report {
-    let overrides = [("scheduling", Value::Choice(scheduling)), ("tasks-per-job", Value::Integer(16))];
+    let overrides = [("scheduling", OptionValue::Choice(scheduling)), ("tasks-per-job", OptionValue::Integer(16))];
     let mut options = SUITE.options_with("task-scheduler", &overrides);
     options.set_value("task-time", OptionValue::Distribution(RandomDuration::constant(SECOND)));
     let (setup, workload) = (setup_with_faults(5, faults), [read_at(100, ToNode(0), Key(0))]);
@@ -54,7 +54,7 @@ fn a_restarted_scheduler_leaves_workers_their_tasks() {
 
 #[test]
 fn a_run_that_ends_within_a_lease_is_too_short() {
-    let options = [("lease", Value::Duration(3_600 * SECOND)), ("scheduling", Value::Choice("random"))];
+    let options = [("lease", OptionValue::Duration(3_600 * SECOND)), ("scheduling", OptionValue::Choice("random"))];
     let setup = setup_with_faults(2, vec![crash_at(50, 1), restart_at(200, 1)]);
     let report = SUITE.run_protocol("task-scheduler", &options, &setup, &[read_at(100, ToNode(0), Key(0))]);
     let text = finding(&report, "tasks-complete");

@@ -3,7 +3,7 @@
 
 use super::checks::{FENCING_TOKENS, MUTUAL_EXCLUSION, SECTIONS_DISJOINT};
 use super::clocks::{Clock, MILLION};
-use quorate::options::{Field, OptionError, Value};
+use quorate::options::{Field, OptionError, OptionValue};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
@@ -196,7 +196,7 @@ impl quorate::options::Options for RaftOptions {
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         let members = limit_server_count(job.options.integer("servers") as u32, job);
-        LogOptions::ALL.read(job, &[("members", Value::Integer(members.into()))]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[("members", OptionValue::Integer(members.into()))]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

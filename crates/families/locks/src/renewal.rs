@@ -11,7 +11,7 @@ use super::message::{self, Lease, LeaseId, Record};
 use super::node::Node;
 use super::options::{Options, Service};
 use quorate::machine::{Request, Response};
-use quorate::options::{Default as DefaultValue, Field, FieldKind};
+use quorate::options::{Field, OptionType};
 use quorate::prelude::*;
 use quorate_consensus::raft::embedded::EmbeddedRaft;
 use quorate_engine::disk::Retention;
@@ -20,8 +20,7 @@ use std::fmt;
 
 pub(super) const RENEW: Field = Field {
     name: "renew",
-    kind: FieldKind::Duration(0, 3_600 * SECOND),
-    default: DefaultValue::Duration(0),
+    kind: OptionType::Duration { low: 0, high: 3_600 * SECOND, default: 0 },
     doc: "Time after which a lock holder renews its lease, again and again until the release; 0s means never. A third of the lease is usual.",
 };
 

@@ -3,10 +3,11 @@
 mod lost_updates;
 
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::{Suite, family_tests};
 
-const SUITE: Suite = Suite { options: &[("backoff", Value::Duration(50 * MILLISECOND))], ..Suite::of(&quorate_locks::FAMILY) };
+const SUITE: Suite =
+    Suite { options: &[("backoff", OptionValue::Duration(50 * MILLISECOND))], ..Suite::of(&quorate_locks::FAMILY) };
 
 family_tests!(SUITE);
 

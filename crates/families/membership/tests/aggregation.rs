@@ -3,7 +3,7 @@
 use crate::SUITE;
 use quorate_engine::NodeSet;
 use quorate_engine::setup::{Link, Setup, Sites};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::script::{FaultFree, Key, ToNode, assert_passed, crash_at, write_at};
 
 /// Pairs of nodes in two zones of one region, and in two regions without zones. Node 0 crashes.
@@ -31,7 +31,7 @@ fn every_method_computes_the_aggregates_of_the_live_nodes() {
     for method in ["tree", "push-sum", "averaging"] {
         for (scope, function, expected) in cases {
             let choices = [("method", method), ("scope", scope), ("function", function), ("values", "ascending")];
-            let options = choices.map(|(name, choice)| (name, Value::Choice(choice)));
+            let options = choices.map(|(name, choice)| (name, OptionValue::Choice(choice)));
             let report = SUITE.run_protocol("aggregation", &options, &setup(), &[write_at(1_000, ToNode(7), Key(0))]);
             assert_passed(&report, format!("{choices:?}"));
             let groups = report.evidence["groups"].as_array().unwrap();
@@ -44,7 +44,7 @@ fn every_method_computes_the_aggregates_of_the_live_nodes() {
 
 #[test]
 fn two_nodes_whose_exchanges_always_cross_still_average() {
-    let options = [("method", Value::Choice("averaging")), ("values", Value::Choice("peak"))];
+    let options = [("method", OptionValue::Choice("averaging")), ("values", OptionValue::Choice("peak"))];
     for seed in 1..=5 {
         let setup = FaultFree { seed, node_count: 2, duration_sec: 5, latency_ms: 95 }.setup();
         assert_passed(&SUITE.run_protocol("aggregation", &options, &setup, &[]), seed);

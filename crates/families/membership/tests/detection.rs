@@ -4,7 +4,7 @@ use crate::SUITE;
 use quorate_engine::fault::{Fault, ScheduledFault};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{JobError, Report};
 use quorate_testkit::effort;
 use quorate_testkit::script::*;
@@ -65,10 +65,10 @@ fn a_false_conviction_counts_for_each_observer_unless_it_spreads() {
 fn only_round_robin_bounds_the_time_until_each_member_probes() {
     let longest_sec = |order| {
         let options = [
-            ("probe-order", Value::Choice(order)),
-            ("lifeguard", Value::Flag(false)),
-            ("retransmit-mult", Value::Integer(0)),
-            ("push-pull-interval", Value::Duration(0)),
+            ("probe-order", OptionValue::Choice(order)),
+            ("lifeguard", OptionValue::Flag(false)),
+            ("retransmit-mult", OptionValue::Integer(0)),
+            ("push-pull-interval", OptionValue::Duration(0)),
         ];
         let times = (0..30).map(|seed| metric(&run_minute("swim", &options, seed, &[crash_at(1_000, 2)]), "detection.time"));
         times.fold(0.0, f64::max)
@@ -84,7 +84,8 @@ fn lifeguard_spares_the_peers_of_a_member_that_hears_late() {
     let mut faults: Vec<_> = links.flat_map(|link| link.delay_messages(8 * SECOND)).collect();
     faults.sort_by_key(|fault| fault.at);
     let [with, without] = [true, false].map(|is_on| {
-        let reports = (0..effort(2, 10)).map(|seed| run_minute("swim", &[("lifeguard", Value::Flag(is_on))], seed, &faults));
+        let reports =
+            (0..effort(2, 10)).map(|seed| run_minute("swim", &[("lifeguard", OptionValue::Flag(is_on))], seed, &faults));
         reports.map(|report| metric(&report, "detection.false_convictions")).sum::<f64>()
     });
     assert!(2.0 * with < without, "{with} false convictions with Lifeguard, {without} without");
@@ -92,14 +93,14 @@ fn lifeguard_spares_the_peers_of_a_member_that_hears_late() {
 
 #[test]
 fn a_tiny_interval_is_refused() {
-    let options = SUITE.options_with("swim", &[("gossip-interval", Value::Duration(MILLISECOND / 2))]);
+    let options = SUITE.options_with("swim", &[("gossip-interval", OptionValue::Duration(MILLISECOND / 2))]);
     let error = (SUITE.protocol_named("swim").run)(&job(&setup_with_faults(3, Vec::new()), &options, &[])).err();
     assert!(matches!(error, Some(JobError::Options(error)) if error.field == "gossip-interval"));
 }
 
 #[test]
 fn a_timeout_below_the_interval_convicts_each_peer_after_each_heartbeat() {
-    let report = run_minute("heartbeat-detector", &[("timeout", Value::Duration(SECOND / 2))], 1, &[]);
+    let report = run_minute("heartbeat-detector", &[("timeout", OptionValue::Duration(SECOND / 2))], 1, &[]);
     assert_no_violation(&report);
     let per_pair = metric(&report, "detection.false_convictions") / f64::from(NODE_COUNT * (NODE_COUNT - 1));
     assert!((59.0..=61.0).contains(&per_pair), "{per_pair}");
@@ -110,7 +111,7 @@ fn a_timeout_below_the_interval_convicts_each_peer_after_each_heartbeat() {
 fn a_probe_timeout_beyond_the_period_leaves_no_time_to_probe_around_a_cut_link() {
     let faults = LinkFault { id: 0, from: 0, to: 1, during_ms: 0..30_000 }.drop_messages();
     for (timeout_ms, has_suspicions) in [(500, false), (1_000, true), (20_000, true)] {
-        let report = run_minute("swim", &[("probe-timeout", Value::Duration(timeout_ms * MILLISECOND))], 1, &faults);
+        let report = run_minute("swim", &[("probe-timeout", OptionValue::Duration(timeout_ms * MILLISECOND))], 1, &faults);
         assert_no_violation(&report);
         assert_eq!(metric(&report, "detection.false_suspicions") > 0.0, has_suspicions, "{timeout_ms} ms");
         assert!(sent_count(&report, "ping-req") > 0, "{timeout_ms} ms");

@@ -5,7 +5,7 @@ use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::effort;
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_passed, fault_at, finding, metric, read_at};
@@ -25,8 +25,8 @@ fn run(protocol: &str, options: &Overrides, node_count: u32, duration_sec: u64, 
 #[test]
 fn each_doubling_adds_half_a_hop() {
     let tolerance = 0.03 * (2_000.0 / f64::from(lookup_count())).sqrt();
-    let idle = ("interval", Value::Duration(3_600 * SECOND));
-    for (protocol, options) in [("chord", vec![idle.clone()]), ("kademlia", vec![idle, ("k", Value::Integer(1))])] {
+    let idle = ("interval", OptionValue::Duration(3_600 * SECOND));
+    for (protocol, options) in [("chord", vec![idle.clone()]), ("kademlia", vec![idle, ("k", OptionValue::Integer(1))])] {
         let [small, large] =
             effort([3, 10], [7, 14]).map(|bits| metric(&run(protocol, &options, 1 << bits, 1, Vec::new()), "lookup.hops"));
         assert!(((large - small) / 7.0 - 0.5).abs() <= tolerance, "{protocol}: {small} and {large} hops");
@@ -52,11 +52,11 @@ fn only_zaves_chord_stays_split_after_a_partition() {
     let halves = Partition::Groups(vec![NodeSet::range(0, 8), NodeSet::range(8, 16)]);
     let faults = || vec![fault_at(1_000, Fault::Partition(0, halves.clone())), fault_at(30_000, Fault::Heal(0))];
     for protocol in ["chord", "kademlia"] {
-        let healed = run(protocol, &[("interval", Value::Duration(2 * SECOND))], 16, 70, faults());
+        let healed = run(protocol, &[("interval", OptionValue::Duration(2 * SECOND))], 16, 70, faults());
         assert_passed(&healed, protocol);
         assert_eq!(metric(&healed, "lookup.correct"), 1.0, "{protocol}");
     }
-    let split = run("chord", &[("merge-every", Value::Integer(0))], 16, 70, faults());
+    let split = run("chord", &[("merge-every", OptionValue::Integer(0))], 16, 70, faults());
     assert!(finding(&split, "ring-converges").starts_with("unpromised: "));
     assert!(metric(&split, "lookup.correct") < 0.7);
 }

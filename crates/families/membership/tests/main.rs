@@ -7,16 +7,16 @@ mod discovery;
 mod invariants;
 
 use quorate_engine::time::{MILLISECOND, SECOND};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
     options: &[
-        ("probe-interval", Value::Duration(300 * MILLISECOND)),
-        ("probe-timeout", Value::Duration(100 * MILLISECOND)),
-        ("push-pull-interval", Value::Duration(500 * MILLISECOND)),
-        ("reconnect-interval", Value::Duration(500 * MILLISECOND)),
-        ("rotate-every", Value::Duration(SECOND)),
+        ("probe-interval", OptionValue::Duration(300 * MILLISECOND)),
+        ("probe-timeout", OptionValue::Duration(100 * MILLISECOND)),
+        ("push-pull-interval", OptionValue::Duration(500 * MILLISECOND)),
+        ("reconnect-interval", OptionValue::Duration(500 * MILLISECOND)),
+        ("rotate-every", OptionValue::Duration(SECOND)),
     ],
     // The worlds lose messages, so a suspicion needs no fault, and nothing has to converge.
     conditional_checks: &["accuracy", "ring-converges", "buckets-converge", "live-instances-listed", "aggregate-accurate"],

@@ -8,7 +8,7 @@ use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::time::SECOND;
 use quorate_harness::judge::Status;
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Job, Report};
 use quorate_testkit::sample;
 use quorate_testkit::script::*;
@@ -18,7 +18,7 @@ const NODES: u32 = 6;
 
 /// Writes a key, which starts its transition after about 600 ms, and reads it much later.
 fn run(variant: &str, faults: Vec<ScheduledFault>) -> Report {
-    let options = [("archives", Value::Integer(2)), ("archive-after", millis(500)), ("scrub-every", millis(0))];
+    let options = [("archives", OptionValue::Integer(2)), ("archive-after", millis(500)), ("scrub-every", millis(0))];
     let (setup, options) = (setup_with_faults(NODES, faults), SUITE.options_with("archive", &options));
     let workload = [write_at(100, ToNode(0), Key(7)), read_at(15_000, ToNode(0), Key(7))];
     (SUITE.protocol_named("archive").run)(&Job { variant, ..job(&setup, &options, &workload) }).unwrap()
@@ -107,8 +107,8 @@ fn a_run_that_is_shorter_than_a_pass_of_the_scrubber_does_not_decide_its_repairs
     for (scrub_batch, expected) in [(1, Status::TooShort), (100, Status::Held)] {
         let options = [
             ("archive-after", millis(3_600_000)),
-            ("rot-count", Value::Integer(1)),
-            ("scrub-batch", Value::Integer(scrub_batch)),
+            ("rot-count", OptionValue::Integer(1)),
+            ("scrub-batch", OptionValue::Integer(scrub_batch)),
         ];
         let mut options = SUITE.options_with("archive", &options);
         options.set_value("rot-every", OptionValue::Distribution(Distribution::Constant { ns: SECOND }.into()));
@@ -119,7 +119,8 @@ fn a_run_that_is_shorter_than_a_pass_of_the_scrubber_does_not_decide_its_repairs
 
 #[test]
 fn a_write_that_no_backup_has_yet_survives_bit_rot_and_a_restart() {
-    let counts = [("replicas", Value::Integer(2)), ("archives", Value::Integer(2)), ("rot-count", Value::Integer(1))];
+    let counts =
+        [("replicas", OptionValue::Integer(2)), ("archives", OptionValue::Integer(2)), ("rot-count", OptionValue::Integer(1))];
     let mut options = SUITE.options_with("archive", &counts);
     options.set_value("rot-every", OptionValue::Distribution(Distribution::Constant { ns: SECOND }.into()));
     let workload = [write_at(100, ToNode(0), Key(0)), write_at(600, ToNode(0), Key(0)), read_at(4_000, ToNode(0), Key(0))];

@@ -3,7 +3,7 @@
 use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, ScheduledFault, UnsyncedTail};
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{ClientOperation, Job, Report};
 use quorate_testkit::script::*;
 
@@ -23,9 +23,9 @@ fn run(change: ClientOperation, options: &Overrides, faults: Vec<ScheduledFault>
 fn a_revoked_permission_works_until_the_news_arrives() {
     let cases: [(&Overrides, f64); 4] = [
         (&[], 0.0),
-        (&[("push", Value::Flag(false)), ("cache-ttl", millis(0))], 0.0),
-        (&[("push", Value::Flag(false)), ("cache-ttl", millis(6_000))], 4.95),
-        (&[("staged-revocations", Value::Flag(true))], 3.95),
+        (&[("push", OptionValue::Flag(false)), ("cache-ttl", millis(0))], 0.0),
+        (&[("push", OptionValue::Flag(false)), ("cache-ttl", millis(6_000))], 4.95),
+        (&[("staged-revocations", OptionValue::Flag(true))], 3.95),
     ];
     for (options, expected) in cases {
         let time = metric(&run(REVOKE, options, Vec::new()), "policy.revocation_time");

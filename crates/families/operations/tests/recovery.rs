@@ -3,7 +3,7 @@
 use crate::{SUITE, millis};
 use quorate_engine::NodeSet;
 use quorate_engine::fault::{Fault, Partition, ScheduledFault};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 
@@ -29,7 +29,7 @@ fn each_strategy_does_only_its_share_before_the_operator_acts() {
         ("mixed", [true, false, true]),
         ("manual", [false, false, true]),
     ] {
-        let report = run(&[("strategy", Value::Choice(strategy))], vec![crash_at(2_000, 1)]);
+        let report = run(&[("strategy", OptionValue::Choice(strategy))], vec![crash_at(2_000, 1)]);
         let actions = ["recovery.failovers", "recovery.copies", "recovery.pages"].map(|name| metric(&report, name) > 0.0);
         assert_eq!(actions, expected, "{strategy}");
     }
@@ -45,7 +45,7 @@ fn an_isolated_controller_changes_nothing() {
 #[test]
 fn an_isolated_primary_loses_writes_only_without_fencing() {
     for fencing in [true, false] {
-        let report = run(&[("fencing", Value::Flag(fencing))], isolation(1));
+        let report = run(&[("fencing", OptionValue::Flag(fencing))], isolation(1));
         let failovers = metric(&report, "recovery.failovers");
         assert!(failovers > 0.0);
         assert_eq!(metric(&report, "recovery.lost_writes"), if fencing { 0.0 } else { failovers });
@@ -58,7 +58,7 @@ fn a_restore_loses_the_writes_that_were_not_shipped() {
     for (restore, backup_ms, expected) in [("rollback", 1 << 30, 16.0), ("rollback", 500, 0.0), ("reconstruction", 1 << 30, 0.0)]
     {
         let options =
-            [("restore", Value::Choice(restore)), ("backup-every", millis(backup_ms)), ("governance-delay", millis(3_000))];
+            [("restore", OptionValue::Choice(restore)), ("backup-every", millis(backup_ms)), ("governance-delay", millis(3_000))];
         let report =
             run(&options, vec![fault_at(6_000, Fault::Leave(servers.clone())), fault_at(7_000, Fault::Join(servers.clone()))]);
         let measured = ["recovery.restores", "recovery.lost_chunks", "recovery.lost_writes"].map(|name| metric(&report, name));

@@ -5,7 +5,7 @@ mod isis;
 mod recovery;
 
 use quorate_engine::setup::Setup;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::conformance::assert_mistakes_violate;
 use quorate_testkit::script::{Key, ToNode, assert_no_violation, assert_passed, job, setup_with_faults, write_at};
 use quorate_testkit::{Suite, family_tests};
@@ -36,7 +36,7 @@ fn a_step_against_the_algorithm_is_caught() {
 
 #[test]
 fn nodes_that_deliver_only_some_channels_have_no_digest_to_verify() {
-    let options = SUITE.options_with("sequencer-per-channel", &[("members", Value::Integer(1))]);
+    let options = SUITE.options_with("sequencer-per-channel", &[("members", OptionValue::Integer(1))]);
     let setup = Setup { verify: true, ..setup_with_faults(5, Vec::new()) };
     let report = (SUITE.protocol_named("sequencer-per-channel").run)(&job(&setup, &options, &[])).unwrap();
     assert_no_violation(&report);
@@ -52,6 +52,7 @@ fn a_delivery_before_a_majority_has_stored_the_message_is_caught() {
 #[test]
 fn a_lone_token_holder_numbers_more_messages_than_its_window() {
     let workload = [(); 5].map(|()| write_at(1_000, ToNode(0), Key(0)));
-    let report = SUITE.run_protocol("token-ring", &[("window", Value::Integer(1))], &setup_with_faults(1, Vec::new()), &workload);
+    let report =
+        SUITE.run_protocol("token-ring", &[("window", OptionValue::Integer(1))], &setup_with_faults(1, Vec::new()), &workload);
     assert_passed(&report, "token-ring");
 }

@@ -2,12 +2,12 @@
 
 mod replication;
 
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
-    options: &[("failover", Value::Choice("view-server"))],
-    options_for_two_nodes: &[("failover", Value::Choice("none"))],
+    options: &[("failover", OptionValue::Choice("view-server"))],
+    options_for_two_nodes: &[("failover", OptionValue::Choice("none"))],
     ..Suite::of(&quorate_replication::FAMILY)
 };
 

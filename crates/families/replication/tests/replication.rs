@@ -9,7 +9,7 @@ use quorate_engine::setup::{DiskGroup, Setup};
 use quorate_engine::time::{MILLISECOND, SECOND};
 use quorate_engine::workload::{Backoff, KeyDistribution, LoadModel, OperationMix, Population, ReplicaChoice, RetryPolicy};
 use quorate_engine::{NodeId, NodeSet, Time};
-use quorate_harness::options::{Value, Values};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::conformance::assert_survives_byzantine_messages;
 use quorate_testkit::script::*;
@@ -17,7 +17,7 @@ use quorate_testkit::worlds::{FAULTS_END, NODE_COUNT, World};
 use quorate_testkit::{Suite, effort};
 
 fn primary_backup_options(mode: &'static str, failover: &'static str) -> Values {
-    SUITE.options_with("primary-backup", &[("mode", Value::Choice(mode)), ("failover", Value::Choice(failover))])
+    SUITE.options_with("primary-backup", &[("mode", OptionValue::Choice(mode)), ("failover", OptionValue::Choice(failover))])
 }
 
 /// One test compares primary-backup with the consensus protocols, which use the same log.
@@ -94,7 +94,7 @@ fn group_commit_forces_all_waiting_writes_at_once() {
         (0..9).map(|index| write_at(1_000 + 5 * index, ToNode(0), Key(index as u32))).collect();
     // Returns the number of forced writes, the client writes per forced write, and the time of the last response.
     let run_register = |group_commit: bool| {
-        let options = SUITE.options_with("register", &[("group-commit", Value::Flag(group_commit))]);
+        let options = SUITE.options_with("register", &[("group-commit", OptionValue::Flag(group_commit))]);
         let report = run("register", &with_slow_disks(fault_free_setup(1, 1), 20, 20), &options, &workload);
         assert_passed(&report, format_args!("group commit {group_commit}"));
         let last_completion =
@@ -180,7 +180,7 @@ fn primary_backup_survives_the_loss_of_either_disk() {
     // The option `patience` is the view server's failure timeout. At 1 s, lost pings never make the server evict a live replica.
     // An eviction would leave the data on a single disk.
     let mut options = primary_backup_options("synchronous", "view-server");
-    options.set("patience", Value::Duration(SECOND));
+    options.set_value("patience", OptionValue::Duration(SECOND));
     let run_count = effort(6, 300);
     for seed in 0..run_count as u64 {
         let setup = setup_with_failing_disks(seed);
@@ -328,7 +328,7 @@ fn with_busy_clients(setup: Setup) -> Setup {
 #[test]
 fn retried_operations_take_effect_once() {
     let run_count = effort(2, 100);
-    let primary_backup = |failover| SUITE.options_with("primary-backup", &[("failover", Value::Choice(failover))]);
+    let primary_backup = |failover| SUITE.options_with("primary-backup", &[("failover", OptionValue::Choice(failover))]);
     for (protocol, failover) in [("register", None), ("primary-backup", Some("none")), ("primary-backup", Some("view-server"))] {
         let options = failover.map_or_else(|| SUITE.options_with(protocol, &[]), primary_backup);
         let (mut retry_count, mut redirect_count, mut answered_count, mut late_answer_count) = (0u64, 0u64, 0, 0);

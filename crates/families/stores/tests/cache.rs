@@ -4,12 +4,12 @@ use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value::{self, Choice, Flag, Integer};
+use quorate_harness::options::OptionValue::{self, Choice, Flag, Integer};
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
-fn ms(count: u64) -> Value {
-    Value::Duration(count * MILLISECOND)
+fn ms(count: u64) -> OptionValue {
+    OptionValue::Duration(count * MILLISECOND)
 }
 
 fn run(options: &Overrides, faults: &[ScheduledFault], workload: &[ScheduledOperation]) -> Report {

@@ -4,7 +4,7 @@ use crate::SUITE;
 use quorate_engine::fault::Fault;
 use quorate_engine::setup::Setup;
 use quorate_harness::judge::unpromised_violation;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::script::*;
 
@@ -14,7 +14,8 @@ fn setup() -> Setup {
 }
 
 fn run([merge, writes, reads]: [&'static str; 3], setup: &Setup, workload: &[ScheduledOperation]) -> Report {
-    let options = [("merge", merge), ("writes", writes), ("reads", reads)].map(|(name, choice)| (name, Value::Choice(choice)));
+    let options =
+        [("merge", merge), ("writes", writes), ("reads", reads)].map(|(name, choice)| (name, OptionValue::Choice(choice)));
     let report = SUITE.run_protocol("multi-region", &options, setup, workload);
     assert_no_violation(&report);
     report

@@ -5,7 +5,7 @@ use quorate_engine::NodeSet;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::Setup;
 use quorate_engine::workload::AdminCommand;
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{ClientOperation, ScheduledOperation};
 use quorate_testkit::sample;
 use quorate_testkit::script::*;
@@ -39,7 +39,7 @@ fn resharding_moves_the_least_share_and_keeps_all_keys() {
     for (before, after) in sample(7, (1..=5u32).flat_map(|before| (1..=5).map(move |after| (before, after)))) {
         let mut workload: Vec<_> = (0..60).map(|key| write_at(u64::from(key), ToNode(key % 5), Key(key))).collect();
         workload.push(set_members(30, 0, after));
-        let options = [("shards", Value::Integer(before.into())), ("slots", Value::Integer(60))];
+        let options = [("shards", OptionValue::Integer(before.into())), ("slots", OptionValue::Integer(60))];
         let report = SUITE.run_protocol(NAME, &options, &setup(5), &workload);
         assert_passed(&report, format!("{before} to {after}"));
         assert_eq!(statuses(&report), [OperationStatus::Ok; 61]);
@@ -63,11 +63,11 @@ fn a_stale_router_survives_the_shutdown_of_a_removed_shard() {
 fn only_a_transaction_across_slots_needs_two_phase_commit() {
     let transaction = ClientOperation::Transaction([1, 2].map(|key| ClientOperation::Update { key, amount: 1 }).into());
     for (option, status, messages) in [
-        (("cross-slot", Value::Choice("refuse")), OperationStatus::Refused, 0),
-        (("cross-slot", Value::Choice("two-phase-commit")), OperationStatus::Ok, 6),
-        (("keys-per-tag", Value::Integer(10)), OperationStatus::Ok, 2),
+        (("cross-slot", OptionValue::Choice("refuse")), OperationStatus::Refused, 0),
+        (("cross-slot", OptionValue::Choice("two-phase-commit")), OperationStatus::Ok, 6),
+        (("keys-per-tag", OptionValue::Integer(10)), OperationStatus::Ok, 2),
     ] {
-        let options = [("shards", Value::Integer(4)), option];
+        let options = [("shards", OptionValue::Integer(4)), option];
         let report = SUITE.run_protocol(NAME, &options, &setup(5), &[operation_at(1, 4, transaction.clone())]);
         assert_eq!((statuses(&report)[0], report.outcome.ledger.between_replicas().sent), (status, messages), "{options:?}");
     }

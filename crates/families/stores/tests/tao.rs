@@ -7,7 +7,7 @@ use quorate_engine::latency::Distribution;
 use quorate_engine::outcome::OperationStatus;
 use quorate_engine::setup::{Link, Sites};
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value::{Flag, Integer};
+use quorate_harness::options::OptionValue::{Flag, Integer};
 use quorate_harness::registry::{Report, ScheduledOperation};
 use quorate_testkit::script::*;
 

@@ -1,5 +1,5 @@
 use crate::SUITE;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Report;
 use quorate_testkit::sample;
 use quorate_testkit::script::{
@@ -36,7 +36,10 @@ fn each_classical_strategy_wins_one_or_three_of_four_games() {
         let wins = |&(x, y): &(u64, u64)| ((answers >> x) ^ (answers >> (2 + y))) & 1 == x & y;
         let win_count = [(0, 0), (0, 1), (1, 0), (1, 1)].into_iter().filter(wins).count();
         assert!(win_count == 1 || win_count == 3);
-        check(&[("strategy", Value::Choice("classical")), ("answers", Value::Integer(answers))], win_count as f64 / 4.0);
+        check(
+            &[("strategy", OptionValue::Choice("classical")), ("answers", OptionValue::Integer(answers))],
+            win_count as f64 / 4.0,
+        );
     }
 }
 
@@ -71,7 +74,8 @@ fn seeds_are_independent() {
 #[test]
 fn a_signal_helps_only_if_it_arrives_in_time() {
     for (wait_ns, won, revealed) in [(1_000_000_000, 1.0, 1.0), (1, 0.75, 0.5)] {
-        let report = check(&[("strategy", Value::Choice("signalling")), ("answer-within", Value::Duration(wait_ns))], won);
+        let report =
+            check(&[("strategy", OptionValue::Choice("signalling")), ("answer-within", OptionValue::Duration(wait_ns))], won);
         assert_revealed(&report, revealed);
     }
 }

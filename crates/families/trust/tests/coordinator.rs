@@ -1,12 +1,12 @@
 use crate::SUITE;
 use quorate_engine::setup::Setup;
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{Job, JobError, Report};
 use quorate_testkit::script::{Key, ToNode, assert_no_violation, job, metric, setup_with_faults, verdict, write_at};
 use quorate_testkit::{effort, sample};
 
 fn choice(name: &'static str) -> OptionValue {
-    OptionValue::Basic(Value::Choice(name))
+    OptionValue::Choice(name)
 }
 
 /// Runs one round, which the last node organises.
@@ -36,7 +36,7 @@ fn real_and_ideal_proofs_give_the_same_metrics_and_reject_every_cheat() {
 fn the_leader_rejects_each_forged_certificate() {
     let cases = [(1, 2, "ideal"), (2, 3, "ideal"), (3, 4, "ideal"), (4, 5, "ideal"), (5, 3, "real")];
     for (seed, nodes, proofs) in sample(4, cases) {
-        let options = [("cheat", Value::Choice("forge-evidence")), ("proofs", Value::Choice(proofs))];
+        let options = [("cheat", OptionValue::Choice("forge-evidence")), ("proofs", OptionValue::Choice(proofs))];
         let workload: Vec<_> = (1..=7).map(|round| write_at(round * 1_000, ToNode(round as u32 % nodes), Key(0))).collect();
         let setup = Setup { seed, ..setup_with_faults(nodes, Vec::new()) };
         let report = SUITE.run_protocol("global-coordinator", &options, &setup, &workload);
@@ -68,7 +68,7 @@ fn impossible_options_are_refused() {
         ("values", text("0:1")),
         ("values", text("1:1001")),
         ("values", text("1:1 1:1 1:1 1:1")),
-        ("coordinators", OptionValue::Basic(Value::Integer(4))),
+        ("coordinators", OptionValue::Integer(4)),
         ("soundness-error", OptionValue::Float(0.1)),
     ] {
         let error = run(3, &[(field, value)], "right").err();

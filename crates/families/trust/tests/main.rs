@@ -4,8 +4,8 @@ mod attacks;
 mod chsh;
 mod coordinator;
 
-use quorate_harness::options::Value::{Choice, Integer};
-use quorate_harness::options::{OptionValue, Values};
+use quorate_harness::options::OptionValue::{Choice, Integer};
+use quorate_harness::options::Values;
 use quorate_testkit::script::verdict;
 use quorate_testkit::worlds::FAULTY_WORLDS;
 use quorate_testkit::{Suite, family_tests, sample};
@@ -36,9 +36,9 @@ const SUITE: Suite = Suite {
 /// Gives an attacker to each protocol that counts them. Real proofs take milliseconds each, and have tests of their own.
 fn complete_variation(options: &mut Values) -> bool {
     if options.get("attackers").is_some() {
-        options.set("attackers", Integer(1));
+        options.set_value("attackers", Integer(1));
     }
-    options.get("proofs") != Some(OptionValue::Basic(Choice("real")))
+    options.get("proofs") != Some(Choice("real"))
 }
 
 family_tests!(SUITE);

@@ -7,7 +7,7 @@ mod weighted;
 
 use quorate_engine::setup::Setup;
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::{JobError, Report, ScheduledOperation};
 use quorate_testkit::conformance::assert_mistakes_violate;
 use quorate_testkit::script::job;
@@ -16,14 +16,14 @@ use quorate_testkit::{Suite, family_tests};
 const SUITE: Suite = Suite {
     // The worlds lose messages, and each loss costs a timeout or ends a streak.
     options: &[
-        ("resend", Value::Duration(50 * MILLISECOND)),
-        ("hostile-rounds", Value::Integer(3)),
-        ("poll-timeout", Value::Duration(45 * MILLISECOND)),
-        ("beta", Value::Integer(8)),
+        ("resend", OptionValue::Duration(50 * MILLISECOND)),
+        ("hostile-rounds", OptionValue::Integer(3)),
+        ("poll-timeout", OptionValue::Duration(45 * MILLISECOND)),
+        ("beta", OptionValue::Integer(8)),
     ],
     complete_variation: |options| {
         if options.get("attack").is_some_and(|attack| attack != choice("withhold")) {
-            options.set("attackers", Value::Integer(1));
+            options.set_value("attackers", OptionValue::Integer(1));
         }
         true
     },
@@ -35,11 +35,11 @@ family_tests!(SUITE);
 type Overrides = [(&'static str, OptionValue)];
 
 fn choice(name: &'static str) -> OptionValue {
-    OptionValue::Basic(Value::Choice(name))
+    OptionValue::Choice(name)
 }
 
 fn integer(value: u32) -> OptionValue {
-    OptionValue::Basic(Value::Integer(value.into()))
+    OptionValue::Integer(value.into())
 }
 
 fn run(protocol: &str, overrides: &Overrides, setup: &Setup, workload: &[ScheduledOperation]) -> Result<Report, JobError> {

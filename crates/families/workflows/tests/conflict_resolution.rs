@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_engine::outcome::OperationStatus;
-use quorate_harness::options::Value::{Choice, Integer};
+use quorate_harness::options::OptionValue::{Choice, Integer};
 use quorate_harness::registry::{ClientOperation, Report, ScheduledOperation};
 use quorate_testkit::script::{FaultFree, Key, Overrides, ToNode, assert_no_violation, metric, operation_at, statuses, write_at};
 

@@ -10,7 +10,7 @@ mod speculation;
 mod workflow;
 
 use quorate_engine::time::MILLISECOND;
-use quorate_harness::options::Value::{self, Integer};
+use quorate_harness::options::OptionValue::{self, Integer};
 use quorate_testkit::{Suite, family_tests};
 
 const SUITE: Suite = Suite {
@@ -21,10 +21,10 @@ const SUITE: Suite = Suite {
     ],
     // With these waits, all workflows close before a world ends.
     options: &[
-        ("start-to-close-timeout", Value::Duration(250 * MILLISECOND)),
-        ("workflow-task-timeout", Value::Duration(150 * MILLISECOND)),
-        ("initial-interval", Value::Duration(50 * MILLISECOND)),
-        ("maximum-interval", Value::Duration(200 * MILLISECOND)),
+        ("start-to-close-timeout", OptionValue::Duration(250 * MILLISECOND)),
+        ("workflow-task-timeout", OptionValue::Duration(150 * MILLISECOND)),
+        ("initial-interval", OptionValue::Duration(50 * MILLISECOND)),
+        ("maximum-interval", OptionValue::Duration(200 * MILLISECOND)),
         // With the default, only two copies fit between the last heal and the end, and a world may lose both.
         ("resend-doublings", Integer(2)),
     ],

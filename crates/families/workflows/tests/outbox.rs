@@ -3,7 +3,7 @@
 use crate::SUITE;
 use quorate_engine::fault::ScheduledFault;
 use quorate_engine::time::SECOND;
-use quorate_harness::options::Value::{Choice, Duration, Flag, Integer};
+use quorate_harness::options::OptionValue::{Choice, Duration, Flag, Integer};
 use quorate_harness::registry::Report;
 use quorate_testkit::script::*;
 

@@ -2,7 +2,7 @@
 
 use crate::SUITE;
 use quorate_engine::setup::Setup;
-use quorate_harness::options::Value::Integer;
+use quorate_harness::options::OptionValue::Integer;
 use quorate_testkit::sample;
 use quorate_testkit::script::{FaultFree, Key, ToNode, crash_at, write_at};
 

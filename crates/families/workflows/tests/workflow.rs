@@ -5,7 +5,7 @@ use quorate_engine::fault::ScheduledFault;
 use quorate_engine::latency::RandomDuration;
 use quorate_engine::time::SECOND;
 use quorate_harness::options::OptionValue;
-use quorate_harness::options::Value::{Duration, Flag, Integer};
+use quorate_harness::options::OptionValue::{Duration, Flag, Integer};
 use quorate_harness::registry::{ClientOperation, Report};
 use quorate_testkit::script::*;
 

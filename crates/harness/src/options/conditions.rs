@@ -7,7 +7,7 @@
 //! assert_eq!(condition.to_string(), "queue = \"codel\", or breaker = true and attempts above 1");
 //! ```
 
-use super::{OptionValue, Value, Values};
+use super::{OptionValue, Values};
 use crate::registry::Job;
 use quorate_check::wording::list_alternatives;
 use std::fmt;
@@ -109,7 +109,7 @@ impl Scope<'_> {
     /// If there is no such option, or if it has another type.
     pub fn number(&self, option: &str) -> f64 {
         match self.value(option) {
-            OptionValue::Basic(Value::Integer(number) | Value::Duration(number)) => number as f64,
+            OptionValue::Integer(number) | OptionValue::Duration(number) => number as f64,
             OptionValue::Float(number) => number,
             OptionValue::Distribution(duration) => duration.distribution().mean(),
             other => panic!("a condition takes {option} for a number, but it is {other:?}"),
@@ -134,13 +134,12 @@ impl Condition {
 
     /// Whether the condition holds.
     pub fn is_met(&self, scope: &Scope<'_>) -> bool {
-        let has_any = |option, values: &[&'static str]| {
-            values.iter().any(|value| scope.value(option) == OptionValue::Basic(Value::Choice(value)))
-        };
+        let has_any =
+            |option, values: &[&'static str]| values.iter().any(|value| scope.value(option) == OptionValue::Choice(value));
         match self {
             Condition::OneOf(option, values) => has_any(option, values),
             Condition::NoneOf(option, values) => !has_any(option, values),
-            Condition::Flag(option, value) => scope.value(option) == OptionValue::Basic(Value::Flag(*value)),
+            Condition::Flag(option, value) => scope.value(option) == OptionValue::Flag(*value),
             Condition::Above(option, bound) => scope.number(option) > *bound,
             Condition::Below(option, bound) => scope.number(option) < *bound,
             Condition::Zero(option) => scope.number(option) == 0.0,

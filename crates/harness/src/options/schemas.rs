@@ -1,7 +1,7 @@
 //! How the options of a protocol differ between the schemas of scenario files.
 
 use super::tuning::declare_shared_cure;
-use super::{Field, OptionRules, OptionValue, Value};
+use super::{Field, OptionRules, OptionValue};
 
 /// The value of a scenario's key `schema`. It selects defaults, and nothing else.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -27,7 +27,7 @@ pub fn improve_default(rules: &mut OptionRules, option: &'static str, default: O
 
 /// Declares a flag that is on in schema 2.
 pub fn enable_in_schema_2(rules: &mut OptionRules, flag: &'static str) {
-    improve_default(rules, flag, OptionValue::Basic(Value::Flag(true)));
+    improve_default(rules, flag, OptionValue::Flag(true));
     declare_shared_cure(rules, flag);
 }
 

@@ -108,11 +108,6 @@ impl Values {
         {
             values.by_name.insert(name, value.clone());
         }
-        for (name, candidates) in
-            self.others.range::<str, _>(onwards).map_while(|(path, all)| Some((path.strip_prefix(prefix)?, all)))
-        {
-            values.set_value(name, candidates.values[candidates.selected].clone());
-        }
         for field in fields {
             if field.table_key().is_none() && !values.contains(field.name) {
                 values.set_value(field.name, field.default_value());

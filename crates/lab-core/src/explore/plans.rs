@@ -8,7 +8,7 @@ use quorate_engine::setup::StopCondition;
 use quorate_engine::workload::LoadModel;
 use quorate_engine::{NodeSet, Time};
 use quorate_harness::candidate_backoff::CANDIDATE_BACKOFF;
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::ScheduledOperation;
 use quorate_harness::retransmission::ADAPTIVE_RESEND;
 use quorate_harness::retransmission::reordering::TOLERATE_REORDERING;
@@ -69,7 +69,7 @@ pub(super) fn for_search(original: &Plan, seed: u64, exploration: &Exploration) 
     // These options only postpone messages, and a search tries every timing anyway. Their measurements would keep states apart.
     for flag in [ADAPTIVE_RESEND, CANDIDATE_BACKOFF, TOLERATE_REORDERING] {
         if original.protocol.options.iter().any(|field| field.name == flag.name && field.doc == flag.doc) {
-            plan.options.set(flag.name, Value::Flag(false));
+            plan.options.set_value(flag.name, OptionValue::Flag(false));
         }
     }
     plan.network.changes.clear();

@@ -2,7 +2,7 @@
 
 use super::control::Control;
 use quorate_engine::time::SECOND;
-use quorate_harness::options::{self, Field, OptionType, OptionValue};
+use quorate_harness::options::{Field, OptionType, OptionValue};
 use quorate_scenario::document;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::resolved::option_json;
@@ -50,9 +50,9 @@ pub(super) fn of_all_faults(plan: &Plan) -> Vec<Alternatives> {
 /// Changes of the options that the scenario leaves at their defaults: first the flags, then the choices, then the numbers.
 pub(super) fn of_default_options(plan: &Plan) -> Vec<Alternatives> {
     let options = active_options(plan);
-    let rank = |option: &ActiveOption| match option.field.option_type() {
-        OptionType::Flag => 0,
-        OptionType::Choice(_) => 1,
+    let rank = |option: &ActiveOption| match option.field.kind {
+        OptionType::Flag { .. } => 0,
+        OptionType::Choice { .. } => 1,
         _ => 2,
     };
     let with_rank = |wanted| options.iter().filter(move |option| !option.is_written() && rank(option) == wanted);
@@ -74,21 +74,19 @@ impl ActiveOption {
     }
 
     fn alternatives(&self) -> Alternatives {
-        use options::Value::{Choice, Duration, Flag, Integer};
+        use OptionValue::{Choice, Duration, Flag, Integer};
         let neighbours = |number: u64| [number / 2, number.saturating_mul(2).max(1)];
         let mut values = vec![self.default.clone()];
-        match (&self.value, self.field.option_type()) {
-            (OptionValue::Basic(Flag(flag)), _) => values.push(OptionValue::Basic(Flag(!flag))),
-            (OptionValue::Basic(Integer(number)), _) => values.extend(neighbours(*number).map(Integer).map(OptionValue::Basic)),
-            (OptionValue::Basic(Duration(nanos @ 1..)), _) => {
-                values.extend(neighbours(*nanos).map(Duration).map(OptionValue::Basic));
+        match (&self.value, self.field.kind) {
+            (Flag(flag), _) => values.push(Flag(!flag)),
+            (Integer(number), _) => values.extend(neighbours(*number).map(Integer)),
+            (Duration(nanos @ 1..), _) => {
+                values.extend(neighbours(*nanos).map(Duration));
             }
             // A duration of 0 turns a mechanism off, and gives no scale for turning it on.
-            (OptionValue::Basic(Duration(0)), _) => values.extend([SECOND / 10, SECOND].map(Duration).map(OptionValue::Basic)),
+            (Duration(0), _) => values.extend([SECOND / 10, SECOND].map(Duration)),
             (OptionValue::Float(number), _) => values.extend([number / 2.0, number * 2.0].map(OptionValue::Float)),
-            (_, OptionType::Choice(choices)) => {
-                values.extend(choices.iter().map(|choice| OptionValue::Basic(Choice(choice.name))))
-            }
+            (_, OptionType::Choice { choices, .. }) => values.extend(choices.iter().map(|choice| Choice(choice.name))),
             _ => {}
         }
         let is_new = |(index, value): &(usize, &OptionValue)| **value != self.value && !values[..*index].contains(value);

@@ -7,7 +7,7 @@ use quorate_engine::id::{NodeId, NodeSet};
 use quorate_engine::named_steps::NamedStep;
 use quorate_engine::state::initial::Initial;
 use quorate_engine::workload::{AdminCommand, ClientOperation, LoadModel};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_scenario::plan::{FaultAction, Plan};
 use std::ops::Range;
 
@@ -61,10 +61,10 @@ pub(super) fn remove_range(plan: &mut Plan, removed: &Range<u32>) {
         !set.is_empty()
     };
     // Assume that an option equal to the node count, such as the number of members, should shrink along with it.
-    let options: Vec<(&'static str, Value)> = plan.options.iter().map(|(name, value)| (name, value.clone())).collect();
+    let options: Vec<(&'static str, OptionValue)> = plan.options.iter().collect();
     for (name, value) in options {
-        if value == Value::Integer(u64::from(old_count)) && !plan.protocol.options_define_test {
-            plan.options.set(name, Value::Integer(u64::from(plan.nodes)));
+        if value == OptionValue::Integer(u64::from(old_count)) && !plan.protocol.options_define_test {
+            plan.options.set_value(name, OptionValue::Integer(u64::from(plan.nodes)));
         }
     }
     plan.hosts.retain_mut(|group| renumber_set(&mut group.nodes));

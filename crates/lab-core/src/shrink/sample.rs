@@ -77,8 +77,8 @@ impl OriginalRun<'_> {
         let mut rng = Rng::new(index);
         let mut plan = Plan { seed: index, ..self.plan.clone() };
         for (name, values) in &self.scenario.drawn {
-            let selector = &values[rng.below(values.len() as u64) as usize];
-            plan.options.set_value(name, self.scenario.options.candidate(name, selector));
+            let value = &values[rng.below(values.len() as u64) as usize];
+            plan.options.set_value(name, value.clone());
         }
         if rng.coin_flip() {
             plan.network = quiet_network(&plan.network);

@@ -138,7 +138,7 @@ impl Shrinker<'_> {
             has_changed |= self.try_change(seed_count, |plan| plan.options.set_value(field.name, plan.option_default(field)));
         }
         let options = self.plan.options.clone();
-        for (path, _) in options.iter_all().filter(|(path, _)| !keeps_options && options.is_in_table(path)) {
+        for (path, _) in options.iter().filter(|(path, _)| !keeps_options && options.is_in_table(path)) {
             has_changed |= self.try_change(seed_count, |plan| plan.options.remove(path));
         }
         for drawn in &cause.drawn {

@@ -7,7 +7,7 @@ use super::topic::{CheckMeaning, Topic};
 use super::{child_keys, meaning_and_default, option_takes};
 use quorate_check::checks::CHECKS;
 use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{Field, FieldKind, OptionRules};
+use quorate_harness::options::{Field, OptionRules, OptionType};
 use quorate_harness::registry::{CheckInfo, MetricInfo, Protocol, Registry, Variant};
 use quorate_scenario::metrics::headlines::{is_headline, twin_of};
 use quorate_scenario::text::schema::Key;
@@ -43,9 +43,9 @@ impl Topic {
                 json!({ "protocols": protocols, "meanings": meanings.iter().map(meaning_json).collect::<Vec<_>>() })
             }
             Topic::Metric(metric, protocols) if protocols.is_empty() => {
-                with_twin(metric, json!({ "unit": metric.unit, "is_headline": is_headline(metric.name) }))
+                with_twin(metric, json!({ "unit": metric.unit(), "is_headline": is_headline(metric.name) }))
             }
-            Topic::Metric(metric, protocols) => with_twin(metric, json!({ "unit": metric.unit, "protocols": protocols })),
+            Topic::Metric(metric, protocols) => with_twin(metric, json!({ "unit": metric.unit(), "protocols": protocols })),
             Topic::Model(model) => {
                 let checks = CHECKS.iter().filter(|check| check.models.contains(&model.model)).map(|check| check.name);
                 json!({ "operations": model.operations, "check": model.check, "checks": checks.collect::<Vec<_>>() })
@@ -64,8 +64,8 @@ impl Topic {
 }
 
 fn option_json(field: &Field, rules: Option<&OptionRules>) -> Value {
-    let choices = if let FieldKind::Choice(choices) = field.kind { choices } else { &[] };
-    let unit = if matches!(field.kind, FieldKind::Duration(..)) { "s" } else { "" };
+    let choices = field.choices();
+    let unit = if matches!(field.kind, OptionType::Duration { .. } | OptionType::Distribution { .. }) { "s" } else { "" };
     let mut option = json!({
         "name": field.name,
         "summary": field.doc,
@@ -83,7 +83,7 @@ fn option_json(field: &Field, rules: Option<&OptionRules>) -> Value {
 fn protocol_json(protocol: &Protocol) -> Value {
     let name_and_summary = |name: &str, summary: &str| json!({ "name": name, "summary": summary });
     let variant = |variant: &Variant| json!({ "name": variant.name, "summary": variant.summary, "caught_by": variant.caught_by });
-    let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit, "nature": metric.nature().name() });
+    let metric = |metric: &MetricInfo| json!({ "name": metric.name, "summary": metric.summary, "unit": metric.unit(), "nature": metric.nature.name() });
     let check = |check: &CheckInfo| name_and_summary(check.name, check.summary);
     let rules = &protocol.build_rules();
     let option = |field: &Field| {

@@ -351,24 +351,25 @@ fn option_schema(field: &Field, rules: &OptionRules) -> Value {
         "description": format!("{} Takes {}. Default: {}.{note}", field.doc, option_takes(field), option_default(field)),
         "default": default,
     });
-    let value = match field.option_type() {
-        OptionType::Integer(low, high) => json!({
+    let value = match field.kind {
+        OptionType::Integer { low, high, .. } => json!({
             "anyOf": [{ "type": "integer", "minimum": low, "maximum": high }, { "$ref": "#/$defs/expression" }],
         }),
-        OptionType::Duration(..) => type_schema(ValueType::Duration),
-        OptionType::Choice(choices) => {
+        OptionType::Duration { .. } => type_schema(ValueType::Duration),
+        OptionType::Choice { choices, .. } => {
             let names = choices.iter().map(|choice| json!({ "const": choice.name, "description": choice.doc }));
             json!({ "oneOf": names.collect::<Vec<_>>() })
         }
-        OptionType::Flag => type_schema(ValueType::Flag),
-        OptionType::Float(low, high) => json!({
+        OptionType::Flag { .. } => type_schema(ValueType::Flag),
+        OptionType::Float { low, high, .. } => json!({
             "anyOf": [{ "type": "number", "minimum": low.max(f64::MIN), "maximum": high.min(f64::MAX) }, { "$ref": "#/$defs/expression" }],
         }),
-        OptionType::Distribution => latency_schema(),
-        OptionType::Text => json!({ "type": "string" }),
-        OptionType::Words => json!({ "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] }),
-        OptionType::Data => json!({ "type": "object" }),
-        other => unreachable!("scenarios have no syntax for {other:?}"),
+        OptionType::Distribution { .. } => latency_schema(),
+        OptionType::Text { .. } => json!({ "type": "string" }),
+        OptionType::Words { .. } => {
+            json!({ "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] })
+        }
+        OptionType::Data { .. } => json!({ "type": "object" }),
     };
     let random_choice = json!({
         "type": "object",

@@ -89,7 +89,7 @@ impl TopicKind {
             TopicKind::HistoryCheck => CHECKS.iter().map(Topic::HistoryCheck).collect(),
             TopicKind::Key => keys().into_iter().map(Topic::Key).collect(),
             TopicKind::Option => {
-                let identity = |field: &Field| (field.name, (field.kind, field.default, field.doc));
+                let identity = |field: &Field| (field.name, (field.kind, field.doc));
                 let options = distinct_items(registry, |protocol| protocol.options, identity);
                 let topics = options.flat_map(|(field, protocols)| {
                     group_by_default(registry, field.name, protocols).into_iter().map(move |group| Topic::Option(field, group))
@@ -129,7 +129,7 @@ fn check_topics(registry: &Registry) -> Vec<Topic> {
 /// Returns the headline measures, the other common metrics, and then the protocol-specific ones.
 fn metric_topics(registry: &Registry) -> Vec<Topic> {
     let common = HEADLINES.iter().chain(COMMON).map(|metric| Topic::Metric(metric, Vec::new()));
-    let identity = |metric: &MetricInfo| (metric.name, (metric.unit, metric.summary));
+    let identity = |metric: &MetricInfo| (metric.name, (metric.unit(), metric.summary));
     let protocol_metrics =
         distinct_items(registry, leader_metrics, identity).chain(distinct_items(registry, |protocol| protocol.metrics, identity));
     common.chain(protocol_metrics.map(|(metric, protocols)| Topic::Metric(metric, protocols))).collect()

@@ -6,7 +6,7 @@ use super::option_takes;
 use crate::run::{Verify, run_seed};
 use quorate_figure::wrap;
 use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{Field, FieldKind, OptionRules, table_keys};
+use quorate_harness::options::{Field, OptionRules, table_keys};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_harness::run::CONVERGES;
 use quorate_scenario::expect::VerdictStatus;
@@ -213,10 +213,8 @@ fn render(template: &Template<'_>, base: &Base, held: &[&str], not_held: &[&str]
 fn format_option(field: &Field, rules: &OptionRules, value: Option<&Value>) -> String {
     let mut text = String::new();
     write_comment(&mut text, "", &format!("{} Takes {}.", field.doc, option_takes(field)));
-    if let FieldKind::Choice(choices) = field.kind {
-        for choice in choices {
-            write_comment(&mut text, "    ", &format!("\"{}\": {}", choice.name, choice.doc));
-        }
+    for choice in field.choices() {
+        write_comment(&mut text, "    ", &format!("\"{}\": {}", choice.name, choice.doc));
     }
     let default = format_inline(&option_json(&Schema::LATEST.option_default(rules, field)));
     text + &value.map_or_else(|| format!("# {} = {default}\n", field.name), |value| format_pair(field.name, value))

@@ -49,7 +49,7 @@ impl Unanswered {
 
     /// Whether a metric times only the operations that were completed. Stored results keep only the names of metrics.
     pub fn affects(metric: &str) -> bool {
-        quorate_scenario::compat::metric_names::is_named_latency(metric)
+        quorate_scenario::metrics::naming::is_named_latency(metric)
     }
 
     /// The share of the requested operations, between 0 and 1.

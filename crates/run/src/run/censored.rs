@@ -75,7 +75,7 @@ impl RunReport<'_> {
         }
         let window = WindowedRun::new(self.plan, setup, &self.outcome);
         let mut found = events.censored_operations(&self.outcome);
-        let declared = for_protocol(self.plan.protocol.0).filter(|metric| metric.nature() == Nature::Latency);
+        let declared = for_protocol(self.plan.protocol.0).filter(|metric| metric.nature == Nature::Latency);
         let latencies = Vec::from_iter(declared.map(|metric| metric.name).chain(EXTREME_LATENCIES).chain([SAMPLED_LATENCY]));
         let mut times_by_scope = ChunkMap::new();
         let metrics = self.metrics.iter().map(|(name, value)| (*name, *value));

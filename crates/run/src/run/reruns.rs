@@ -24,7 +24,7 @@ use quorate_engine::workload::{LoadModel, RequestTrace};
 use quorate_harness::judge::{
     Finding, LINEARIZABLE, READS_WERE_WRITTEN, SESSION_GUARANTEES, STRICT_SERIALIZABLE, Status, finding_of, verdict_of,
 };
-use quorate_harness::options::{OptionValue, Value, Values};
+use quorate_harness::options::{OptionValue, Values};
 use quorate_harness::registry::{CheckInfo, Job, Report, ReportDetail};
 use quorate_harness::run::DIGESTS_MATCH_STATES;
 use quorate_scenario::expect::checks::ANSWERED;
@@ -166,9 +166,9 @@ fn try_longer_runs(
 /// protocol that keeps many deadlines arms only the next.
 pub fn longest_timer(plan: &Plan, job: &Job<'_>, outcome: &Outcome) -> Nanos {
     let defaults = Values::defaults(plan.protocol.options);
-    let chosen = job.options.iter_all().filter(|(name, value)| defaults.get(name).as_ref() != Some(value));
+    let chosen = job.options.iter().filter(|(name, value)| defaults.get(name).as_ref() != Some(value));
     let durations = chosen.filter_map(|(_, value)| match value {
-        OptionValue::Basic(Value::Duration(duration)) => Some(duration),
+        OptionValue::Duration(duration) => Some(duration),
         OptionValue::Distribution(duration) => Some(duration.distribution().quantile(0.5) as Nanos),
         _ => None,
     });

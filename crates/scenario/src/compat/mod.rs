@@ -4,4 +4,3 @@ pub(crate) mod derived_metric;
 pub(crate) mod event_measures;
 pub(crate) mod key;
 pub mod mean_method;
-pub mod metric_names;

@@ -11,7 +11,7 @@ use quorate_engine::latency::RandomDuration;
 use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{KeyDistribution, LoadModel, OperationMix, Population};
 use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{self, Field, OptionType, OptionValue};
+use quorate_harness::options::{Field, OptionType, OptionValue};
 use serde_json::{Map, Value, json};
 
 pub(super) const NODES: &str = "nodes";
@@ -62,7 +62,7 @@ pub(crate) fn drawable_keys(plan: &Plan) -> Vec<DrawableKey> {
     for (path, field, _) in
         rules.effective_options(plan.protocol.options, &plan.options).into_iter().filter(|_| !plan.protocol.has_own_operations)
     {
-        if !matches!(field.option_type(), OptionType::Text | OptionType::Words | OptionType::Data) {
+        if !matches!(field.kind, OptionType::Text { .. } | OptionType::Words { .. } | OptionType::Data { .. }) {
             // Named tables repeat their options many times.
             let rarity = if field.table_key().is_some() { 4 } else { 1 };
             let is_known = plan.schema != Schema::One || schema_1::draws_option(plan.protocol.family, field.name);
@@ -107,13 +107,13 @@ fn weights(mix: &OperationMix) -> impl Iterator<Item = (&'static str, u64)> {
 impl DrawableKey {
     /// Whether the key selects a behaviour, and not an amount.
     pub(crate) fn is_choice(&self) -> bool {
-        matches!(self.kind, Kind::Option(_, field) if matches!(field.option_type(), OptionType::Choice(_) | OptionType::Flag))
+        matches!(self.kind, Kind::Option(_, field) if matches!(field.kind, OptionType::Choice { .. } | OptionType::Flag { .. }))
     }
 
     /// Whether the key is an option that takes a duration.
     pub(crate) fn is_duration(&self) -> bool {
         let Kind::Option(_, field) = self.kind else { return false };
-        matches!(field.option_type(), OptionType::Duration(..) | OptionType::Distribution)
+        matches!(field.kind, OptionType::Duration { .. } | OptionType::Distribution { .. })
     }
 
     /// For an option, its path and its field.
@@ -186,28 +186,27 @@ impl DrawableKey {
 }
 
 fn draw_option(dice: &mut Dice, field: &Field, value: &OptionValue, plan: &Plan) -> OptionValue {
-    use options::Value::{Choice, Duration, Flag, Integer};
-    let option_type = field.option_type();
-    OptionValue::Basic(match (option_type, value) {
-        (OptionType::Flag, OptionValue::Basic(Flag(is_set))) => Flag(!is_set),
-        (OptionType::Choice(choices), _) => {
+    use OptionValue::{Choice, Duration, Flag, Integer};
+    match (field.kind, value) {
+        (OptionType::Flag { .. }, Flag(is_set)) => Flag(!is_set),
+        (OptionType::Choice { choices, .. }, _) => {
             let is_offered =
                 |name: &&str| plan.schema != Schema::One || schema_1::draws_choice(plan.protocol.family, field.name, name);
             let names: Vec<&str> = choices.iter().map(|choice| choice.name).filter(is_offered).collect();
             Choice(dice.pick::<&str>(&names))
         }
-        (OptionType::Integer(low, high), OptionValue::Basic(Integer(number))) => {
+        (OptionType::Integer { low, high, .. }, Integer(number)) => {
             Integer(values::integer(dice, *number, (low, high), plan.nodes.into()))
         }
-        (OptionType::Duration(low, high), OptionValue::Basic(Duration(nanos))) => {
+        (OptionType::Duration { low, high, .. }, Duration(nanos)) => {
             Duration(values::duration(dice, *nanos, (low, high), plan.duration))
         }
-        (OptionType::Float(low, high), OptionValue::Float(number)) => {
-            return OptionValue::Float(values::float(dice, *number, (low, high)));
+        (OptionType::Float { low, high, .. }, OptionValue::Float(number)) => {
+            OptionValue::Float(values::float(dice, *number, (low, high)))
         }
         (_, OptionValue::Distribution(duration)) => {
-            return OptionValue::Distribution(values::scale(duration.distribution(), values::factor(dice)).into());
+            OptionValue::Distribution(values::scale(duration.distribution(), values::factor(dice)).into())
         }
-        _ => unreachable!("an option of the type {option_type:?} has the value {value:?}"),
-    })
+        _ => unreachable!("an option of the type {:?} has the value {value:?}", field.kind),
+    }
 }

@@ -28,7 +28,7 @@ use keys::{DrawableKey, drawable_keys};
 pub(crate) use parse::add_draws;
 use quorate_engine::collections::CompactSort;
 use quorate_engine::setup::Setup;
-use quorate_harness::options::{OptionValue, Values};
+use quorate_harness::options::Values;
 use quorate_harness::registry::Registry;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -172,9 +172,7 @@ fn select<'c>(
 /// a named table. The setup has `interval` as the length of a round.
 fn can_copy_options(options: &[&Change], plan: &Plan, template: &Template) -> bool {
     options.iter().all(|change| match &change.option {
-        Some((path, OptionValue::Basic(_) | OptionValue::Float(_))) => {
-            *path != "interval" && !path.contains('.') && template.is_private(path, plan)
-        }
+        Some((path, value)) if value.is_scalar() => *path != "interval" && !path.contains('.') && template.is_private(path, plan),
         _ => false,
     })
 }

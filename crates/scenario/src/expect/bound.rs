@@ -5,7 +5,7 @@ use crate::arithmetic::{Dimension, NameResolver, Quantity, Rational, Token};
 use crate::metrics::Unit;
 use crate::suggest::did_you_mean;
 use quorate_engine::time::SECOND;
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 
 pub fn dimension_of(unit: Unit) -> Dimension {
     match unit {
@@ -50,10 +50,9 @@ pub const DURATION: &str = "duration";
 
 impl Scope<'_> {
     pub(super) fn numeric_names(&self) -> Vec<&str> {
-        let is_numeric = |value: &OptionValue| {
-            matches!(value, OptionValue::Basic(Value::Integer(_) | Value::Duration(_)) | OptionValue::Float(_))
-        };
-        let options = self.options.iter_all().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
+        let is_numeric =
+            |value: &OptionValue| matches!(value, OptionValue::Integer(_) | OptionValue::Duration(_) | OptionValue::Float(_));
+        let options = self.options.iter().filter(|(_, value)| is_numeric(value)).map(|(name, _)| name);
         // Do not list built-in names that a parameter shadows.
         let built_in = ["nodes", QUORUM]
             .into_iter()
@@ -73,8 +72,8 @@ impl NameResolver for Scope<'_> {
             return Some(parameter);
         }
         let (number, dimension) = match (self.options.get(name), name) {
-            (Some(OptionValue::Basic(Value::Integer(number))), _) => (i128::from(number), Dimension::Plain),
-            (Some(OptionValue::Basic(Value::Duration(nanos))), _) => (i128::from(nanos), Dimension::Time),
+            (Some(OptionValue::Integer(number)), _) => (i128::from(number), Dimension::Plain),
+            (Some(OptionValue::Duration(nanos)), _) => (i128::from(nanos), Dimension::Time),
             (Some(OptionValue::Float(number)), _) => return crate::units::float_to_rational(number).map(Quantity::plain),
             (Some(_), _) => return None,
             (None, QUORUM) => (i128::from(self.nodes / 2 + 1), Dimension::Plain),

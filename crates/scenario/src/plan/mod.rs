@@ -62,7 +62,7 @@ use quorate_engine::wire::Wire;
 use quorate_engine::workload::Access;
 use quorate_harness::hosted::PROBE;
 use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{Field, OptionValue, Value, Values};
+use quorate_harness::options::{Field, OptionValue, Values};
 use quorate_harness::registry::CheckInfo;
 use quorate_harness::registry::{ClientOperation, Job, ReportDetail, ScheduledOperation};
 use std::sync::Arc;
@@ -92,7 +92,7 @@ pub struct Plan {
     pub options: Values,
     /// Options that are chosen at random for each seed, with their candidate values (at least two). `options` holds the first.
     /// [`Values::candidate`] gives the floats and distributions that the values stand for.
-    pub drawn: Vec<(&'static str, Vec<Value>)>,
+    pub drawn: Vec<(&'static str, Vec<OptionValue>)>,
     /// `right` for the correct protocol, or the name of a variant with a planted mistake.
     pub variant: &'static str,
     /// How simultaneous events are ordered.
@@ -339,7 +339,7 @@ impl Plan {
         let stream = RandomStreams::from_seed(seed).stream(Purpose::Options);
         for (name, values) in &self.drawn {
             let index = Draw(stream.draw(name.wire_digest() as u32, 0)).below(values.len() as u64);
-            options.set(name, values[index as usize].clone());
+            options.set_value(name, values[index as usize].clone());
         }
         options
     }
@@ -359,7 +359,7 @@ impl Plan {
     pub fn options_of_combination(&self, mut combination: u64) -> Values {
         let mut options = self.options.clone();
         for (name, values) in &self.drawn {
-            options.set(name, values[(combination % values.len() as u64) as usize].clone());
+            options.set_value(name, values[(combination % values.len() as u64) as usize].clone());
             combination /= values.len() as u64;
         }
         options
@@ -480,7 +480,7 @@ impl Plan {
         let is_random = self.drawn.iter().any(|(name, _)| *name == "interval");
         let options = if is_random { &self.options_of(seed) } else { &self.options };
         match options.get("interval") {
-            Some(OptionValue::Basic(Value::Duration(nanos))) => Some(nanos),
+            Some(OptionValue::Duration(nanos)) => Some(nanos),
             _ => None,
         }
     }

@@ -32,7 +32,7 @@ use quorate_engine::state::initial::Initial;
 use quorate_engine::time::format_duration;
 use quorate_engine::workload::writes::Writes;
 use quorate_engine::workload::{AdminCommand, TextEdit};
-use quorate_harness::options::{self, OptionValue};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::ClientOperation;
 use serde_json::{Map, Value, json};
 pub(crate) use topology::topology_json;
@@ -111,7 +111,7 @@ impl Plan {
     pub(crate) fn protocol_json(&self) -> Value {
         let option_value = |name: &str, value| match self.drawn.iter().find(|(random_name, _)| *random_name == name) {
             Some((_, values)) => {
-                json!({ "any": values.iter().map(|value| option_json(&self.options.candidate(name, value))).collect::<Vec<_>>() })
+                json!({ "any": values.iter().map(option_json).collect::<Vec<_>>() })
             }
             None => option_json(&value),
         };
@@ -119,7 +119,7 @@ impl Plan {
         for path in self.options.table_paths() {
             *nested_entry(&mut options, path) = json!({});
         }
-        for (name, value) in self.options.iter_all() {
+        for (name, value) in self.options.iter() {
             let entry = if self.options.is_in_table(name) { nested_entry(&mut options, name) } else { &mut options[name] };
             *entry = option_value(name, value);
         }
@@ -205,16 +205,15 @@ fn nested_entry<'a>(table: &'a mut Value, path: &str) -> &'a mut Value {
 
 pub fn option_json(value: &OptionValue) -> Value {
     match value {
-        OptionValue::Basic(options::Value::Integer(number)) => (*number).into(),
-        OptionValue::Basic(options::Value::Duration(nanos)) => format_duration(*nanos).into(),
-        OptionValue::Basic(options::Value::Choice(word)) => (*word).into(),
-        OptionValue::Basic(options::Value::Flag(flag)) => (*flag).into(),
+        OptionValue::Integer(number) => (*number).into(),
+        OptionValue::Duration(nanos) => format_duration(*nanos).into(),
+        OptionValue::Choice(word) => (*word).into(),
+        OptionValue::Flag(flag) => (*flag).into(),
         OptionValue::Float(number) => (*number).into(),
         OptionValue::Distribution(duration) => random_duration_json(duration),
         OptionValue::Text(text) => text.as_str().into(),
         OptionValue::Words(words) => words.as_slice().into(),
         OptionValue::Data(data) => data.clone(),
-        other => unreachable!("scenarios have no syntax for {other:?}"),
     }
 }
 

@@ -47,8 +47,8 @@ impl Settings<'_> {
             value => value.as_str()?,
         };
         let option = name.strip_prefix(&format!("protocol.{}.", protocol.name)).unwrap_or(name);
-        let words = match protocol.options.iter().find(|field| field.name == option).map(|field| field.option_type()) {
-            Some(OptionType::Choice(choices)) => choices.iter().map(|choice| choice.name).collect(),
+        let words = match protocol.options.iter().find(|field| field.name == option).map(|field| field.kind) {
+            Some(OptionType::Choice { choices, .. }) => choices.iter().map(|choice| choice.name).collect(),
             None if name == "variant" => protocol.variants.iter().map(|variant| variant.name).chain([RIGHT_VARIANT]).collect(),
             _ => Vec::new(),
         };

@@ -12,7 +12,7 @@ use crate::plan::{Plan, PopulationEntry};
 use quorate_engine::collections::ChunkSet;
 use quorate_engine::workload::LoadModel;
 use quorate_harness::hosted::{FIRST_BODY_KEY, OPERATION, WORKLOAD};
-use quorate_harness::options::Value;
+use quorate_harness::options::OptionValue;
 use quorate_harness::run::CONVERGES;
 
 /// The workload that has no requests but the scenario's.
@@ -49,7 +49,7 @@ pub(super) fn choose_workload(options: &SpannedValue<'_>, choice: &mut ProtocolC
         && options.get(WORKLOAD).is_none()
         && choice.options.table_names(OPERATION).next().is_some()
     {
-        choice.options.set(WORKLOAD, Value::Choice(OWN_WORKLOAD));
+        choice.options.set_value(WORKLOAD, OptionValue::Choice(OWN_WORKLOAD));
     }
 }
 

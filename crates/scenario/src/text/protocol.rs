@@ -7,10 +7,9 @@ use super::spanned_value::SpannedValue;
 use super::tree::Position;
 use crate::text::schema::help::option_takes;
 use quorate_engine::time::format_duration;
-use quorate_harness::compat::option_types::holds_numbers;
 use quorate_harness::hosted::intern;
 use quorate_harness::options::schemas::Schema;
-use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Value, Values, fields_of_table, table_keys};
+use quorate_harness::options::{Choice, Field, OptionType, OptionValue, Values, fields_of_table, table_keys};
 use quorate_harness::registry::{Protocol, ProtocolRef};
 
 /// The name of a protocol's correct variant, which has no planted bug.
@@ -28,7 +27,7 @@ pub(crate) struct ProtocolChoice {
     /// The option values. A random option holds its first candidate value.
     pub(crate) options: Values,
     /// The candidate values of each random option.
-    pub(crate) random_options: Vec<(&'static str, Vec<Value>)>,
+    pub(crate) random_options: Vec<(&'static str, Vec<OptionValue>)>,
 }
 
 /// Parses the protocol and its options. `check_keys` has already verified that the scenario chooses a registered protocol.
@@ -74,7 +73,7 @@ fn parse_table(table: &SpannedValue<'_>, fields: &[Field], prefix: &str, choice:
         let Some(value) = table.get(field.name) else { continue };
         let Some(values) = problems.record(parse_candidates(&value, field)) else { continue };
         let path = if prefix.is_empty() { field.name } else { intern(&format!("{prefix}{}", field.name)) };
-        let values = choice.options.set_candidates(path, values);
+        choice.options.set_value(path, values[0].clone());
         let count = values.len() as u64;
         if count > 1 {
             choice.random_options.push((path, values));
@@ -98,9 +97,9 @@ fn parse_table(table: &SpannedValue<'_>, fields: &[Field], prefix: &str, choice:
 
 /// Parses an option's candidate values: a single value, or `{ any = [..] }`, from which each seed draws one value.
 fn parse_candidates(value: &SpannedValue<'_>, field: &Field) -> ParseResult<Vec<OptionValue>> {
-    let takes_table = match field.option_type() {
-        OptionType::Distribution => value.get("any").is_none(),
-        other => other == OptionType::Data,
+    let takes_table = match field.kind {
+        OptionType::Distribution { .. } => value.get("any").is_none(),
+        other => matches!(other, OptionType::Data { .. }),
     };
     if !value.is_table() || takes_table {
         return parse_option(value, field).map(|only| vec![only]);
@@ -140,40 +139,39 @@ fn find_protocol<'a>(root: &SpannedValue<'a>) -> ParseResult<(&'a ProtocolRef, O
 /// Parses one value of an option. An error includes the option's documentation as help.
 pub(super) fn parse_option(value: &SpannedValue<'_>, field: &Field) -> ParseResult<OptionValue> {
     let out_of_range = |allowed: String| Err(value.problem(format!("{} is out of range; write {allowed}", value.describe())));
-    let parsed = match field.option_type() {
-        OptionType::Integer(low, high) if field.name.contains("percent") && value.percentage().is_some() => {
+    let parsed = match field.kind {
+        OptionType::Integer { low, high, .. } if field.name.contains("percent") && value.percentage().is_some() => {
             let percent =
                 value.text()?.trim_end_matches(['%', ' ']).parse().ok().filter(|percent| (low..=high).contains(percent));
             let allowed = || out_of_range(format!("a whole percentage from {low}% to {high}%"));
-            percent.map_or_else(allowed, |percent| Ok(OptionValue::Basic(Value::Integer(percent))))
+            percent.map_or_else(allowed, |percent| Ok(OptionValue::Integer(percent)))
         }
-        OptionType::Integer(low, high) => value.integer(low..=high).map(Value::Integer).map(OptionValue::Basic),
-        OptionType::Duration(low, high) => match value.duration() {
+        OptionType::Integer { low, high, .. } => value.integer(low..=high).map(OptionValue::Integer),
+        OptionType::Duration { low, high, .. } => match value.duration() {
             Ok(nanos) if !(low..=high).contains(&nanos) => {
                 out_of_range(format!("a duration from {} to {}", format_duration(low), format_duration(high)))
             }
-            parsed => parsed.map(Value::Duration).map(OptionValue::Basic),
+            parsed => parsed.map(OptionValue::Duration),
         },
-        OptionType::Choice(choices) => {
-            value.one_of(choices.iter().map(|choice: &Choice| choice.name)).map(Value::Choice).map(OptionValue::Basic)
+        OptionType::Choice { choices, .. } => {
+            value.one_of(choices.iter().map(|choice: &Choice| choice.name)).map(OptionValue::Choice)
         }
-        OptionType::Flag => value.boolean().map(Value::Flag).map(OptionValue::Basic),
-        OptionType::Float(low, high) => match value.number() {
+        OptionType::Flag { .. } => value.boolean().map(OptionValue::Flag),
+        OptionType::Float { low, high, .. } => match value.number() {
             Ok(number) if !(low..=high).contains(&number) => {
                 out_of_range(format!("a {}", option_takes(field).replace(", ", " from ")))
             }
             parsed => parsed.map(OptionValue::Float),
         },
-        OptionType::Distribution => parse_free_form_duration(value).map(OptionValue::Distribution),
-        OptionType::Text => value.text_as_typed().map(|text| OptionValue::Text(text.to_string())),
-        OptionType::Words => match value.list() {
+        OptionType::Distribution { .. } => parse_free_form_duration(value).map(OptionValue::Distribution),
+        OptionType::Text { .. } => value.text_as_typed().map(|text| OptionValue::Text(text.to_string())),
+        OptionType::Words { .. } => match value.list() {
             Some(items) => items.iter().map(|item| item.text().map(String::from)).collect(),
             None => value.text().map(|text| text.split_whitespace().map(String::from).collect()),
         }
         .map(OptionValue::Words),
-        OptionType::Data if holds_numbers(field) => parse_numbers(value).map(OptionValue::Data),
-        OptionType::Data => parse_data(value).map(OptionValue::Data),
-        other => unreachable!("scenarios have no syntax for {other:?}"),
+        OptionType::Data { holds_numbers: true } => parse_numbers(value).map(OptionValue::Data),
+        OptionType::Data { holds_numbers: false } => parse_data(value).map(OptionValue::Data),
     };
     parsed.map_err(|problem| {
         let help = problem.help.as_ref().map_or(String::new(), |help| format!("{help}. "));

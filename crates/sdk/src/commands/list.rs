@@ -171,7 +171,7 @@ fn describe_topic(topic: &Topic) -> String {
             descriptions.collect::<Vec<_>>().join(" ")
         }
         Topic::Metric(metric, protocols) => {
-            let unit = Some(unit_in_words(metric.unit)).filter(|unit| !unit.is_empty());
+            let unit = Some(unit_in_words(metric.unit())).filter(|unit| !unit.is_empty());
             let details: Vec<&str> = unit.into_iter().chain(protocols.iter().copied()).collect();
             if details.is_empty() { summary } else { format!("{summary} ({})", details.join(", ")) }
         }

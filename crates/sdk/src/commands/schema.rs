@@ -3,7 +3,7 @@
 
 use crate::flags::{FileKind, SchemaFlags, SchemaFormat};
 use crate::terminal::{CliError, Status, print, print_json, sentence};
-use quorate_harness::options::{Field, FieldKind};
+use quorate_harness::options::Field;
 use quorate_harness::registry::Registry;
 use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
 use quorate_run::describe::{
@@ -251,10 +251,8 @@ fn options_reference(registry: &Registry) -> String {
 /// The description of an option, with the meaning of each of its values.
 fn option_meaning(field: &Field) -> String {
     let mut meaning = escape_prose(field.doc);
-    if let FieldKind::Choice(choices) = field.kind {
-        for choice in choices {
-            meaning += &format!(" {}: {}", markdown_code(choice.name), escape_prose(&sentence(choice.doc)));
-        }
+    for choice in field.choices() {
+        meaning += &format!(" {}: {}", markdown_code(choice.name), escape_prose(&sentence(choice.doc)));
     }
     meaning
 }

@@ -23,7 +23,7 @@ fn files_of_code(plan: &Plan) -> ChunkSet<PathBuf> {
     let folder = Path::new(".").join(plan.options.text(FOLDER));
     let words_of = |(_, value)| if let OptionValue::Words(words) = value { words } else { Vec::new() };
     let words = match plan.is_hosted() {
-        true => plan.options.iter_all().flat_map(words_of).collect(),
+        true => plan.options.iter().flat_map(words_of).collect(),
         false => Vec::from_iter(plan.options.text(PYTHON).rsplit_once(':').map(|(file, _)| file.to_string())),
     };
     let files = words.iter().filter(|word| !word.is_empty()).filter_map(|word| folder.join(word).canonicalize().ok());

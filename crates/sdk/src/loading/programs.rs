@@ -7,7 +7,7 @@ use crate::built_in::library;
 use crate::files::protect_input;
 use crate::terminal::{CliError, PathText, json_text, warn_once};
 use quorate_harness::hosted::{COMMAND, FOLDER, REAL_TIME};
-use quorate_harness::options::{OptionValue, Value};
+use quorate_harness::options::OptionValue;
 use quorate_harness::registry::Registry;
 use quorate_program::{INSTALL, PROTOCOLS, check_supervisor, files_of_nodes, files_of_tests, locate, set_unpacked_folder};
 use quorate_scenario::plan::Plan;
@@ -79,7 +79,7 @@ fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
     let command = plan.options.words(COMMAND);
     command.first().filter(|_| plan.options.words(INSTALL).is_empty()).map(|name| locate(name, folder)).transpose()?;
     let lists =
-        plan.options.iter_all().filter_map(|(_, value)| if let OptionValue::Words(words) = value { Some(words) } else { None });
+        plan.options.iter().filter_map(|(_, value)| if let OptionValue::Words(words) = value { Some(words) } else { None });
     let mut files: Vec<PathBuf> = lists.flatten().map(|word| folder.join(word)).filter(|path| path.is_file()).collect();
     files.extend(files_of_tests(&plan.options, folder));
     files.extend(files_of_nodes(&plan.options, folder));
@@ -87,7 +87,7 @@ fn check_programs(plan: &mut Plan, folder: &Path) -> Result<(), String> {
     if !plan.options.flag(REAL_TIME)
         && let Err(reason) = check_supervisor()
     {
-        plan.options.set(REAL_TIME, Value::Flag(true));
+        plan.options.set_value(REAL_TIME, OptionValue::Flag(true));
         // A scenario with machines gets an error instead.
         if !quorate_program::options::has_machines(&plan.job(&plan.setup(plan.seed), &plan.options)) {
             warn_once(&[format!("warning: {reason}, so the program runs in real time, and the run will not repeat")]);

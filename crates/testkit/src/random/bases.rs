@@ -57,7 +57,7 @@ impl Base {
         let rules = plan.protocol.rules();
         let options = rules.effective_options(plan.protocol.options, &plan.options);
         let choices = options.iter().filter(|(_, field, _)| {
-            matches!(field.option_type(), OptionType::Choice(_) | OptionType::Flag) && rules.is_drawn(field.name)
+            matches!(field.kind, OptionType::Choice { .. } | OptionType::Flag { .. }) && rules.is_drawn(field.name)
         });
         let mut only = plan.to_json()["draw"]["only"].take();
         only.as_array_mut()?.extend(choices.map(|(path, ..)| format!("protocol.{}.{path}", plan.protocol.name).into()));

@@ -8,7 +8,7 @@ use super::model::Tolerance;
 use crate::Suite;
 use quorate_engine::nemesis::ReactiveNemesis;
 use quorate_engine::time::{Nanos, format_duration};
-use quorate_harness::options::{self, OptionType, OptionValue};
+use quorate_harness::options::{OptionType, OptionValue};
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_scenario::plan::Plan;
 use serde_json::{Value, json};
@@ -89,7 +89,7 @@ impl<'a> Generator<'a> {
     fn attempt(&self, number: u64, draw: &Draw, dice: &mut Dice) -> Result<Scenario, String> {
         let (base, mut document) = (&self.bases[draw.base], draw.document.clone());
         let mut duration = base.duration(self.registry) * dice.pick(&[1, 2, 2, 4]) / 2;
-        if let Some(OptionValue::Basic(options::Value::Duration(interval @ 1..))) = draw.plan.options.get("interval") {
+        if let Some(OptionValue::Duration(interval @ 1..)) = draw.plan.options.get("interval") {
             duration = duration.min(interval.saturating_mul(ROUNDS_MAX));
         }
         let mut changed_plan = None;
@@ -132,17 +132,17 @@ fn change_options(document: &mut Value, plan: &Plan, duration: Nanos, dice: &mut
     options.retain(|(_, field, _)| rules.is_drawn(field.name));
     for _ in 0..options.len().min(1 + dice.below(3) as usize) {
         let (path, field, value) = dice.pick(&options);
-        let drawn = match (field.option_type(), value) {
-            (OptionType::Flag, _) => json!(dice.one_in(2)),
-            (OptionType::Choice(choices), _) => json!(dice.pick(choices).name),
-            (OptionType::Integer(low, high), _) => json!(dice.pick(&[0, 1, 2, 3, plan.nodes.into()]).clamp(low, high)),
-            (OptionType::Duration(low, high), OptionValue::Basic(options::Value::Duration(nanos))) => {
+        let drawn = match (field.kind, value) {
+            (OptionType::Flag { .. }, _) => json!(dice.one_in(2)),
+            (OptionType::Choice { choices, .. }, _) => json!(dice.pick(choices).name),
+            (OptionType::Integer { low, high, .. }, _) => json!(dice.pick(&[0, 1, 2, 3, plan.nodes.into()]).clamp(low, high)),
+            (OptionType::Duration { low, high, .. }, OptionValue::Duration(nanos)) => {
                 // A timer of the lowest positive value would fire millions of times.
                 let shortest = if low == 0 { 0 } else { duration / 256 };
                 let choices = [shortest, (nanos / 8).max(duration / 256), duration / 64, duration / 8, duration * 2];
                 json!(format_duration(dice.pick(&choices).clamp(low, high)))
             }
-            (OptionType::Float(low, high), OptionValue::Float(number)) => {
+            (OptionType::Float { low, high, .. }, OptionValue::Float(number)) => {
                 json!(dice.pick(&[0.0, 1.0, number / 4.0, number * 4.0]).clamp(low, high))
             }
             _ => continue,

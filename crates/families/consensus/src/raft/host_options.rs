@@ -2,7 +2,7 @@
 
 use super::options::{self, ELECTION_MAX, ELECTION_MIN, FIELDS, HEARTBEAT, Options};
 use crate::tuning::{self, NETWORK, NETWORK_AND_DISKS};
-use quorate::options::{Field, OptionError, OptionRules, Value, Values, join_fields};
+use quorate::options::{Field, OptionError, OptionRules, OptionValue, Values, join_fields};
 use quorate::registry::Job;
 
 const TIMEOUTS: &[Field] = &[ELECTION_MIN, ELECTION_MAX, HEARTBEAT];
@@ -20,12 +20,12 @@ impl LogOptions {
     ///
     /// # Errors
     /// If the options contradict each other.
-    pub fn read(&self, job: &Job<'_>, fixed: &[(&'static str, Value)]) -> Result<Options, OptionError> {
+    pub fn read(&self, job: &Job<'_>, fixed: &[(&'static str, OptionValue)]) -> Result<Options, OptionError> {
         let mut values = Values::defaults(FIELDS);
         for field in self.fields {
             values.set_value(field.name, job.options.get(field.name).expect("the host declares the group"));
         }
-        fixed.iter().for_each(|(name, value)| values.set(name, value.clone()));
+        fixed.iter().for_each(|(name, value)| values.set_value(name, value.clone()));
         options::options(&Job { options: &values, variant: "right", ..job.clone() })
     }
 

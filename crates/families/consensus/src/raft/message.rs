@@ -192,7 +192,7 @@ impl Wire for Vote {
         leader.iter().for_each(|leader| leader.encode(sink));
     }
 
-    /// Only tables see the fields. Listing them for liars would change released runs.
+    /// Only tables see the fields. Listing them for liars would change the runs of existing seeds.
     fn wire_fields(&mut self, visitor: &mut dyn FieldVisitor) {
         visitor.datum(&|| {
             Datum::Record(vec![

@@ -149,7 +149,7 @@ impl Options {
     pub(crate) fn for_type(kind: CrdtKind, job: &Job<'_>) -> Result<Options, OptionError> {
         // Each protocol exposes only some of the options. The rest keep their defaults.
         let mut values = Values::defaults(Options::FIELDS);
-        job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
+        job.options.iter().for_each(|(name, value)| values.set_value(name, value));
         let mut options = Options::from_job(&Job { options: &values, ..job.clone() })?;
         options.config.replica_count = job.setup.nodes;
         options.config.apply_clock_mistake();

@@ -3,7 +3,7 @@
 use super::checks::{INCARNATION_ORDER, SUSPICION_FIRST};
 use crate::detection::{COMPLETENESS, VIEWS_CONVERGE, founders};
 use quorate::options::conditions::{Condition, above, custom, is, is_on};
-use quorate::options::{Default as FieldDefault, join_fields};
+use quorate::options::{OptionType, join_fields};
 use quorate::prelude::*;
 use quorate_engine::time::{MILLISECOND, SECOND};
 
@@ -82,15 +82,17 @@ pub(super) const WAN_FIELDS: [Field; Settings::FIELDS.len()] = {
     let mut fields = join_fields(&[Settings::FIELDS]);
     let mut index = 0;
     while index < Settings::FIELDS.len() {
-        fields[index].default = match Settings::FIELDS[index].name.as_bytes() {
-            b"probe-interval" => FieldDefault::Duration(5 * SECOND),
-            b"probe-timeout" => FieldDefault::Duration(3 * SECOND),
-            b"suspicion-mult" => FieldDefault::Integer(6),
-            b"gossip-interval" => FieldDefault::Duration(500 * MILLISECOND),
-            b"gossip-nodes" => FieldDefault::Integer(4),
-            b"gossip-to-the-dead-time" | b"push-pull-interval" => FieldDefault::Duration(60 * SECOND),
-            _ => Settings::FIELDS[index].default,
-        };
+        if let OptionType::Duration { default, .. } | OptionType::Integer { default, .. } = &mut fields[index].kind {
+            *default = match Settings::FIELDS[index].name.as_bytes() {
+                b"probe-interval" => 5 * SECOND,
+                b"probe-timeout" => 3 * SECOND,
+                b"suspicion-mult" => 6,
+                b"gossip-interval" => 500 * MILLISECOND,
+                b"gossip-nodes" => 4,
+                b"gossip-to-the-dead-time" | b"push-pull-interval" => 60 * SECOND,
+                _ => *default,
+            };
+        }
         index += 1;
     }
     fields

@@ -2,7 +2,7 @@
 
 use super::checks::{CHANGES_AGREED, PERMISSIONS_ENFORCED, ROLLBACK_BOUNDED, STAGES_RESPECTED};
 use crate::group_size;
-use quorate::options::Value as Setting;
+use quorate::options::OptionValue;
 use quorate::options::conditions::{Condition, above, custom};
 use quorate::prelude::*;
 use quorate::settings::check_first_leader;
@@ -141,9 +141,9 @@ impl Options for RaftOptions {
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         // The state is the list of all commands, so a snapshot would save nothing.
         let fixed = [
-            ("object", Setting::Choice("list-append")),
-            ("snapshots", Setting::Flag(false)),
-            ("members", Setting::Integer(voter_count(job)?.into())),
+            ("object", OptionValue::Choice("list-append")),
+            ("snapshots", OptionValue::Flag(false)),
+            ("members", OptionValue::Integer(voter_count(job)?.into())),
         ];
         LogOptions::WITHOUT_SNAPSHOTS.read(job, &fixed).map(RaftOptions)
     }

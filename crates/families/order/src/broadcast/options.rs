@@ -117,7 +117,7 @@ impl Options {
     /// Reads a protocol's options. Options that the protocol does not expose get their defaults.
     pub(super) fn for_guarantee(job: &Job<'_>, guarantee: Guarantee) -> Result<Options, OptionError> {
         let mut values = Values::defaults(Options::FIELDS);
-        job.options.iter().for_each(|(name, value)| values.set(name, value.clone()));
+        job.options.iter().for_each(|(name, value)| values.set_value(name, value));
         Ok(Options { guarantee, ..Options::from_job(&Job { options: &values, ..job.clone() })? })
     }
 

@@ -2,7 +2,7 @@
 
 use crate::checks::ORDERED;
 use quorate::costs::Cost;
-use quorate::options::{Field, OptionError, Value};
+use quorate::options::{Field, OptionError, OptionValue};
 use quorate::prelude::*;
 use quorate::registry::Job;
 use quorate_consensus::raft::host_options::LogOptions;
@@ -44,7 +44,7 @@ impl quorate::options::Options for RaftOptions {
             return Err(OptionError { field: "workload.updates", message });
         }
         // Each channel is a list in Raft's state machine.
-        LogOptions::ALL.read(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[("object", OptionValue::Choice("list-append"))]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

@@ -3,7 +3,7 @@
 use crate::conditions::{has_operation, several_nodes};
 use crate::resending::Resending;
 use quorate::machine::Request;
-use quorate::options::Value;
+use quorate::options::OptionValue;
 use quorate::options::conditions::{Condition, custom};
 use quorate::prelude::*;
 use quorate_consensus::raft::host_options::LogOptions;
@@ -67,7 +67,7 @@ impl Options for RaftOptions {
     const FIELDS: &'static [Field] = LogOptions::ALL.fields;
 
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
-        LogOptions::ALL.read(job, &[("object", Value::Choice("list-append"))]).map(RaftOptions)
+        LogOptions::ALL.read(job, &[("object", OptionValue::Choice("list-append"))]).map(RaftOptions)
     }
 
     fn declare_rules(rules: &mut quorate::options::OptionRules) {

@@ -4,7 +4,7 @@ use super::checks::{ENVY_BOUNDED, PARETO_EFFICIENT, SHARES_HIDDEN, TERMINATION, 
 use super::market::{Share, UnitValues};
 use super::proofs::Scheme;
 use crate::streams::stream;
-use quorate::options::Value as Setting;
+use quorate::options::OptionValue;
 use quorate::prelude::*;
 use quorate_consensus::raft::host_options::LogOptions;
 use quorate_consensus::raft::{self};
@@ -129,9 +129,9 @@ impl Options for RaftOptions {
     fn from_job(job: &Job<'_>) -> Result<RaftOptions, OptionError> {
         // The state is the list of all entries, so a snapshot would save nothing.
         let fixed = [
-            ("object", Setting::Choice("list-append")),
-            ("snapshots", Setting::Flag(false)),
-            ("members", Setting::Integer(coordinator_count(job)?.into())),
+            ("object", OptionValue::Choice("list-append")),
+            ("snapshots", OptionValue::Flag(false)),
+            ("members", OptionValue::Integer(coordinator_count(job)?.into())),
         ];
         LogOptions::WITHOUT_SNAPSHOTS.read(job, &fixed).map(RaftOptions)
     }

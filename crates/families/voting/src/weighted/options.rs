@@ -158,7 +158,11 @@ impl Options for Holdings {
         Field::text("stake", "1", "The stakes of the honest nodes, such as \"5 2 1\". The last applies to all further nodes."),
         Field::text("reputation", "1", "The reputations of the honest nodes, written like `stake`."),
         Field::text("work", "1", "The computing power of the honest nodes, written like `stake`."),
-        Field::words("mix", "heads reputation stake work", "The shares that a mix averages. A repeated name counts twice."),
+        Field::words(
+            "mix",
+            &["heads", "reputation", "stake", "work"],
+            "The shares that a mix averages. A repeated name counts twice.",
+        ),
     ];
 
     fn from_job(job: &Job<'_>) -> Result<Holdings, OptionError> {

@@ -6,8 +6,8 @@ use crate::sweep::Manifest;
 use crate::sweep::print::place_of;
 use quorate_engine::collections::ChunkMap;
 use quorate_engine::workload::{Access, OperationMix};
+use quorate_harness::options::OptionValue;
 use quorate_harness::options::reach::narrower_updates;
-use quorate_harness::options::{OptionValue, Value};
 use quorate_run::describe::option_text;
 use quorate_scenario::plan::Plan;
 
@@ -45,7 +45,7 @@ fn has_real_headers(plan: &Plan) -> bool {
     let is_server = |(name, value): (&str, OptionValue)| {
         name.rsplit('.').next() == Some("server") && matches!(value, OptionValue::Words(words) if !words.is_empty())
     };
-    plan.is_hosted() && !plan.network.has_packets() && (plan.options.flag("machines") || plan.options.iter_all().any(is_server))
+    plan.is_hosted() && !plan.network.has_packets() && (plan.options.flag("machines") || plan.options.iter().any(is_server))
 }
 
 /// Says so if the rows count bytes in different ways.
@@ -133,8 +133,8 @@ pub(super) fn note_on_options(manifest: &Manifest, plans: &[Plan]) -> Option<Str
     let mut values: ChunkMap<&str, Vec<(&str, String)>> = ChunkMap::new();
     for plan in plans {
         let is_varied = |name: &str| manifest.axes.iter().any(|axis| axis.key.rsplit('.').next() == Some(name));
-        for (name, value) in plan.options.iter_all().filter(|(name, _)| !is_varied(name)) {
-            if matches!(value, OptionValue::Basic(Value::Integer(_) | Value::Duration(_))) {
+        for (name, value) in plan.options.iter().filter(|(name, _)| !is_varied(name)) {
+            if matches!(value, OptionValue::Integer(_) | OptionValue::Duration(_)) {
                 values.entry(name).or_default().push((plan.protocol.name, option_text(&value)));
             }
         }

@@ -31,7 +31,7 @@ pub(super) fn sections(plan: &Plan, outcome: &Outcome) -> Vec<Section> {
         rows.extend(totals_by_kind(effective, outcome.ended).iter().map(|(kind, totals)| describe_faults(kind, totals)));
     }
     if rows.is_empty() {
-        let has_commands = plan.protocol.starts_programs && plan.options.iter_all().any(|(path, _)| path.starts_with("fault."));
+        let has_commands = plan.protocol.starts_programs && plan.options.iter().any(|(path, _)| path.starts_with("fault."));
         section.add_text(if has_commands { "only commands, which trace --to logs lists" } else { "none" });
     }
     section.parts.extend(timestamped_paragraphs(rows));

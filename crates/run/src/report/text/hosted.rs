@@ -19,7 +19,7 @@ pub(super) fn describe_program(plan: &Plan) -> String {
     let programs = if programs.is_empty() { "the programs of the roles".to_string() } else { programs.join(" with ") };
     let (tests, is_command) =
         (plan.integration_tests(), |path: &str| path == COMMAND || path.starts_with("role.") && path.ends_with(".command"));
-    let has_command = plan.options.iter_all().any(|(path, value)| is_command(path) && value != OptionValue::Words(Vec::new()));
+    let has_command = plan.options.iter().any(|(path, value)| is_command(path) && value != OptionValue::Words(Vec::new()));
     if !tests.is_empty() && !has_command {
         return format!("{}, tested by {}", one_line(&programs), one_line(&tests.join(" and ")));
     }
@@ -28,7 +28,7 @@ pub(super) fn describe_program(plan: &Plan) -> String {
 
 /// The distinct programs in the options `server`, without their arguments.
 fn servers(plan: &Plan) -> Vec<String> {
-    let programs = plan.options.iter_all().filter_map(|(path, value)| match value {
+    let programs = plan.options.iter().filter_map(|(path, value)| match value {
         OptionValue::Words(words) if path.rsplit('.').next() == Some("server") => words.into_iter().next(),
         _ => None,
     });

@@ -2,11 +2,11 @@
 //! metrics that are informative for this run.
 
 use crate::report::parts::PartTables;
-use quorate_scenario::compat::metric_names::{follows_window, suffix_of_statistic};
 use quorate_scenario::expect::MetricRef;
 use quorate_scenario::metrics::headlines::{
     self, CATCHUP_TIME, COST_MESSAGES, FAILOVER_LEADER, FAILOVER_TIME, IDLE_MESSAGES, PROPAGATION_P50, is_headline,
 };
+use quorate_scenario::metrics::naming::{follows_window, suffix_of_statistic};
 use quorate_scenario::metrics::{COMMON, LEADERS, Trait, Unit};
 use quorate_scenario::numbers;
 use quorate_scenario::plan::Plan;
@@ -163,7 +163,7 @@ pub(super) fn harm_fact(
     // Replicas that send no messages do not try to share their updates.
     let applies =
         |name: &str| name != "updates.lost" || plan.protocol.is_opaque || describe("messages.total", Unit::Count).is_some();
-    let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm() && applies(metric.name));
+    let harms = plan.protocol.metrics.iter().chain(COMMON).filter(|metric| metric.is_harm && applies(metric.name));
     let harms = harms.filter_map(|metric| {
         let name = parts.qualify_by_highest(metric.name).unwrap_or_else(|| metric.name.to_string());
         // `describe` has the details.
@@ -220,7 +220,7 @@ pub(super) fn measures_fact(plan: &Plan, text_of: impl Fn(&MetricRef) -> Option<
 
 /// The metrics that [`harm_fact`] does not list.
 pub(super) fn without_harm(plan: &Plan, metrics: &[KeyMetric]) -> Vec<KeyMetric> {
-    let is_harm = |name: &str| plan.protocol.metrics.iter().chain(COMMON).any(|metric| metric.name == name && metric.is_harm());
+    let is_harm = |name: &str| plan.protocol.metrics.iter().chain(COMMON).any(|metric| metric.name == name && metric.is_harm);
     metrics.iter().filter(|metric| !is_harm(&metric.name)).cloned().collect()
 }
 

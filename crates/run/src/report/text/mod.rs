@@ -92,9 +92,7 @@ fn describe_duration(plan: &Plan) -> String {
 pub fn describe_setting(plan: &Plan, seed: Option<u64>) -> String {
     let options = seed.map_or_else(|| plan.options.clone(), |seed| plan.options_of(seed));
     let option_text = |name: &str, value: &OptionValue| match plan.drawn.iter().find(|(random_name, _)| *random_name == name) {
-        Some((_, values)) if seed.is_none() => {
-            values.iter().map(|value| brief_option(&options.candidate(name, value))).collect::<Vec<_>>().join(" or ")
-        }
+        Some((_, values)) if seed.is_none() => values.iter().map(brief_option).collect::<Vec<_>>().join(" or "),
         _ => brief_option(value),
     };
     // The options of named tables are too many for a sentence, so it has only the names of the tables.
@@ -102,7 +100,7 @@ pub fn describe_setting(plan: &Plan, seed: Option<u64>) -> String {
         let names: Vec<&str> = options.table_names(key).collect();
         (!names.is_empty()).then(|| format!("{key} {}", names.join(" + ")))
     });
-    let own_options = options.iter_all().filter(|(name, _)| !options.is_in_table(name));
+    let own_options = options.iter().filter(|(name, _)| !options.is_in_table(name));
     let options: Vec<String> =
         own_options.map(|(name, value)| format!("{name} {}", option_text(name, &value))).chain(tables).collect();
     let mut description = plan.protocol.name.to_string();

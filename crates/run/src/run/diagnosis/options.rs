@@ -4,7 +4,7 @@ use super::Diagnosis;
 use quorate_engine::Nanos;
 use quorate_harness::options::schemas::Schema;
 use quorate_harness::options::tuning::tunings;
-use quorate_harness::options::{IdleOption, OptionValue, Tuning, Value, Values};
+use quorate_harness::options::{IdleOption, OptionValue, Tuning, Values};
 use quorate_scenario::numbers::format_nanos;
 use quorate_scenario::plan::Plan;
 use quorate_scenario::resolved::layout::option_text;
@@ -57,7 +57,7 @@ impl<'p> TunedOptions<'p> {
     /// The durations in effect below `limit`. One of 0 turns its timer off.
     pub(super) fn waits_below(&self, tuning: Tuning, limit: Nanos) -> Vec<Wait> {
         let waits = self.with(tuning).filter_map(|(path, value)| match *value {
-            OptionValue::Basic(Value::Duration(wait)) if wait > 0 && wait < limit && self.applies(path) => Some((path, wait)),
+            OptionValue::Duration(wait) if wait > 0 && wait < limit && self.applies(path) => Some((path, wait)),
             _ => None,
         });
         waits.collect()
@@ -93,9 +93,9 @@ impl<'p> TunedOptions<'p> {
 
     /// The settings of this kind that the run lacks, as keys and values.
     pub(super) fn cures(&self, cure: Tuning) -> Vec<(String, String)> {
-        let on = OptionValue::Basic(Value::Flag(true));
+        let on = OptionValue::Flag(true);
         let lacking = self.with(cure).filter_map(|(path, value)| {
-            let is_flag = matches!(value, OptionValue::Basic(Value::Flag(_)));
+            let is_flag = matches!(value, OptionValue::Flag(_));
             let better = Schema::LATEST.improved_default(self.plan.protocol.rules(), path).or(is_flag.then_some(&on))?;
             (better != value && self.applies(path)).then(|| (self.key(path), option_text(better)))
         });

@@ -27,22 +27,21 @@ pub fn meaning_and_default(key: &Key) -> (&'static str, Option<&'static str>) {
 
 /// Describes the values that an option accepts, in the notation of [`crate::text::schema::Key::takes`].
 pub fn option_takes(field: &Field) -> String {
-    match field.option_type() {
-        OptionType::Integer(low, high) if high == u64::MAX => format!("whole number from {low}"),
-        OptionType::Integer(low, high) => format!("whole number, {low} to {high}"),
-        OptionType::Duration(low, high) => format!("duration, {} to {}", format_duration(low), format_duration(high)),
-        OptionType::Choice(choices) => list_alternatives(&Vec::from_iter(choices.iter().map(|choice| choice.name))),
-        OptionType::Flag => "true or false".to_string(),
-        OptionType::Float(low, high) => match (low > f64::MIN, high < f64::MAX) {
+    match field.kind {
+        OptionType::Integer { low, high, .. } if high == u64::MAX => format!("whole number from {low}"),
+        OptionType::Integer { low, high, .. } => format!("whole number, {low} to {high}"),
+        OptionType::Duration { low, high, .. } => format!("duration, {} to {}", format_duration(low), format_duration(high)),
+        OptionType::Choice { choices, .. } => list_alternatives(&Vec::from_iter(choices.iter().map(|choice| choice.name))),
+        OptionType::Flag { .. } => "true or false".to_string(),
+        OptionType::Float { low, high, .. } => match (low > f64::MIN, high < f64::MAX) {
             (true, true) => format!("number, {low} to {high}"),
             (true, false) => format!("number from {low}"),
             (false, true) => format!("number up to {high}"),
             (false, false) => "number".to_string(),
         },
-        OptionType::Distribution => "duration or latency distribution".to_string(),
-        OptionType::Text => "string".to_string(),
-        OptionType::Words => "list of strings, or words in one string".to_string(),
-        OptionType::Data => "table".to_string(),
-        other => unreachable!("scenarios have no syntax for {other:?}"),
+        OptionType::Distribution { .. } => "duration or latency distribution".to_string(),
+        OptionType::Text { .. } => "string".to_string(),
+        OptionType::Words { .. } => "list of strings, or words in one string".to_string(),
+        OptionType::Data { .. } => "table".to_string(),
     }
 }

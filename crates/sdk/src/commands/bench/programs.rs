@@ -174,7 +174,7 @@ fn measure(scenario: ScenarioInput<'_>) -> Result<Row, CliError> {
 }
 
 fn has_setup(plan: &Plan) -> bool {
-    let mut options = plan.options.iter_all();
+    let mut options = plan.options.iter();
     options.any(|(path, value)| {
         path.rsplit('.').next() == Some("setup") && matches!(value, OptionValue::Words(words) if !words.is_empty())
     })

@@ -11,7 +11,7 @@ use crate::flags::DescribeFlags;
 use crate::loading::{Loader, tables};
 use crate::terminal::{CliError, Status, append_lines, append_rows, append_wrapped, print_as, program, sentence, unit_in_words};
 use quorate_check::checks::CHECKS;
-use quorate_harness::options::{Field, FieldKind, Promise, fields_of_table, table_keys};
+use quorate_harness::options::{Field, Promise, fields_of_table, table_keys};
 use quorate_harness::registry::{MetricInfo, Protocol, Registry, Variant};
 use quorate_run::describe::defaults::{key_schema_note, option_schema_note, rules_of_topic};
 use quorate_run::describe::{
@@ -216,7 +216,7 @@ fn append_protocol_page(text: &mut String, protocol: &'static Protocol) {
     let kinds = protocol.kinds.iter().map(|kind| (kind.name, format!("Purpose: {}.", kind.role.name())));
     append_section(text, "Message kinds: when = { sent = \"NAME\" } waits for one", kinds);
     let metrics = protocol.metrics.iter().map(|metric| {
-        let unit = if metric.unit.is_empty() { String::new() } else { format!(" In {}.", unit_in_words(metric.unit)) };
+        let unit = if metric.unit().is_empty() { String::new() } else { format!(" In {}.", unit_in_words(metric.unit())) };
         (metric.name, format!("{}{unit}", sentence(metric.summary)))
     });
     append_section(text, &format!("Metrics of this protocol (for the general ones: {} list metrics)", program()), metrics);
@@ -268,11 +268,7 @@ fn append_section<'a>(text: &mut String, title: &str, entries: impl Iterator<Ite
 
 /// Yields each allowed value of a choice option, in quotes, with its help text. Yields nothing for other options.
 fn choices(field: &Field) -> impl Iterator<Item = (String, &'static str)> {
-    let choices = match field.kind {
-        FieldKind::Choice(choices) => choices,
-        _ => &[],
-    };
-    choices.iter().map(|choice| (format!("\"{}\"", choice.name), choice.doc))
+    field.choices().iter().map(|choice| (format!("\"{}\"", choice.name), choice.doc))
 }
 
 fn append_variant_page(text: &mut String, variant: &'static Variant, protocols: &[&'static str]) {
@@ -303,7 +299,7 @@ fn append_check_page(text: &mut String, name: &'static str, meanings: &[CheckMea
 
 fn append_metric_page(text: &mut String, metric: &'static MetricInfo, protocols: &[&'static str]) {
     append_title(text, &Topic::Metric(metric, protocols.to_vec()), metric.summary);
-    let unit_name = if metric.unit.is_empty() { "a plain number" } else { unit_in_words(metric.unit) };
+    let unit_name = if metric.unit().is_empty() { "a plain number" } else { unit_in_words(metric.unit()) };
     let protocol_names = if protocols.is_empty() { "all".to_string() } else { protocols.join(", ") };
     let mut rows = vec![("unit", unit_name.to_string()), ("protocols", protocol_names)];
     if let Some(twin) = twin_of(metric.name) {
@@ -316,7 +312,7 @@ fn append_metric_page(text: &mut String, metric: &'static MetricInfo, protocols:
     }
     append_rows(text, 2, &rows);
     // Any bound with the right unit will do for the example.
-    let bound = match metric.unit {
+    let bound = match metric.unit() {
         "s" => "30s",
         "bytes" => "10KB",
         "ratio" => "0.99",

@@ -9,7 +9,6 @@ use crate::sweeps::sets_of_points;
 use crate::terminal::{CliError, SourceTexts, program};
 use quorate_engine::collections::ChunkMap;
 use quorate_harness::hosted::WORKLOAD;
-use quorate_harness::options::FieldKind;
 use quorate_harness::registry::{Protocol, Registry};
 use quorate_run::describe::{Topic, TopicIndex, nearest};
 use quorate_scenario::plan::Plan;
@@ -85,7 +84,7 @@ fn is_workload(registry: &Registry, name: &str) -> bool {
     programs
         .flat_map(|protocol| protocol.options)
         .filter(|option| option.name == WORKLOAD)
-        .any(|option| matches!(option.kind, FieldKind::Choice(choices) if choices.iter().any(|choice| choice.name == name)))
+        .any(|option| option.choices().iter().any(|choice| choice.name == name))
 }
 
 fn is_scenario_file(path: &Path) -> bool {

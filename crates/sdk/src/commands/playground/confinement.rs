@@ -120,11 +120,10 @@ impl<'a> Confinement<'a> {
 
 /// The options that are neither numbers nor choices, with all that a seed may draw for them.
 fn free_texts(plan: &Plan) -> Vec<serde_json::Value> {
-    let is_free =
-        |value: &OptionValue| !matches!(value, OptionValue::Basic(_) | OptionValue::Float(_) | OptionValue::Distribution(_));
+    let is_free = |value: &OptionValue| !value.is_scalar() && !matches!(value, OptionValue::Distribution(_));
     let scenario = plan.to_json();
     let mut values = Vec::new();
-    for (name, _) in plan.options.iter_all().filter(|(_, value)| is_free(value)) {
+    for (name, _) in plan.options.iter().filter(|(_, value)| is_free(value)) {
         let options = &scenario["protocol"][plan.protocol.name];
         values.push(options.get(name).unwrap_or_else(|| name.split('.').fold(options, |table, key| &table[key])).clone());
         values.push(scenario["draw"].clone());

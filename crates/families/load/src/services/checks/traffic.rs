@@ -207,19 +207,19 @@ impl Traffic {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate::options::{Options, Value};
+    use quorate::options::{OptionValue, Options};
     use quorate_engine::time::MILLISECOND;
     use quorate_testkit::script::{job, setup_with_faults};
 
     const SERVER: NodeId = NodeId(1);
 
     /// The check that a caller with these options violates if it takes the step after two failures at [`SERVER`].
-    fn violation(options: &[(&str, Value)], step: fn(&mut Traffic, &Settings, &Edge) -> Judgement) -> Option<&'static str> {
+    fn violation(options: &[(&str, OptionValue)], step: fn(&mut Traffic, &Settings, &Edge) -> Judgement) -> Option<&'static str> {
         let mut values = Values::defaults(Settings::FIELDS);
         ["service.api", "service.api.call.db", "service.db"].into_iter().for_each(|table| values.add_table(table));
-        values.set("service.db.replicas", Value::Integer(2));
+        values.set_value("service.db.replicas", OptionValue::Integer(2));
         for (name, value) in options {
-            values.set(quorate::hosted::intern(&format!("service.api.call.db.{name}")), value.clone());
+            values.set_value(quorate::hosted::intern(&format!("service.api.call.db.{name}")), value.clone());
         }
         let settings = Settings::from_job(&job(&setup_with_faults(3, Vec::new()), &values, &[])).unwrap();
         let edge = &settings.services[0].edges[0];
@@ -238,12 +238,12 @@ mod tests {
 
     #[test]
     fn each_limit_holds_at_its_threshold_and_fails_beyond() {
-        let window = |size| [("breaker", Value::Flag(true)), ("sliding-window-size", Value::Integer(size))];
+        let window = |size| [("breaker", OptionValue::Flag(true)), ("sliding-window-size", OptionValue::Integer(size))];
         let open = |size| violation(&window(size), |traffic, _, edge| traffic.judge_transition(&edge.options, Some(Time::ZERO)));
         assert_eq!([2, 3].map(open), [None, Some(BREAKER_HOLDS)]);
         assert_eq!([3, 2].map(|size| violation(&window(size), attempt)), [None, Some(BREAKER_HOLDS)]);
 
-        let after = |count| [("eject-after", Value::Integer(count))];
+        let after = |count| [("eject-after", OptionValue::Integer(count))];
         assert_eq!([2, 3].map(|count| violation(&after(count), eject)), [None, Some(EJECTIONS_HOLD)]);
         let uses_ejected =
             violation(&after(2), |traffic, settings, edge| eject(traffic, settings, edge).and(attempt(traffic, settings, edge)));
@@ -252,7 +252,7 @@ mod tests {
         let twice =
             |traffic: &mut Traffic, settings: &Settings, edge: &Edge| (0..2).try_for_each(|_| attempt(traffic, settings, edge));
         assert_eq!(
-            [2, 1].map(|limit| violation(&[("max-requests", Value::Integer(limit))], twice)),
+            [2, 1].map(|limit| violation(&[("max-requests", OptionValue::Integer(limit))], twice)),
             [None, Some(RETRIES_BOUNDED)]
         );
     }

@@ -1,6 +1,6 @@
 //! Warnings about values with which something that the scenario asks for never happens.
 
-use quorate::options::{Caution, Value};
+use quorate::options::{Caution, OptionValue};
 use quorate::prelude::*;
 use quorate_engine::time::format_duration;
 
@@ -25,8 +25,9 @@ fn find_retry_without_refusals(job: &Job<'_>) -> Option<OptionError> {
     job.options.table_paths().iter().find_map(|call| {
         let ["service", _, "call", name] = call.split('.').collect::<Vec<_>>()[..] else { return None };
         let callee = format!("service.{name}");
-        let refuses = value_in(job, &callee, "connections") == Some(Value::Flag(true)) || time_in(job, &callee, "drain-at") > 0;
-        (value_in(job, call, "retry-on") == Some(Value::Choice("connect-failure")) && !refuses).then(|| {
+        let refuses =
+            value_in(job, &callee, "connections") == Some(OptionValue::Flag(true)) || time_in(job, &callee, "drain-at") > 0;
+        (value_in(job, call, "retry-on") == Some(OptionValue::Choice("connect-failure")) && !refuses).then(|| {
             let message =
                 format!("{name} never refuses a connection, so no failure is retried; give it connections = true or drain-at");
             OptionError::at(&format!("{call}.retry-on"), message)
@@ -35,10 +36,10 @@ fn find_retry_without_refusals(job: &Job<'_>) -> Option<OptionError> {
 }
 
 /// `None` if the table omits the option.
-fn value_in(job: &Job<'_>, table: &str, option: &str) -> Option<Value> {
-    if let OptionValue::Basic(value) = job.options.get(&format!("{table}.{option}"))? { Some(value) } else { None }
+fn value_in(job: &Job<'_>, table: &str, option: &str) -> Option<OptionValue> {
+    job.options.get(&format!("{table}.{option}"))
 }
 
 fn time_in(job: &Job<'_>, table: &str, option: &str) -> Nanos {
-    if let Some(Value::Duration(time)) = value_in(job, table, option) { time } else { 0 }
+    if let Some(OptionValue::Duration(time)) = value_in(job, table, option) { time } else { 0 }
 }

@@ -2,7 +2,7 @@
 
 use super::service::Group;
 use super::{Balancer, CallOptions, LoadSignal, ServiceOptions, Settings, require};
-use quorate::options::{Tables, Value};
+use quorate::options::{OptionValue, Tables};
 use quorate::prelude::*;
 use quorate_engine::meter::MeteredPeriod;
 use quorate_engine::time::{MILLISECOND, SECOND};
@@ -81,7 +81,7 @@ pub(crate) fn layout(_: &Protocol, values: &Values) -> Option<Roles> {
     let (mut roles, mut start) = (Roles::default(), 0);
     for name in values.table_names("service") {
         let count = |key| match values.get(&format!("service.{name}.{key}")) {
-            Some(OptionValue::Basic(Value::Integer(count))) => count as u32,
+            Some(OptionValue::Integer(count)) => count as u32,
             _ => 1,
         };
         let end = start + count("replicas").max(count("max-replicas"));
@@ -124,9 +124,9 @@ fn default_graph(nodes: u32) -> Values {
     if nodes > 1 {
         values.add_table("service.proxy");
         values.add_table("service.proxy.call.server");
-        values.set("service.proxy.call.server.timeout", Value::Duration(SECOND));
-        values.set("service.proxy.call.server.attempts", Value::Integer(3));
-        values.set("service.server.replicas", Value::Integer((nodes - 1).into()));
+        values.set_value("service.proxy.call.server.timeout", OptionValue::Duration(SECOND));
+        values.set_value("service.proxy.call.server.attempts", OptionValue::Integer(3));
+        values.set_value("service.server.replicas", OptionValue::Integer((nodes - 1).into()));
     }
     values.add_table("service.server");
     values.set_value("service.server.service-time", OptionValue::Distribution(RandomDuration::constant(MILLISECOND)));

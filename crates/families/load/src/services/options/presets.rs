@@ -1,7 +1,7 @@
 //! The settings of real proxies and libraries, as defaults for a call.
 
-use quorate::options::Value::{Choice as Word, Duration, Flag, Integer};
-use quorate::options::{Value, read_choice};
+use quorate::options::OptionValue::{Choice as Word, Duration, Flag, Integer};
+use quorate::options::{OptionValue, read_choice};
 use quorate::prelude::*;
 use quorate_engine::time::{MILLISECOND, SECOND};
 
@@ -20,7 +20,7 @@ pub(super) enum Preset {
     Resilience4j,
 }
 
-const RESILIENCE4J: &[(&str, Value)] =
+const RESILIENCE4J: &[(&str, OptionValue)] =
     &[("breaker", Flag(true)), ("attempts", Integer(3)), ("backoff", Duration(500 * MILLISECOND))];
 
 /// The upper end of the range of `max-backoff`.
@@ -28,20 +28,19 @@ const BACKOFF_MAX: Nanos = 3_600 * SECOND;
 
 /// The values that the preset of a call gives to the options that the scenario omits.
 pub(super) fn defaults(call: &Values) -> Vec<(&'static str, OptionValue)> {
-    let (values, other) = match read_choice::<Preset>(call, "preset") {
-        Preset::None => return Vec::new(),
-        Preset::Envoy => ([envoy(call), ejection(call)].concat(), None),
-        Preset::Grpc => ([grpc(call), ejection(call)].concat(), None),
-        Preset::Resilience4j => (RESILIENCE4J.to_vec(), Some(("backoff-multiplier", OptionValue::Float(1.0)))),
-    };
-    values.into_iter().map(|(name, value)| (name, OptionValue::Basic(value))).chain(other).collect()
+    match read_choice::<Preset>(call, "preset") {
+        Preset::None => Vec::new(),
+        Preset::Envoy => [envoy(call), ejection(call)].concat(),
+        Preset::Grpc => [grpc(call), ejection(call)].concat(),
+        Preset::Resilience4j => [&RESILIENCE4J[..], &[("backoff-multiplier", OptionValue::Float(1.0))]].concat(),
+    }
 }
 
 fn duration_or(call: &Values, name: &str, default: Nanos) -> Nanos {
     if call.is_omitted(name) { default } else { call.duration(name) }
 }
 
-fn envoy(call: &Values) -> Vec<(&'static str, Value)> {
+fn envoy(call: &Values) -> Vec<(&'static str, OptionValue)> {
     let backoff = 25 * MILLISECOND;
     let mut values = vec![
         ("attempts", Integer(2)),
@@ -64,7 +63,7 @@ fn envoy(call: &Values) -> Vec<(&'static str, Value)> {
 }
 
 /// gRPC has no default for either end of the backoff, so the example's value gives way to the scenario's other end.
-fn grpc(call: &Values) -> Vec<(&'static str, Value)> {
+fn grpc(call: &Values) -> Vec<(&'static str, OptionValue)> {
     let mut values = vec![
         ("attempts", Integer(5)),
         ("backoff", Duration(duration_or(call, "max-backoff", SECOND).min(100 * MILLISECOND))),
@@ -78,7 +77,7 @@ fn grpc(call: &Values) -> Vec<(&'static str, Value)> {
 }
 
 /// The values that Envoy and gRPC derive in the same way.
-fn ejection(call: &Values) -> Vec<(&'static str, Value)> {
+fn ejection(call: &Values) -> Vec<(&'static str, OptionValue)> {
     let mut values = Vec::new();
     if !call.is_omitted("base-ejection-time") {
         values.push(("max-ejection-time", Duration(call.duration("base-ejection-time").max(300 * SECOND))));

@@ -1,7 +1,7 @@
-//! [`MetricInfo`] cannot grow, and stored results keep only names. So the metrics of released protocols, also those of users, say
-//! these things by their names.
+//! The naming conventions for the metrics of protocols. They hold for those of users too, and for stored results, which keep only
+//! the names of metrics.
 
-use crate::metrics::Trait;
+use super::Trait;
 use quorate_harness::registry::MetricInfo;
 
 impl Trait {

@@ -1,0 +1,92 @@
+//! The declaration of a metric.
+
+/// The name, nature and description of a protocol-specific metric.
+#[derive(Clone, Copy, Debug)]
+pub struct MetricInfo {
+    /// The name, such as `commit.messages`.
+    pub name: &'static str,
+    /// What the metric measures.
+    pub summary: &'static str,
+    /// What kind of number the metric is.
+    pub nature: Nature,
+    /// Whether the short report shows the metric whenever it is not 0.
+    pub is_harm: bool,
+}
+
+impl MetricInfo {
+    /// Declares a number of events or things.
+    pub const fn count(name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature: Nature::Count, is_harm: false }
+    }
+
+    /// Declares a number without a unit that counts no events, such as a mean, a maximum or a factor.
+    pub const fn number(name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature: Nature::Number, is_harm: false }
+    }
+
+    /// Declares a fraction between 0 and 1.
+    pub const fn ratio(name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature: Nature::Share, is_harm: false }
+    }
+
+    /// Declares an amount of data in bytes.
+    pub const fn bytes(name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature: Nature::Size, is_harm: false }
+    }
+
+    /// Declares a duration in seconds.
+    pub const fn seconds(name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature: Nature::Duration, is_harm: false }
+    }
+
+    /// Declares the time that operations took, in seconds. Reports show the share of unanswered operations beside it.
+    pub const fn latency(name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature: Nature::Latency, is_harm: false }
+    }
+
+    /// Declares a metric of harm, such as lost writes. The short report shows it whenever it is not 0.
+    pub const fn harm(nature: Nature, name: &'static str, summary: &'static str) -> MetricInfo {
+        MetricInfo { name, summary, nature, is_harm: true }
+    }
+
+    /// `s`, `bytes`, `ratio`, or empty for a plain number.
+    pub const fn unit(&self) -> &'static str {
+        match self.nature {
+            Nature::Count | Nature::Number => "",
+            Nature::Share => "ratio",
+            Nature::Size => "bytes",
+            Nature::Duration | Nature::Latency => "s",
+        }
+    }
+}
+
+/// What kind of number a metric is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Nature {
+    /// A number of events or things, which a rate can be taken of.
+    Count,
+    /// Another number without a unit, such as a mean, a maximum or a factor.
+    Number,
+    /// A fraction between 0 and 1.
+    Share,
+    /// An amount of data in bytes.
+    Size,
+    /// A duration in seconds.
+    Duration,
+    /// The time that operations took, which leaves out those that never ended.
+    Latency,
+}
+
+impl Nature {
+    /// The name in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Nature::Count => "count",
+            Nature::Number => "number",
+            Nature::Share => "share",
+            Nature::Size => "size",
+            Nature::Duration => "duration",
+            Nature::Latency => "latency",
+        }
+    }
+}
