@@ -57,7 +57,7 @@ pub fn is_wait(name: &str) -> bool {
     matches!(name, PROPAGATION_P50 | PROPAGATION_MAX | FAILOVER_TIME | FAILOVER_LEADER | CATCHUP_TIME)
 }
 
-/// A released metric that is easily taken for a headline measure.
+/// A metric that is easily taken for a headline measure.
 pub struct Twin {
     pub headline: &'static str,
     /// Follows the metric's name, and says how it differs.

@@ -91,7 +91,6 @@ pub struct Plan {
     /// The protocol's options. Each is within its bounds; the protocol validates their combination when it starts.
     pub options: Values,
     /// Options that are chosen at random for each seed, with their candidate values (at least two). `options` holds the first.
-    /// [`Values::candidate`] gives the floats and distributions that the values stand for.
     pub drawn: Vec<(&'static str, Vec<OptionValue>)>,
     /// `right` for the correct protocol, or the name of a variant with a planted mistake.
     pub variant: &'static str,
